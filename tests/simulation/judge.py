@@ -112,6 +112,8 @@ class Judge:
         self.touch(node.id)
 
     def stopped(self, node: Node) -> None:
-        """The cluster software of a node has stopped in order."""
+        """The cluster software of a node has stopped in order; when it is started again, it may run something."""
+        if node is self.spared:
+            self.spared = None
         if node.machine.active:
             self._world.violated(f"{node.name} stopped with {list(node.machine.active)} running")

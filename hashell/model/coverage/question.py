@@ -10,7 +10,7 @@ from lxml import etree
 from hashell.model.coverage.metas import Metas
 from hashell.model.coverage.nodes import any_failure_fences, doubtful_nodes, is_member
 from hashell.model.coverage.rule import coverage_of
-from hashell.model.coverage.takeover import call_stopped, movable, running
+from hashell.model.coverage.takeover import begun, call_stopped, movable, running
 from hashell.model.coverage.use import has_fencing
 from hashell.model.values import is_true
 
@@ -62,7 +62,7 @@ class Questions:
         return True
 
     def taken_over(self, cib: _Element) -> list[_Element]:
-        """The histories on lost nodes of services that run elsewhere by now.
+        """The histories on lost nodes of services that run or start elsewhere by now.
 
         With them, the policy engine would take a service for running twice. Whoever became DC after the loss may not
         know who is silent, and the user may have ended the use of leases: then it would restart the healthy service
@@ -79,7 +79,7 @@ class Questions:
         lost = [state for state in own if state.get("id") in doubtful and not is_member(state)]
         gone = [each for state in lost for each in running(state)]
         sound = [state for state in states if gone and state.get("id") not in doubtful]
-        here = {each.get("id") for state in sound for each in running(state)} & self._movable
+        here = {each.get("id") for state in sound for each in begun(state)} & self._movable
         return [each for each in gone if each.get("id") in here]
 
     def learn(self, cib: _Element) -> None:

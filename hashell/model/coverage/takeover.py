@@ -24,6 +24,7 @@ _RUNNING = etree.XPath(
     "[@operation='start' or @operation='migrate_from' or @operation='monitor']"
     "[@id=concat(../@id, '_last_0')]/.."
 )
+_STARTING = etree.XPath("lrm/lrm_resources/lrm_resource/lrm_rsc_op[@operation='start' and @op-status='-1']/..")
 
 
 def movable(cib: _Element) -> Iterator[str]:
@@ -46,6 +47,11 @@ def running(state: _Element) -> list[_Element]:
     return found(_RUNNING, state)
 
 
+def begun(state: _Element) -> list[_Element]:
+    """Those, and the histories of what is starting there: a start may take longer than the next loss."""
+    return running(state) + found(_STARTING, state)
+
+
 def call_stopped(history: _Element) -> None:
     """Have the history of something that runs say that it was stopped.
 
@@ -63,7 +69,7 @@ def call_stopped(history: _Element) -> None:
 
 
 def taken_from(cib: _Element, node_id: int) -> list[str]:
-    """What runs on other members of all that may have been taken over from this one."""
+    """What runs or starts on other members of all that may have been taken over from this one."""
     others = [state for state in cib.iterfind("status/node_state") if state.get("id") != str(node_id)]
-    elsewhere = {each.get("id") for state in others if is_member(state) for each in running(state)}
+    elsewhere = {each.get("id") for state in others if is_member(state) for each in begun(state)}
     return [id for id in movable(cib) if id in elsewhere] if elsewhere else []

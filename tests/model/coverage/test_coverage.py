@@ -218,6 +218,11 @@ def test_what_was_taken_over_is_not_where_it_was_lost() -> None:
     assert history_of_ip is root.find("status/node_state[@id='1']//lrm_resource[@id='ip']")
 
 
+def test_what_still_starts_elsewhere_was_taken_over() -> None:
+    root = cib(SITE, LOST, history("ip") + history("web"), history("ip", "start", 193, -1))
+    assert [each.get("id") for each in Questions().taken_over(root)] == ["ip"]
+
+
 def test_without_fencing_the_question_needs_no_help() -> None:
     root = cib(f"{SITE}property stonith-enabled=false", LOST, history("ip"), history("ip"))
     assert not Questions().taken_over(root)

@@ -43,6 +43,12 @@ def test_only_what_runs_on_another_node_was_taken() -> None:
     assert taken_from(root, 1) == [] and taken_from(root, 2) == ["ip"]
 
 
+def test_what_still_starts_on_another_node_was_taken() -> None:
+    root = cib(IP, "ip", "other")
+    next(root.iter("lrm_rsc_op")).attrib.update({"rc-code": "193", "op-status": "-1"})
+    assert taken_from(root, 2) == ["ip"]
+
+
 def test_what_a_lost_node_ran_was_taken_by_nobody() -> None:
     """This node may be the one that took it over."""
     root = cib(IP, "ip", "ip")

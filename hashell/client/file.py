@@ -92,13 +92,12 @@ class CibFile(Cluster):
 
 def _bumped(old: etree._Element, new: etree._Element) -> etree._Element:
     """`new` with the counters a live CIB would have after this change (docs/reference/daemons.md 2.4)."""
-    from hashell.model import patchset
+    from hashell.model.threeway import same
 
     result = copy.deepcopy(new)
     before = CibVersion.of(old)
-    changes = patchset.changes(old, result)
     result.set("admin_epoch", str(max(before.admin_epoch, CibVersion.of(result).admin_epoch)))
-    if patchset.touches_configuration(changes):
+    if not same(old.find("configuration"), new.find("configuration")):
         result.set("epoch", str(before.epoch + 1))
         result.set("num_updates", "0")
         result.set("cib-last-written", time.ctime())

@@ -292,10 +292,10 @@ class _Applier:
 
     def _release_members(self, statements: list[Statement]) -> None:
         """Members of containers that are defined anew go back to the end of `resources`."""
-        for statement in statements:
-            if statement.keyword not in ("group", "clone", "ms", "bundle"):
-                continue
-            old = self.config.find(statement.id)
+        containers = [each for each in statements if each.keyword in ("group", "clone", "ms", "bundle")]
+        there = self.config.by_name() if containers else {}
+        for statement in containers:
+            old = there.get(statement.id)
             if old is None or old.tag not in CONTAINERS:
                 continue
             wanted = [r.get("id") for r in statement.element.iter(CHILD_REF)]

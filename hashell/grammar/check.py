@@ -388,7 +388,7 @@ def unknown_nodes(config: Configuration, element: Element) -> Iterator[UnknownNo
     """The nodes that a constraint names and that are none, nor will be started by a resource."""
     named = [element.get("node", "")] if element.get("node") else []
     named += [e.get("value", "") for e in element.iter("expression") if e.get("attribute") == "#uname"]
-    if not named:
+    if not named or set(named) <= set(config.member_names()):  # for other nodes all resources have to be read
         return
     nodes = {name.lower() for name in config.node_names()}
     for node in named:

@@ -137,13 +137,15 @@ class Cib:
         if name == "fencing_topology":
             return self.configuration.find("fencing-topology")
         known = self._seen.get(name)
-        if known is not None and known.get("id") == name and self._holds(known):
+        if known is not None and known.tag != "node" and known.get("id") == name and self._holds(known):
             return known
-        for element in self.objects():
-            if element.tag != "node" and object_id(element) == name:
-                self._seen[name] = element
-                return element
-        return next((n for n in self.section("nodes") if n.tag == "node" and object_id(n) == name), None)
+        self._seen = self.by_name()
+        return self._seen.get(name)
+
+    def by_name(self) -> dict[str, Element]:
+        """What `find` would give for each name, in one search: for who asks for many that may be missing."""
+        objects = sorted(self.objects(), key=lambda element: element.tag == "node")
+        return {object_id(element): element for element in reversed(objects)}
 
     def _holds(self, element: Element) -> bool:
         """Whether the element is still in the tree."""

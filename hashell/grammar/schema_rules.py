@@ -105,7 +105,8 @@ def _element(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, 
     tag = element.tag
     if tag == "nvpair":
         yield from _nvpair(element, version)
-    elif tag == "op":
+        return
+    if tag == "op":
         if element.get("interval") is None and element.get("id-ref") is None:
             yield f"the {element.get('name')} operation has no interval", "add interval=10s or the like"
         on_fail = element.get("on-fail")

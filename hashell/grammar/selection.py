@@ -113,21 +113,18 @@ def _statement(config: Configuration, name: str) -> str:
 
 def changed(config: Configuration, original: Configuration) -> list[Element]:
     """Objects that are new or differ from the original."""
-    out = []
-    for element in config.objects():
-        before = original.find(object_id(element))
-        if before is None or not same(before, element):
-            out.append(element)
-    return out
+    before = original.by_name()
+    return [element for element in config.objects() if not same(before.get(object_id(element)), element)]
 
 
 def left_alone(config: Configuration, original: Configuration) -> list[Element]:
     """Resources that did not change, of which a container or a constraint has changed or is gone."""
-    own = {object_id(element) for element in changed(config, original)}
     names: dict[str, None] = {}
     for element in changed(original, config):
         names |= dict.fromkeys(object_id(each) for each in element.iter("primitive", "group"))
         names |= dict.fromkeys(element.get(name, "") for name in REFERENCES)
         names |= dict.fromkeys(each.get("id", "") for each in element.iter("resource_ref"))
-    found = [config.find(name) for name in names if name and name not in own]
-    return [element for element in found if element is not None]
+    if not names:
+        return []
+    before, now = original.by_name(), config.by_name()
+    return [now[name] for name in names if name in now and same(before.get(name), now[name])]

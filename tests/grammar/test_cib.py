@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from lxml import etree
 
 from hashell.grammar.cib import Cib, property_value
@@ -20,3 +21,25 @@ def test_the_default_set_says_what_a_property_is_and_gets_the_change() -> None:
     set_option(cib, "maintenance-mode", "yes")
     assert property_value(cib, "maintenance-mode") == "yes" and in_maintenance(cib)
     assert property_value(cib, "no-quorum-policy") is None
+
+
+def _with(resources: str, nodes: str = "") -> Cib:
+    text = f"<cib><configuration><nodes>{nodes}</nodes><resources>{resources}</resources></configuration></cib>"
+    return Cib(etree.fromstring(text))
+
+
+def test_a_node_is_found_only_while_nothing_else_has_its_name() -> None:
+    cib = _with("", '<node id="db" uname="db"/>')
+    assert cib.get("db").tag == "node"
+    added = etree.SubElement(cib.section("resources"), "primitive", id="db")
+    assert cib.get("db") is added and cib.by_name() == {"db": added}
+    cib.section("resources").remove(added)
+    assert cib.get("db").tag == "node" and cib.find("web") is None
+
+
+def test_who_asks_for_each_object_has_them_listed_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    cib, listed = _with("".join(f'<primitive id="r{n}"/>' for n in range(20))), []
+    objects = cib.objects
+    monkeypatch.setattr(cib, "objects", lambda: listed.append(True) or objects())
+    assert [cib.get(f"r{n}").get("id") for n in range(20)] == [f"r{n}" for n in range(20)]
+    assert len(listed) == 1

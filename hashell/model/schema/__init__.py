@@ -219,7 +219,7 @@ _FREE_IDS = ("resource_ref", "obj_ref", "role", "role_ref", "node", "acl_target"
 #: Attributes that must name an id of the configuration.
 _REFERENCES = ("id-ref", "template", "rsc", "with-rsc", "first", "then")
 #: All elements that can have one of these.
-_REFERRING = etree.XPath(f".//*[{' or '.join(map('@{}'.format, _REFERENCES))} or self::resource_ref or self::role]")
+_REFERRING = etree.XPath(" | ".join([*map(".//@{}/..".format, _REFERENCES), ".//resource_ref", ".//role"]))
 
 
 def problems(cib: etree._Element) -> list[CibProblem]:

@@ -64,7 +64,8 @@ def misshapen(configuration: _Element, version: tuple[int, int]) -> Iterator[Fin
 
 
 def _attribute_faults(element: _Element, shape: Shape) -> Iterator[Finding]:
-    for name in map(str, element.keys()):
+    given = element.keys()
+    for name in map(str, () if shape.texts.issuperset(given) else given):
         attribute = shape.attributes.get(name)
         if attribute is None:
             names = ", ".join(shape.attributes) or "none"
@@ -72,7 +73,7 @@ def _attribute_faults(element: _Element, shape: Shape) -> Iterator[Finding]:
         elif attribute.kind and (wrong := _wanted(attribute, element.get(name, ""))):
             yield element, f"{name} cannot be '{element.get(name)}'", f"it is {wrong}"
     for name in shape.required:
-        if element.get(name) is None:
+        if name not in given:
             yield element, f"<{element.tag}> has no {name}", f"add {name}="
 
 

@@ -154,6 +154,8 @@ class Shape:
         self.attributes, self.children = attributes, children
         #: the attributes that may not be missing
         self.required = tuple(name for name, attribute in attributes.items() if attribute.required)
+        #: those that may have any value
+        self.texts = frozenset(name for name, attribute in attributes.items() if not attribute.kind)
         #: whether it has to have children
         self.demands = any(often in ("+", "!") for often in (children or {}).values())
 

@@ -108,8 +108,9 @@ soak: setup
 	    $(PYTEST) -v -s --timeout=900 tests/lab/test_fence_race.py tests/lab/test_trouble_random.py
 
 # Trouble of every kind for the host that has the floating address, and a listener that hears whether two ever speak for
-# it; and noise in which nothing is broken. Both add what they count to a record in the lab's folder, or HASHELL_RECORDS.
-# Some kinds only, in turn: HASHELL_KINDS="lost lost cut" make speakers
+# it; and noise in which nothing is broken. Both add what they count to a record that is committed, as hours add up over
+# many machines; labs may run side by side. Some kinds only, in turn: HASHELL_KINDS="lost lost cut" make speakers
+speakers noise: export HASHELL_RECORDS ?= tests/lab/records
 speakers: setup
 	HASHELL_ROUNDS=$${HASHELL_ROUNDS:-50} HASHELL_SEED=$${HASHELL_SEED:-$$(date +%s)} \
 	    $(PYTEST) -v -s tests/lab/test_speakers.py

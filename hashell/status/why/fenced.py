@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 #: Seconds around a fencing in which what led to it is looked for, and saved decisions that are read at most.
 _AROUND = 600.0
 _DECISIONS = 3
+#: By how many seconds a log may be later than the fencer's memory of the same thing.
+_LATER = 2.0
 
 
 def headline(event: FencingEvent) -> str:
@@ -40,18 +42,20 @@ def story_of(event: FencingEvent, records: Records | None) -> list[str]:
     moment = event.when or float("inf")
     near = replace(records, start=event.when - _AROUND if event.when else 0.0, end=moment + _AROUND)
     decided = _decision(near, event.target, moment)
-    lines = near.lines()
+    lines, is_done = near.lines(), event.state == "success"
     if decided is not None:
         cib, reason, gone, promoted = decided
         if event.by_cluster:  # else it is what the fencing itself led to
             said.append(f"before that, this had been seen: {reason}")
-        loss = next((loss for loss in losses(lines, Names.of(cib)) if event.target in loss.nodes), None)
+        before = (loss for loss in losses(lines, Names.of(cib)) if loss.when <= moment + _LATER)
+        loss = next((loss for loss in before if event.target in loss.nodes), None)
         up = loss.taken_over() if loss is not None else []
         away = {step.about: f"{step.about} on {step.who} after {loss.away(step.about):.1f} s" for step in up if loss}
-        said += [f"{name} was promoted on {target}" for name, target in promoted.items() if name not in away]
-        said += _services(gone, away)
-    seconds = fencing_seconds(lines, event.target)
-    if seconds is not None:
+        led = "was promoted on {}" if is_done else "had to wait for it, to be promoted on {}"
+        said += [f"{name} {led.format(target)}" for name, target in promoted.items() if name not in away]
+        said += _services(gone, away, is_done)
+    seconds = fencing_seconds([line for line in lines if line.when <= moment + _LATER], event.target)
+    if seconds is not None and is_done:
         said.append(f"from the request to its end it took {seconds:.1f} s")
     return said
 
@@ -94,13 +98,16 @@ def _decision(
     return None
 
 
-def _services(gone: dict[str, str], away: dict[str, str]) -> Iterator[str]:
-    """Where the services of the node went, and how long they were away where the logs tell that."""
+def _services(gone: dict[str, str], away: dict[str, str], is_done: bool) -> Iterator[str]:
+    """Where the services of the node went, and how long they were away where the logs tell that.
+
+    is_done: whether the node was fenced. Until then what was decided is only a plan.
+    """
     if away:
         yield f"its services were up again: {listed(list(away.values()))}"
     for target in dict.fromkeys(gone.values()):
         names = [name for name, place in gone.items() if place == target and name not in away]
         if names and target:
-            yield f"{listed(names)} went to {target}"
+            yield f"{listed(names)} {'went' if is_done else 'had to wait for it, to go'} to {target}"
         elif names:
             yield f"{listed(names)} ran there and had nowhere to go"

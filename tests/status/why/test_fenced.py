@@ -93,3 +93,32 @@ def test_without_records_the_fencer_s_memory_is_told() -> None:
 def test_what_the_fencing_itself_led_to_is_no_cause_of_it(records: Records) -> None:
     told = story_of(replace(FENCED, client="stonith_admin.7"), records)
     assert "somebody on" in told[0] and not any("had been seen" in line for line in told)
+
+
+@pytest.mark.parametrize(("result", "when"), [("failed", WHEN), ("pending", 0)])
+def test_no_service_is_said_to_have_moved_by_a_fencing_that_is_not_done(
+    records: Records, result: str, when: int
+) -> None:
+    told = story_of(replace(FENCED, state=result, when=when), records)
+    assert "web had to wait for it, to go to n2" in told
+    assert not any("went to" in line or "it took" in line for line in told)
+
+
+def test_a_later_loss_of_the_same_node_lends_no_figures(records: Records) -> None:
+    def loss(minute: int, fenced: str, up: str) -> str:
+        said = (
+            ("15,000", f"membership[9] NOTICE: A new membership (1.{minute}) was formed. Members left: 1"),
+            ("15,000", "membership[9] NOTICE: Failed to receive the leave message. failed: 1"),
+            ("16,000", "crmd[5] NOTICE: requesting fencing (reboot) of n1"),
+            (fenced, "stonithd[3] NOTICE: reboot of n1 by n2 for crmd.5@n2 succeeded"),
+            (up, "crmd[5] NOTICE: result of web_start_0 on n2: rc=0 status=0"),
+            ("50,000", "crmd[5] INFO: S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS"),
+        )
+        return "".join(f"2026-12-23 17:{minute}:{second} n2 {text}\n" for second, text in said)
+
+    log = records.places[0][2][0].parent / "hashell.log"
+    log.write_text(loss(45, "26,000", "35,000") + loss(48, "17,000", "18,000"))
+    os.utime(log, (WHEN + 300, WHEN + 300))
+    told = story_of(FENCED, stored_records(log.parent.parent))
+    assert "its services were up again: web on n2 after 20.0 s" in told
+    assert "from the request to its end it took 10.0 s" in told

@@ -276,8 +276,9 @@ class Monitor(GoingActions):
             row,
             node.name if node is not None else "",
             names,
-            self.tab != "board",
+            self.tab,
             [*(told or [self.view.without_problems.capitalize()]), *self._next_step(bool(told))],
+            replay.records if (replay := self.view.watched.replay) is not None else None,
         )
         beside.ask(question, self.view.events())
 

@@ -16,10 +16,12 @@ from hashell.lightclass import dataclass
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
 from hashell.status.board.snapshot import Snapshot
+from hashell.status.history.records import Records
 from hashell.status.live.events import Event
-from hashell.status.why.story import Story, element_story, node_story, resource_story
+from hashell.status.why.story import Story, element_story, fencing_story, node_story, resource_story
 from hashell.tui.grid import Row
 from hashell.tui.prose import prose
+from hashell.tui.telling import fencing_of
 
 #: Fewer lines are not worth a pane.
 LEAST = 5
@@ -40,8 +42,14 @@ class Question:
     row: Row
     node: str = ""
     names: Collection[str] = ()
-    whole: bool = False  #: the row itself may be longer than the screen is wide
+    tab: str = "board"
     instead: Sequence[str] = ()  #: what is told where the cursor is on nothing in particular
+    records: Records | None = None  #: what is kept of the past
+
+    @property
+    def whole(self) -> bool:
+        """Whether the row itself is told, as it may be longer than the screen is wide."""
+        return self.tab != "board"
 
     def is_like(self, other: Question | None) -> bool:
         """Whether the answer would be the same: results of monitors that went well change nothing."""
@@ -49,7 +57,8 @@ class Question:
 
     def _depends_on(self) -> tuple[object, ...]:
         board = self.shot.board
-        about = [view for view in board.resources if view.id in self.names]
+        # The story of a node tells what runs there, and where that went when it was fenced.
+        about = [view for view in board.resources if view.id in self.names or self.row.kind == "node"]
         return (
             self.row,
             self.node,
@@ -81,8 +90,10 @@ class Question:
         row, shot = self.row, self.shot
         if shot.cib is None:
             return None
+        if self.tab == "fencing" and (event := fencing_of(shot, row)) is not None:
+            return fencing_story(event, self.records)
         if row.kind == "node" and (self.node or row.subject):
-            return node_story(shot, self.node or row.subject)
+            return node_story(shot, self.node or row.subject, records=self.records)
         if row.kind == "constraint":
             return element_story(shot, row.subject)
         known = any(r.id.partition(":")[0] == row.subject.partition(":")[0] for r in shot.board.resources)

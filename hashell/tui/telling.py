@@ -48,16 +48,17 @@ def told(
     problems: all that there are, in words. called: how a command of the shell is called here.
     """
     logs = replay.log_lines if replay is not None else no_logs
+    records = replay.records if replay is not None else None
     if is_of_all(row, node):
         story = Story("All nodes")
         story.add("Problems", problems or ["none"])
         story.add("Nodes", [f"{one.name} is {one.state}" for one in shot.board.nodes])
         story.add("Log", logs(("quorum", "DC", "member"), row.when))
         return story
-    if tab == "fencing" and (event := _fencing(shot, row)) is not None:
-        return fencing_story(event, replay.records if replay is not None else None, logs)
+    if tab == "fencing" and (event := fencing_of(shot, row)) is not None:
+        return fencing_story(event, records, logs)
     if row.kind == "node" and (node or row.subject):
-        return node_story(shot, node or row.subject, logs)
+        return node_story(shot, node or row.subject, logs, records)
     if row.kind == "constraint":
         return element_story(shot, row.subject)
     known = any(base_name(r.id) == base_name(row.subject) for r in shot.board.resources)
@@ -71,7 +72,8 @@ def told(
     return story
 
 
-def _fencing(shot: Snapshot, row: Row) -> FencingEvent | None:
+def fencing_of(shot: Snapshot, row: Row) -> FencingEvent | None:
+    """What a row of the fencing tab stands for."""
     same = [event for event in shot.board.fencing if event.target == row.subject and event.when == int(row.when)]
     return same[0] if same else None
 

@@ -119,8 +119,8 @@ def _arrival(shot: Snapshot, name: str) -> list[str]:
     return [f"{name} came to {places[0]} on {stamp(came)}, after {fenced[0]}"] if fenced else []
 
 
-def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs) -> Story:
-    """What state a node is in and what it does."""
+def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs, records: Records | None = None) -> Story:
+    """What state a node is in, why it was fenced last, and what it does. records: what is kept of the past."""
     story = Story(f"node {name}")
     view = next((node for node in shot.board.nodes if node.name == name), None)
     if view is None:
@@ -133,12 +133,10 @@ def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs) -> Story:
         "standby": "it takes nothing over until it is online again",
         "maintenance": "its resources are left alone",
     }
-    lines = [
-        view.state + (f": {what[view.state]}" if view.state in what else ""),
-        f"id {view.id}" + (", the DC" if view.dc else ""),
-    ]
+    state = view.state + (f": {what[view.state]}" if view.state in what else "")
+    lines = [f"{state} (id {view.id}{', the DC' if view.dc else ''})"]
     if view.ill:
-        lines.insert(1, f"not healthy, so that it takes nothing over: {view.ill}")
+        lines.append(f"not healthy, so that it takes nothing over: {view.ill}")
         story.help_with(view.cure)
     story.add("State", lines)
     story.add(
@@ -158,6 +156,9 @@ def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs) -> Story:
         ],
     )
     events = [f for f in shot.board.fencing if f.target == name]
+    if cuts := [f for f in events if f.action != "on"]:
+        last = max(cuts, key=lambda f: (f.state == "pending", f.moment))
+        story.add(_question(last), _answer(last, records))
     story.add(
         "Fencing",
         [
@@ -184,14 +185,21 @@ def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs) -> Story:
 
 def fencing_story(event: FencingEvent, records: Records | None = None, logs: LogReader = no_logs) -> Story:
     """Why a node was fenced; records: what is kept of that time."""
+    story = Story(_question(event))
+    story.add("Answer", _answer(event, records))
+    story.add("Log", logs((event.target,), float(event.when)))
+    return story
+
+
+def _question(event: FencingEvent) -> str:
     name = event.target
     asked = f"Who confirmed that {name} was down?" if event.by_hand else f"Why was {name} fenced?"
     questions = {"success": asked, "failed": f"Why could {name} not be fenced?"}
-    story = Story(questions.get(event.state, f"Why is {name} being fenced?"))
-    said = headline(event) + (f": {event.reason}" if event.reason else "")
-    story.add("Answer", [said, *story_of(event, records)])
-    story.add("Log", logs((name,), float(event.when)))
-    return story
+    return questions.get(event.state, f"Why is {name} being fenced?")
+
+
+def _answer(event: FencingEvent, records: Records | None) -> list[str]:
+    return [headline(event) + (f": {event.reason}" if event.reason else ""), *story_of(event, records)]
 
 
 def element_story(shot: Snapshot, id: str) -> Story:

@@ -200,7 +200,8 @@ class PlainMonitor:
     def _story(self, name: str, node: str = "") -> Story:
         shot = self.view.live
         if name in (each.name for each in shot.board.nodes):
-            return node_story(shot, name)
+            replay = self.view.watched.replay
+            return node_story(shot, name, records=replay.records if replay is not None else None)
         return resource_story(shot, name, node)
 
     async def _prospect(self, verb: str, rest: list[str]) -> Prospect:

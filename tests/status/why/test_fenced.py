@@ -11,10 +11,12 @@ from pathlib import Path
 import pytest
 
 from hashell.client.fencing import FencingEvent
+from hashell.model.xmltext import parse
+from hashell.status.board.snapshot import snapshot_of
 from hashell.status.history.records import Records, stored_records
 from hashell.status.history.replay import Replay
 from hashell.status.why.fenced import story_of
-from hashell.status.why.story import fencing_story
+from hashell.status.why.story import fencing_story, node_story
 from tests.stack.pengine.cibs import cib, clone, options, primitive, ran, state
 from tests.status.why.situations import FENCE
 
@@ -122,3 +124,10 @@ def test_a_later_loss_of_the_same_node_lends_no_figures(records: Records) -> Non
     told = story_of(FENCED, stored_records(log.parent.parent))
     assert "its services were up again: web on n2 after 20.0 s" in told
     assert "from the request to its end it took 10.0 s" in told
+
+
+def test_the_story_of_a_node_tells_why_it_was_fenced_last(records: Records) -> None:
+    events = (replace(FENCED, when=WHEN - 3600), FENCED, replace(FENCED, action="on", when=WHEN + 60))
+    shot = snapshot_of(parse(cib(FENCE)), events, when=WHEN + 90)
+    answer = dict(node_story(shot, "n1", records=records).sections)["Why was n1 fenced?"]
+    assert answer == ["n1 was fenced on 2026-12-23 17:45:26 by n2", *story_of(FENCED, records)]

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from hashell.model.agentcodes import outcome_words
 from hashell.model.ids import base_name
+from hashell.model.operation import TransitionKey
 from hashell.model.operation.history import is_failure
 from hashell.model.values import integer
 from hashell.status.board.problems import MAINTENANCE, NO_DC, NO_QUORUM, Problem
@@ -17,6 +18,9 @@ if TYPE_CHECKING:
     from lxml import etree
 
     from hashell.client.fencing import FencingEvent
+
+#: In which order one transition does these things with a service.
+_TASKS = ("demote", "migrate_to", "migrate_from", "stop", "start", "promote")
 
 
 @dataclass(frozen=True, order=True)
@@ -161,14 +165,25 @@ def _where(view: ResourceView, node: str = "") -> str:
 
 def events_of(cib: etree._Element, board: Board, most: int = 300) -> list[Event]:
     """The newest things that the history of operations and the fencer still know, oldest first."""
-    found: list[Event] = []
+    done: list[tuple[tuple[int, int, int], Event]] = []
     for state in cib.iterfind("status/node_state"):
         node = state.get("uname") or state.get("id") or ""
         for lrm in state.iterfind("lrm/lrm_resources/lrm_resource"):
-            found += [event for op in lrm.iterchildren("lrm_rsc_op") if (event := _operation(op, lrm, node))]
-    for f in board.fencing:
-        found.append(_fencing(f, f.moment))
-    return sorted(found)[-most:]
+            done += [
+                (_turn(op), event) for op in lrm.iterchildren("lrm_rsc_op") if (event := _operation(op, lrm, node))
+            ]
+    found = [*sorted(_fencing(f, f.moment) for f in board.fencing), *(event for _, event in sorted(done))]
+    return sorted(found, key=lambda event: event.when)[-most:]
+
+
+def _turn(op: etree._Element) -> tuple[int, int, int]:
+    """What orders the operations of one second: a start told before its stop would mean that a service ran twice."""
+    key, task = TransitionKey.parse(op.get("transition-key")), op.get("operation")
+    return (
+        key.transition if key else 0,
+        _TASKS.index(task) if task in _TASKS else len(_TASKS),
+        integer(op.get("call-id")),
+    )
 
 
 def _operation(op: etree._Element, lrm: etree._Element, node: str) -> Event | None:

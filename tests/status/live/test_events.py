@@ -95,3 +95,12 @@ def test_who_only_says_that_a_node_is_down_has_not_fenced_it() -> None:
     assert "node3 was confirmed by hand to be down, and is offline" in [each.what for each in problems_of(board)]
     story = fencing_story(said)
     assert "fenced" not in story.text() and story.title == "Who confirmed that node3 was down?"
+
+
+def test_a_move_within_one_second_is_told_in_the_order_in_which_it_was_done() -> None:
+    states = state(1, ran("ip", "stop"), ran("web", "stop")) + state(2, ran("ip"), ran("web"))
+    root = parse(cib(primitive("ip") + primitive("web"), states=states))
+    for op, call in zip(root.iter("lrm_rsc_op"), (31, 30, 4, 5), strict=True):
+        op.attrib.update({"last-rc-change": str(int(NOW)), "call-id": str(call)})
+    told = [event.text.partition(":")[0] for event in events_of(root, build_board(root, now=NOW))]
+    assert told == ["stop of web on n1", "stop of ip on n1", "start of ip on n2", "start of web on n2"]

@@ -349,6 +349,6 @@ class StudioBase(Screen[None]):
 
     def explain(self, text: str) -> None:
         """Say something in the line above the keys, which may be others there."""
-        style = self.styles_by_word.get("dim", Style())
+        style = self.styles_by_word.get("bad" if text.startswith("✗") else "dim", Style())
         self.write("about", Text(text, style, no_wrap=True, overflow="ellipsis"))
         self.write("keys", self._keys())

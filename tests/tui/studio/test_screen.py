@@ -320,3 +320,15 @@ async def test_deleting_a_group_asks_for_what_is_in_it(tmp_path: Path, keys: tup
         assert {
             entry.id for entry in screen.desk.picture.entries if entry.id in ("ip", "www") and entry.mark != "-"
         } == left
+
+
+async def test_what_is_wrong_with_a_field_is_not_as_faint_as_its_help(tmp_path: Path) -> None:
+    async with monitor(cib_file(tmp_path)) as (app, pilot):
+        screen = await studio(app, pilot)
+        screen.outline.go_to("ip")
+        await press(pilot, "enter")
+        await until(pilot, lambda: isinstance(screen.editor, FormView))
+        await press(pilot, "down", *"x!")
+        await until(pilot, lambda: said(screen, "studio-about").startswith("✗ ip"))
+        (shown,) = (part for part in screen.query_one("#studio-about").render_line(0) if "✗" in part.text)
+        assert shown.style is not None and shown.style.color == screen.styles_by_word["bad"].color

@@ -143,6 +143,9 @@ class Monitor(GoingActions):
         self.theme_changed_signal.subscribe(self, self._restyle)
         self.theme = self._wanted_theme if self._wanted_theme in self.available_themes else THEMES[0].name
         self._restyle(self.current_theme)
+        if self.theme != self._wanted_theme:
+            known = ", ".join(one.name for one in THEMES)
+            self.notify(f"there is no theme {self._wanted_theme}: t goes through {known}", markup=False)
         for view, feed in zip(self.views, self.feeds):
             self.run_worker(feed.run(), group="feed")
             if isinstance(view.watched.source, LiveSource) and not self.read_only:

@@ -51,7 +51,7 @@ def build_parser() -> argparse.ArgumentParser:
         help="draw a cluster that is not there yet, or go on with it; saved as text in FILE (cluster.crm)",
     )
     look = parser.add_argument_group("how to look")
-    look.add_argument("--theme", default="", help="colours; `safe` can be told apart by everyone")
+    look.add_argument("--theme", default="", help="night, day (light), safe (for all colour vision) or mono")
     look.add_argument(
         "--plain", action="store_true", help="for a screen reader: one thing a line, and typed words in place of keys"
     )

@@ -215,7 +215,7 @@ def key_for(command: str, *, is_listed: bool = False) -> str:
         return way
     if command.startswith("help "):
         return f"`hashell {command}`"
-    return f"`{command}` ({'Enter on it' if is_listed else f'key {_PROBLEMS}'} offers it)"
+    return f"`{command}` ({'Enter' if is_listed else f'key {_PROBLEMS}'} offers it)"
 
 
 def with_key(command: str) -> str:

@@ -22,7 +22,7 @@ COLUMNS: dict[str, tuple[tuple[str, ...], str]] = {
     "events": (("When", "What", "Event"), "nothing has happened yet"),
     "fencing": (
         ("When", "Target", "Action", "Result", "By", "Asked by", "Reason"),
-        "no node was ever fenced: cut off by force, so that its services can start elsewhere",
+        "no node was ever fenced: cut off by force, so that others can take over",
     ),
     "attributes": (
         ("Attribute", "Node", "Value", ""),
@@ -30,7 +30,7 @@ COLUMNS: dict[str, tuple[tuple[str, ...], str]] = {
     ),
     "tickets": (
         ("Ticket", "State", "", "Last granted", "What needs it"),
-        "no tickets: where there are several sites, they say which one may run a service",
+        "no tickets: they say which of several sites may run a service",
     ),
     "constraints": (("Graph", "Constraint", ""), "no constraints: no rule says where something runs, or after what"),
     "ring": (("Ring", "State", "", ""), "the ring's services do not answer here"),

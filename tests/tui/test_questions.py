@@ -150,7 +150,7 @@ async def test_the_list_of_problems_offers_what_each_names() -> None:
         app.grid().go_to("db")
         assert "(key 2 offers it)" in text_of(app, "#problems-line"), "true on whichever row"
         await press(pilot, "2")
-        rows = [row for row in app.grid().rows if "(Enter on it offers it)" in row.cells[-1][0]]
+        rows = [row for row in app.grid().rows if "(Enter offers it)" in row.cells[-1][0]]
         assert len(rows) > 1, "a node that is offline, and the quorum that is missing"
         for row in rows:
             app.grid().go_to(row.key)

@@ -10,6 +10,7 @@ from hashell.status.live.events import Event
 from hashell.tui.app import Monitor
 from hashell.tui.beside import Beside, Question, fitting
 from hashell.tui.prose import prose
+from hashell.tui.tabs import COLUMNS
 from tests.status.clusters import cluster
 from tests.tui.screen import lines
 from tests.tui.stage import Stage, drawn, header, press, rows, until
@@ -126,3 +127,7 @@ async def test_the_help_is_read_to_its_end() -> None:
     async with Stage().open((80, 24)) as (app, pilot):
         await press(pilot, "question_mark")
         await until(pilot, lambda: "marked STALE." in " ".join(" ".join(lines(app)).replace("│", " ").split()))
+
+
+def test_what_is_said_of_an_empty_tab_fits_a_small_terminal() -> None:
+    assert [said for _, said in COLUMNS.values() if len(f"  {said}") > 80] == []

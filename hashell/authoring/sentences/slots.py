@@ -25,10 +25,10 @@ Pairs = Iterable[tuple[str, str]]
 _TARGETS = ("primitive", "group", "clone", "master", "bundle", "template", "tag")
 _RELATIONS = {
     "with": "runs with: on the same node as something else",
-    "apart": "runs apart from: on another node than something else",
+    "apart": "runs apart from something else",
     "after": "starts after something else",
     "prefers": "prefers a node, or nodes of a kind",
-    "avoids": "avoids a node, or nodes of a kind, while there is another",
+    "avoids": "avoids a node, or nodes of a kind, if it can",
     "never": "never runs on a node, or on nodes of a kind",
     "may": "may run on a node, where it has to be allowed (symmetric-cluster=false)",
     "needs": "needs the ticket of this site",

@@ -202,7 +202,8 @@ class RuleView(Editor):
     def _said(self, choice: Choice, field: Field | None) -> Text:
         """Names come before what they are; of the words of the language first what they mean."""
         if field is not None and field.kind == "choice" and choice.about:
-            return Text.assemble(choice.about, (f"  {choice.value}", "dim"))
+            is_said = choice.value in choice.about.replace(":", " ").split()
+            return Text.assemble(choice.about, ("" if is_said else f"  {choice.value}", "dim"))
         mark = ("[x] " if choice.value in self.marked else "[ ] ") if self._takes_several else ""
         wide = max((len(one.value) for one in self._offered), default=0)
         return Text.assemble(f"{mark}{choice.value:<{wide}}", ("  " + choice.about, "dim"))

@@ -56,7 +56,7 @@ def open_text(studio: Terminal, name: str) -> None:
     studio.press("Enter")
     studio.until(f"│ primitive {name}")
     studio.press("v")
-    studio.until("Take it", f"primitive {name}")
+    studio.until("Enter Done", f"primitive {name}")
 
 
 def commit(studio: Terminal) -> None:
@@ -71,7 +71,7 @@ def test_what_is_drawn_here_runs_and_what_crm_changed_meanwhile_stays(shells: li
     studio.until("What shall the cluster run?")
     studio.type("as text")
     studio.press("Enter")
-    studio.until("Take it")
+    studio.until("Enter Done")
     studio.type("primitive mine ocf:pacemaker:Dummy op monitor interval=10s")
     studio.press("Enter")
     studio.until("mine +")

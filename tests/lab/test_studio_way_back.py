@@ -67,7 +67,7 @@ def test_who_comes_back_by_another_node_can_keep_the_change(hosts: list[Host]) -
         first.until("What shall the cluster run?")
         first.type("as text")
         first.press("Enter")
-        first.until("Take it")
+        first.until("Enter Done")
         first.type(f"location away vip -inf: {here}")
         first.press("Enter")
         first.until("DRAFT 1 changed")

@@ -42,7 +42,7 @@ class Editor(Vertical):
     @property
     def keys(self) -> str:
         """The line at the bottom."""
-        return "Enter Take it  Esc Leave it as it was"
+        return "Enter Done  Esc Leave it as it was"
 
     def check_consume_key(self, key: str, character: str | None = None) -> bool:
         """What nothing in here knows is no command of the views behind it either: it was meant for what is edited."""

@@ -32,7 +32,7 @@ _LINES = 3
 
 
 #: While a field has the focus; {} is for what only some fields offer.
-KEYS = "Enter Take it  ↑↓ Fields  {}^S Review  Esc Leave it as it was"
+KEYS = "Enter Done  Tab Next field  {}^S Review  Esc Leave it as it was"
 
 
 class FieldInput(Input):
@@ -135,6 +135,7 @@ class Fold(Static, can_focus=True):
     DEFAULT_CSS = """
     Fold { height: 1; color: $text-muted; text-wrap: nowrap; text-overflow: ellipsis; }
     Fold:focus { background: $panel; color: $text; }
+    Fold:focus:nocolor { text-style: reverse; }
     """
     BINDINGS: ClassVar = [Binding("enter,space,right", "unfold", "Open", show=False)]
 
@@ -192,7 +193,7 @@ class FormView(Editor):
         Binding("down", "walk(1)", show=False),
         Binding("pageup", "walk(-8)", show=False),
         Binding("pagedown", "walk(8)", show=False),
-        Binding("f10", "done", "Take it", priority=True),
+        Binding("f10", "done", "Done", priority=True),
         Binding("escape", "leave", "Leave", priority=True),
     ]
 
@@ -221,7 +222,7 @@ class FormView(Editor):
     def keys(self) -> str:
         focused = self.screen.focused
         if isinstance(focused, Fold):
-            return "Enter Open  ↑↓ Fields  F10 Take it  ^S Review  Esc Leave it as it was"
+            return "Enter Open  Tab Next field  F10 Done  ^S Review  Esc Leave it as it was"
         choices = "Space Choices  " if isinstance(focused, FieldInput) and focused.offers else ""
         return KEYS.format(choices)
 

@@ -13,7 +13,7 @@ from textual.widgets import Static
 from hashell.authoring.forms.form import Form
 from hashell.authoring.forms.opening import form_of, new_form
 from hashell.tui.studio.editing import Editor
-from hashell.tui.studio.formview import FieldInput, FieldRow, Fold, FormView
+from hashell.tui.studio.formview import KEYS, FieldInput, FieldRow, Fold, FormView
 from hashell.tui.studio.picklist import PickList
 from tests.authoring.forms.desk import DESK, configured
 from tests.tui.stage import drawn, press, until
@@ -240,3 +240,10 @@ def test_its_picture(snap_compare: Callable[..., bool]) -> None:
         await drawn(pilot)
 
     assert snap_compare(Stage(new_form(configured(), DESK, "IPaddr2")), terminal_size=(80, 24), run_before=fill)
+
+
+async def test_the_keys_say_what_goes_on_and_what_ends_the_form() -> None:
+    async with stage(new_form(configured(), DESK, "wizard:postgresql")) as (app, pilot):
+        assert app.view.keys.startswith("Enter Done  Tab Next field") and len(KEYS.format("Space Choices  ")) <= 78
+        await press(pilot, "tab")
+        assert app.field == "device"

@@ -104,7 +104,7 @@ def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) 
         if was is None:
             yield Event(when, "resource", name, f"{name}{':' if node else ' is new:'} {_where(r, node)}", r.problem)
         elif (was.state != r.state or was.nodes != r.nodes) and _where(was, node) != _where(r, node):
-            yield Event(when, "resource", name, f"{name}: {_where(was, node)} → {_where(r, node)}", r.problem)
+            yield Event(when, "resource", name, f"{name}: {_step(was, r, node)}", r.problem)
         elif was.problem != r.problem and not r.coming:  # what is about to start says so when it does
             yield Event(
                 when,
@@ -117,6 +117,13 @@ def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) 
             yield Event(when, "resource", name, f"{name} is {'managed again' if r.managed else 'unmanaged'}")
     if before:
         yield from _gone(before, old, new, when, _forgotten(before, new, cib) if cib is not None else ())
+
+
+def _step(was: ResourceView, now: ResourceView, node: str) -> str:
+    """The CIB records a reload as a start. So it looks like a restart whose stop fell between two looks."""
+    if was.serves and now.role == "Starting" and not now.failed and was.nodes == now.nodes:
+        return f"reload on {node or ' '.join(now.nodes)} (or a restart whose stop was not seen)"
+    return f"{_where(was, node)} → {_where(now, node)}"
 
 
 def _by_place(views: Iterable[ResourceView], clones: Collection[str]) -> dict[tuple[str, str], ResourceView]:
@@ -197,7 +204,8 @@ def _operation(op: etree._Element, lrm: etree._Element, node: str) -> Event | No
         return Event(when, "failure", name, text, True)
     if task == "monitor":
         return None
-    return Event(when, "resource", name, f"{task} of {name} on {node}: {outcome_words(rc, status)}", rc != 0)
+    called = f"the device {name}" if lrm.get("class") == "stonith" else name
+    return Event(when, "resource", name, f"{task} of {called} on {node}: {outcome_words(rc, status)}", rc != 0)
 
 
 def dated(

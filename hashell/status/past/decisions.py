@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from lxml import etree
 
 from hashell.client.undo.change import Change, change_between, put_back
 from hashell.model.diagnostics import HashellError
 from hashell.model.version import CibVersion
+from hashell.status.history.losses import Names
 from hashell.status.history.records import PeInput, read_input
 from hashell.status.past.moments import Kind, Moment
 from hashell.status.simulation.plans import Plan, plan_of
@@ -38,9 +39,8 @@ def decisions(inputs: Sequence[PeInput], own: Sequence[Change]) -> Iterator[Mome
         if newer is not None and (change := _between(cib, *newer, own)) is not None:
             yield change
         disturbed = bool(plan.stopped or plan.fencing)
-        yield Moment(
-            one.when, Kind.DECISION, f"{one.node or 'the DC'} decided: {in_short(plan)}", disturbed, str(one.path)
-        )
+        text = f"{one.node or 'the DC'} decided: {in_short(plan, Names.of(cib).devices)}"
+        yield Moment(one.when, Kind.DECISION, text, disturbed, str(one.path))
         newer = one, cib
 
 
@@ -65,12 +65,16 @@ def _between(older: etree._Element, one: PeInput, newer: etree._Element, own: Se
     return Moment(one.when - _BEFORE, Kind.CHANGE, f"{change.words()}{by}{where}", place=f"before {one.path}")
 
 
-def in_short(plan: Plan) -> str:
-    """`fence node3; move web, ip; start db`, or that nothing was to be done."""
+def in_short(plan: Plan, devices: Collection[str] = ()) -> str:
+    """`fence node3; move web, ip; start db`, or that nothing was to be done.
+
+    devices: those for fencing, which are called so: `start fencing` would read like an alarm.
+    """
     steps: dict[str, list[str]] = {}
     for change in plan.told():
         verb = change.kind.lower()
-        steps.setdefault(f"cannot {verb}" if change.blocked else verb, []).append(change.id)
+        name = f"the device {change.id}" if change.id in devices else change.id
+        steps.setdefault(f"cannot {verb}" if change.blocked else verb, []).append(name)
     parts = [f"{action}"[0].lower() + f"{action}"[1:] for action in plan.nodes]
     for verb, names in steps.items():
         more = f" and {len(names) - _NAMES} more" if len(names) > _NAMES else ""

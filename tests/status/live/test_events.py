@@ -104,3 +104,22 @@ def test_a_move_within_one_second_is_told_in_the_order_in_which_it_was_done() ->
         op.attrib.update({"last-rc-change": str(int(NOW)), "call-id": str(call)})
     told = [event.text.partition(":")[0] for event in events_of(root, build_board(root, now=NOW))]
     assert told == ["stop of web on n1", "stop of ip on n1", "start of ip on n2", "start of web on n2"]
+
+
+def test_a_start_of_what_runs_is_told_as_a_reload() -> None:
+    def look(role: str, *nodes: str) -> Board:
+        board = build_board(parse(cib(primitive("web"), states=state(1, ran("web")))), now=NOW)
+        return replace(board, resources=tuple(replace(r, role=role, nodes=nodes) for r in board.resources))
+
+    def told(old: Board) -> str:
+        return events_between(old, look("Starting", "n1"), NOW)[0].text
+
+    assert told(look("Started", "n1")).startswith("web: reload on n1 (or a restart")
+    assert all("→ Starting" in told(old) for old in (look("Stopping", "n1"), look("Stopped"), look("Started", "n2")))
+
+
+def test_a_device_that_starts_is_no_fencing() -> None:
+    root = parse(cib(primitive("fencing"), states=state(1, ran("fencing"))))
+    next(root.iter("lrm_resource")).set("class", "stonith")
+    next(root.iter("lrm_rsc_op")).set("last-rc-change", str(int(NOW)))
+    assert events_of(root, build_board(root, now=NOW))[0].text == "start of the device fencing on n1: OK"

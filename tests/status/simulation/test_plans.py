@@ -16,6 +16,7 @@ def test_what_is_blocked_is_no_start() -> None:
     assert plan.summary() == "stops 0, moves 0, restarts 0, starts 0, blocked 1"
     assert "due to no quorum (blocked)" in plan.lines()[1]
     assert in_short(plan) == "cannot start web"
+    assert in_short(plan, devices={"web"}) == "cannot start the device web"
     assert effects(parse(cib("", quorum=False)), alone) == []
 
 

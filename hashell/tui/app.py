@@ -9,11 +9,12 @@ from functools import partial
 from rich.segment import Segment
 from rich.style import Style
 from rich.text import Text
+from textual import events
 from textual.app import ComposeResult
 from textual.binding import Binding
 from textual.color import Color
 from textual.containers import Horizontal, Vertical
-from textual.filter import LineFilter
+from textual.filter import LineFilter, Monochrome
 from textual.screen import ModalScreen, Screen
 from textual.theme import Theme
 from textual.widgets import Input, Static, TabbedContent, TabPane
@@ -33,7 +34,7 @@ from hashell.tui.keys import COMMANDS, TABS, keys_of
 from hashell.tui.sources import Watched
 from hashell.tui.storyview import StoryView
 from hashell.tui.tabs import COLUMNS, rows_of
-from hashell.tui.themes import THEMES, of_the_past, palette, themes_for
+from hashell.tui.themes import THEMES, Colourless, of_the_past, palette, themes_for
 from hashell.tui.view import ClusterView
 from hashell.tui.ways import Ways
 
@@ -76,6 +77,7 @@ class Monitor(GoingActions):
     * { scrollbar-size: 1 1; scrollbar-color: $primary; scrollbar-background: $panel; }
     Grid { scrollbar-size: 0 1; }
     OptionList, OptionList:focus { border: none; }
+    OptionList:nocolor > .option-list--option-highlighted { text-style: reverse; }
     ModalScreen Button:focus { text-style: bold; }
     ModalScreen KeyLine { padding: 0; background: transparent; }
     TabbedContent { height: 1fr; }
@@ -111,7 +113,10 @@ class Monitor(GoingActions):
         self._wanted_theme = theme or THEMES[0].name
 
     def get_line_filters(self) -> Sequence[LineFilter]:
-        return [*super().get_line_filters(), _HARMLESS]
+        """For NO_COLOR Textual paints in greys, the ground too."""
+        plain = Colourless(self.current_theme.dark) if self.no_color else None
+        usual = super().get_line_filters()
+        return [*(plain if plain and isinstance(one, Monochrome) else one for one in usual), _HARMLESS]
 
     def compose(self) -> ComposeResult:
         yield Static(id="header", markup=False)
@@ -179,6 +184,8 @@ class Monitor(GoingActions):
 
     def _restyle(self, theme: Theme) -> None:
         self.styles_by_word = palette(theme)
+        if self.is_web and self._driver is not None and not self.no_color:
+            self._driver.write(f"\x1b]11;{theme.panel}\x07")  # the ground of the page around the cells
         for grid in self.query(Grid):
             grid.restyle(self.styles_by_word)
         self.draw_header()
@@ -375,6 +382,11 @@ class Monitor(GoingActions):
             if index != self.current:
                 self.current = index
                 self.draw_header()
+
+    def on_app_blur(self, event: events.AppBlur) -> None:
+        """In a browser Textual begins with a blur of its own, which may come after the page has got the keys."""
+        if self.is_web:
+            event.prevent_default()
 
     def on_grid_moved(self) -> None:
         self._tell_beside()

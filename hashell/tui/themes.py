@@ -4,10 +4,14 @@ from __future__ import annotations
 
 from typing import Any
 
+from rich.color import Color as RichColor
+from rich.segment import Segment
 from rich.style import Style
+from textual.color import Color
+from textual.filter import LineFilter, NoColor
 from textual.theme import Theme
 
-from hashell.lightclass import replace
+from hashell.lightclass import dataclass, replace
 
 #: Okabe and Ito's colours, which people of all kinds of colour vision tell apart.
 SAFE = Theme(
@@ -73,6 +77,10 @@ _OF_SIXTEEN: dict[str, dict[str, Any]] = {
     DAY.name: {"success": "#00aa00"},
     SAFE.name: {"accent": "#ffff55", "warning": "#ffff55", "error": "#ff5555"},
 }
+#: How far from black, or in a light theme from white, a ground marks something, and a grey is no longer faint.
+_MARKS, _CLEAR = 0.25, 0.68
+#: By how much the red, green and blue of a grey differ at most.
+_GREY = 32
 
 
 def themes_for(colours: str | None) -> tuple[Theme, ...]:
@@ -107,3 +115,27 @@ def palette(theme: Theme) -> dict[str, Style]:
 def of_the_past(styles: dict[str, Style]) -> dict[str, Style]:
     """The palette for what is not known to be so any more: nothing is green."""
     return {**styles, "ok": styles.get("dim", Style())}
+
+
+@dataclass(frozen=True)
+class Colourless(LineFilter):
+    """For NO_COLOR: the terminal's own two colours. What a ground has marked is reversed, what was grey is faint."""
+
+    dark: bool
+    enabled = True
+
+    def apply(self, segments: list[Segment], background: Color) -> list[Segment]:
+        return [Segment(text, style and self._plain(style), control) for text, style, control in segments]
+
+    def _plain(self, style: Style) -> Style:
+        marked = style.reverse or self._strength(style.bgcolor, 0) > _MARKS
+        parts = style.color.get_truecolor() if style.color is not None else (0,)
+        grey = max(parts) - min(parts) <= _GREY and self._strength(style.color, 1) < _CLEAR
+        faint = grey and not (marked or style.bold)
+        return style + NoColor.DEFAULT_COLORS + Style(reverse=marked, dim=faint or None)
+
+    def _strength(self, color: RichColor | None, usual: float) -> float:
+        if color is None or color.is_default:
+            return usual
+        brightness = Color.from_rich_color(color).brightness
+        return brightness if self.dark else 1 - brightness

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import copy
 import hmac
 import os
 import secrets
@@ -84,6 +85,13 @@ def guarded_server(command: str, host: str, port: int, token: str) -> Server:
         async def handle_index(self, request: web.Request) -> web.Response:
             """Our page: that of textual-serve stays white where a browser reaches no other hosts."""
             return web.Response(text=PAGE.read_text(encoding="utf-8"), content_type="text/html")
+
+        async def handle_websocket(self, request: web.Request) -> web.WebSocketResponse:
+            """Each page has a monitor of its own, which is light where its system is, unless a theme was chosen."""
+            own = copy.copy(self)
+            if "light" in request.query and " --theme" not in self.command:
+                own.command += " --theme day"
+            return await PlainServer.handle_websocket(own, request)
 
         async def _process_messages(self, websocket: web.WebSocketResponse, app_service: AppService) -> None:
             """Until the page is closed. Its monitor may not listen yet, but it notices that its input ends.

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import pytest
 from rich.color import ColorSystem
+from rich.style import Style
+from textual import events
 from textual.theme import Theme
+from textual.widgets import OptionList
 
 from hashell.tui.app import Monitor
 from hashell.tui.main import build_parser
 from hashell.tui.themes import MONO, THEMES, palette, themes_for
 from tests.tui.screen import lines
-from tests.tui.stage import Stage, until
+from tests.tui.stage import Stage, press, until
 
 
 @pytest.mark.parametrize("theme", [one for one in themes_for("standard") if one.name != MONO.name], ids=str)
@@ -31,3 +34,32 @@ async def test_the_themes_are_named_in_the_help_and_to_who_guesses_one() -> None
     app = Monitor([Stage().watched], theme="light")
     async with app.run_test(size=(200, 30), notifications=True) as pilot:
         await until(pilot, lambda: any("there is no theme light" in line for line in lines(app)))
+
+
+def style_of(app: Monitor, text: str) -> Style:
+    row, line = next((row, line) for row, line in enumerate(lines(app)) if text in line)
+    return app.screen.get_style_at(line.index(text), row)
+
+
+@pytest.mark.parametrize("theme", ["night", "day"])
+async def test_no_color_paints_nothing_and_still_marks(theme: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("NO_COLOR", "1")
+    app = Monitor([Stage().watched], theme=theme)
+    async with app.run_test() as pilot:
+        await until(pilot, lambda: any("Started" in line for line in lines(app)))
+        for text in ("1 Board", "2 Problems", "Started", "Quit"):
+            style = style_of(app, text)
+            assert all(color is None or color.is_default for color in (style.color, style.bgcolor))
+            assert bool(style.reverse) == (text == "1 Board")
+        assert style_of(app, "2 Problems").dim and not style_of(app, "Started").dim
+        await press(pilot, "colon")
+        await until(pilot, lambda: any(each.option_count for each in app.screen.query(OptionList)))
+        assert app.screen.query_one(OptionList).get_component_rich_style("option-list--option-highlighted").reverse
+
+
+async def test_in_a_browser_the_cursor_stays_lit(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Monitor, "is_web", True)
+    async with Stage().open() as (app, pilot):
+        app.post_message(events.AppBlur())
+        await pilot.pause()
+        assert app.board_grid().has_focus

@@ -111,3 +111,17 @@ async def test_only_who_knows_the_token_is_let_in(tmp_path: Path) -> None:
             assert reply.status == 200
         async with friend.get(f"{address}?token={TOKEN}", headers={"Origin": "http://elsewhere"}) as reply:
             assert reply.status == 403
+
+
+@pytest.mark.parametrize(("chosen", "light"), [("", "--theme day"), (" --theme=safe", "--theme=safe")])
+async def test_a_light_page_gets_a_light_monitor_unless_a_theme_was_chosen(
+    tmp_path: Path, chosen: str, light: str
+) -> None:
+    noted = tmp_path / "noted"
+    server = guarded_server(f"echo >> {noted}{chosen}", "127.0.0.1", free_port(), TOKEN)
+    async with TestClient(TestServer(await server._make_app())) as client, asyncio.timeout(100):
+        for count, query in enumerate(("&light", ""), start=1):
+            async with client.ws_connect(f"/ws?token={TOKEN}{query}"):
+                while not noted.exists() or noted.read_text().count("\n") < count:
+                    await asyncio.sleep(0.01)
+    assert noted.read_text().splitlines() == [light, chosen.strip()]

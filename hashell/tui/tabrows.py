@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
+from hashell.client.fencing import FencingEvent
 from hashell.grammar.sentences.links import sentences_in
 from hashell.model.dates import stamp
 from hashell.status.board.problems import Problem
@@ -57,7 +58,7 @@ def fencing_rows(board: Board) -> list[Row]:
                 (f.state, _FENCING.get(f.state, "")),
                 (f.delegate or "-", ""),
                 (f"{f.client}@{f.origin}" if f.client else f.origin, ""),
-                (f.reason, ""),
+                (f.reason, "") if f.reason else (_without_reason(f), "dim"),
             ),
             "node",
             f.target,
@@ -66,6 +67,13 @@ def fencing_rows(board: Board) -> list[Row]:
         )
         for i, f in enumerate(events)
     ]
+
+
+def _without_reason(event: FencingEvent) -> str:
+    """The fencer is not told why. That stands in the saved decision, which only the story reads."""
+    if event.by_hand:
+        return "confirmed by hand"
+    return "the cluster decided it: Enter tells more" if event.by_cluster else "somebody asked for it"
 
 
 def attribute_rows(shot: Snapshot) -> list[Row]:

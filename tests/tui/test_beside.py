@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
+from hashell.lightclass import replace
 from hashell.status.board.snapshot import snapshot_of
 from hashell.tui.beside import Question
 from hashell.tui.grid import Row
@@ -45,3 +46,9 @@ def test_below_a_fencing_stands_why_it_was_done() -> None:
     (row,) = fencing_rows(shot.board)
     told = Question(shot, row, tab="fencing").answer()
     assert told[2] == "Why was node3 fenced?" and "  somebody on node1 asked for it, with stonith_admin" in told
+
+
+@pytest.mark.parametrize(("client", "reason"), [("crmd.7", "the cluster decided it"), ("tool", "somebody asked")])
+def test_no_fencing_stands_without_a_reason(client: str, reason: str) -> None:
+    (row,) = fencing_rows(snapshot_of(cluster(), (replace(FENCING[0], client=client),), when=NOW).board)
+    assert row.cells[-1][0].startswith(reason)

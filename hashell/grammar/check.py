@@ -451,9 +451,9 @@ def _unique_parameters(config: Configuration) -> Iterator[Diagnostic]:
             seen.setdefault((agent_name(element), key), []).append(object_id(element))
     for (_, values), owners in seen.items():
         if len(owners) > 1:
-            said = ", ".join(f'"{name}": "{value}"' for name, value in values)
+            said = ", ".join(f"{name}={value}" for name, value in values)
             yield CheckWarning(
-                message=f"Resources {','.join(owners)} violate uniqueness for parameter {said}",
+                message=f"{' and '.join(owners)} have {said}, which only one resource may have",
                 hint=f"`configure edit {owners[-1]}` opens one of them",
             )
 

@@ -70,7 +70,8 @@ def known_of(change: Change, person: str) -> Iterator[str]:
     """What one has to know of a change before it is taken back. person: who asks."""
     if stranger := change.stranger(person):
         yield f"This is not yours: {stranger} made it."
-    yield f"Of {stamp(change.when)}: {change.words()}."
+    what = "" if change.words() == called(change) else f": {change.words()}"
+    yield f"Made on {stamp(change.when)}{what}."
     yield f"Back to: {change.words_back()}. What has moved may stay where it is."
     for failure in change.failed:
         yield f"With that it had failed: {failure}"

@@ -160,10 +160,10 @@ def test_defaults_and_containers_have_types_too() -> None:
             "the role Master is not part of this schema",
         ),
         ("primitive p Thing params ip=1\nlocation l p rule 1: #uname EQ node1", "'EQ' is not a comparison"),
-        ("primitive p Thing params ip=1\nprimitive q Thing params ip=1", "Resources p,q violate uniqueness"),
+        ("primitive p Thing params ip=1\nprimitive q Thing params ip=1", "p and q have ip=1, which only one"),
         (
             "primitive p Thing params ip=1 host=a\nprimitive q Thing params ip=2 host=a door=80",
-            'violate uniqueness for parameter "host": "a", "door": "80"',
+            "have host=a, door=80, which only one",
         ),
         ("location l /x(/ 1: node1", "not a valid regular expression"),
         ("property stonith-enabled=true", "no fencing device"),
@@ -306,4 +306,4 @@ def test_a_rule_about_an_attribute_that_the_cluster_sets_is_checked(rule: str, s
 
 def test_what_is_unique_together_may_differ_in_one() -> None:
     text = "primitive p Thing params ip=1 host=a\nprimitive q Thing params ip=2 host=a door=81"
-    assert not any("uniqueness" in one for one in findings(text))
+    assert not any("only one resource" in one for one in findings(text))

@@ -105,6 +105,7 @@ async def test_taking_back_a_draft_says_what_comes_back() -> None:
     async with stage.open() as (app, pilot):
         await press(pilot, "z")
         assert "Take back: web port=8081?" in said(app) and "Back to: web port=8080." in said(app)
+        assert said(app).count("port=8081") == 1
 
 
 async def test_done_is_said_when_it_is_done_and_progress_until_then(monkeypatch: pytest.MonkeyPatch) -> None:

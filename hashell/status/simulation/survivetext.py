@@ -49,8 +49,9 @@ def table_lines(survival: Survival, ranked: list[Outcome], width: int = 0) -> li
         table = _aligned(rows)
         lines += ["", *(_listed(rows) if width and max(map(len, table)) > width else table)]
     if harmless:
-        does = "case does" if harmless == 1 else "cases do"
-        lines += ["", f"{harmless} {does} no harm: at most what failed is restarted where it is."]
+        others = "In the other case" if harmless == 1 else f"In the other {harmless} cases"
+        nothing = f"{others} nothing" if harmful else "Nothing"
+        lines += ["", f"{nothing} has to move: at most what failed is restarted where it is."]
     if harmful:
         lines += ["", f"Worst: {_words(ranked[-1])}"]
     return lines

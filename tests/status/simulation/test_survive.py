@@ -115,6 +115,7 @@ def test_table_and_json() -> None:
     lines = table_lines(survival, ranked)
     assert lines[0] == "3 losses of one node and 1 failure of a resource: nothing is down in any of them."
     assert lines[2:4] == ["   case        moved", ">  loss of n1  web n1 -> n2"]
+    assert lines[5].startswith("In the other 3 cases nothing has to move")
     assert table_lines(survival, ranked, 80) == lines
     assert table_lines(survival, ranked, 20)[2:4] == ["> loss of n1", "    moved: web n1 -> n2"]
     data = json.loads(json.dumps(table_data(survival, ranked)))

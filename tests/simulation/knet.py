@@ -74,6 +74,10 @@ class Wire:
                 core.tick(self.now)
                 core.check_invariants()
             self.deliver()
+            for core in self.cores.values():
+                moment = self.now + core.short_step
+                while moment < self.now + TICK and core.insist(moment):
+                    moment += core.short_step
 
     def message(self, source: int, dest: int, size: int) -> bytes:
         head = (

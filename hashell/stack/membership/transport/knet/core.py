@@ -6,6 +6,9 @@ Every other node is a peer with up to eight links. Pings go over each link all t
 up, too long a silence takes it down. Data goes over the best link of a peer (passive), over all of them (active) or
 over each in turn (rr), in fragments that fit the smallest path MTU of the links in use.
 
+A link that is down carries nothing, and a ring that has no other one breaks. The timeout has room for two pings only,
+which any lossy network loses now and then. So a ping that gets no answer is sent again at once, several times.
+
     link     pong (3rd)     no pong for the timeout      data, after a first pong
     down     up, find MTU   -                            up at once
     up       measure        down, window forgotten       -
@@ -33,11 +36,11 @@ from hashell.stack.membership.transport.knet.frames import (
     decode,
     unpacked,
 )
-from hashell.stack.membership.transport.knet.link import Link, time_bytes
+from hashell.stack.membership.transport.knet.link import TRIES, Link, time_bytes
 from hashell.stack.membership.transport.knet.mtu import HEADERS
 from hashell.stack.membership.transport.knet.window import Window
 
-TICK = 0.2  #: seconds between two looks at all links
+TICK = 0.2  #: seconds between two looks at all links, at most
 RESYNC = 8191
 _TARGET = slice(9, 13)
 _EVERYBODY = bytes(4)
@@ -99,6 +102,9 @@ class KnetCore:
         """Adopt links and peers; links that stay as they are keep their state. Keys change by `keys`."""
         self.config = config
         self.me = config.node_id
+        self.step = min([TICK, *(link.ping_interval for link in config.links)])  #: seconds between calls of `tick`
+        #: and of `insist`: all tries fit into half a timeout
+        self.short_step = min([self.step, *(link.ping_timeout / 2 / TRIES for link in config.links)])
         self.compressor = Compressor(config.compression, config.compression_threshold, config.compression_level)
         self._me_bytes = config.node_id.to_bytes(4, "little")
         wanted = {(n, link.number): (link, a) for link in config.links for n, a in link.peers.items()}
@@ -265,21 +271,33 @@ class KnetCore:
     # ------------------------------------------------------------------ links
 
     def tick(self, now: float) -> None:
-        """To be called every `TICK` seconds or more often."""
+        """To be called every `step` seconds, and `insist` after it."""
         for peer in self.peers.values():
             for link in peer.links.values():
                 if now >= link.next_ping:
-                    link.note_ping(now)
-                    self._send(link, Ping(PING, self.me, link.number, time_bytes(now), self.seq, 1).encode())
+                    link.next_ping = now + link.config.ping_interval
+                    self._ping(link, now)
                 if link.connected:
                     self._watch(peer, link, now)
 
+    def insist(self, now: float) -> bool:
+        """Ask again where a link that is up owes an answer. True: to be called again after `short_step` seconds."""
+        links = (link for peer in self.peers.values() for link in peer.links.values())
+        owing = [link for link in links if link.connected and link.unanswered]
+        for link in owing:
+            if link.is_silent(now):  # another link has to take over before the token counts as lost
+                self._down(self.peers[link.node], link)
+            elif link.is_overdue(now):
+                self._ping(link, now)
+        return bool(owing)
+
+    def _ping(self, link: Link, now: float) -> None:
+        link.note_ping(now)
+        self._send(link, Ping(PING, self.me, link.number, time_bytes(now), self.seq, 1).encode())
+
     def _watch(self, peer: Peer, link: Link, now: float) -> None:
-        if now - link.last_pong > link.pong_timeout:
-            link.down()
-            self._log("info", f"link: host: {peer.node} link: {link.number} is down")
-            self._link_changed(link)
-            self._choose(peer)
+        if link.is_silent(now):
+            self._down(peer, link)
             return
         link.ease(now)
         path = link.path
@@ -305,6 +323,12 @@ class KnetCore:
         self._link_changed(link)
         self._choose(peer)
         self._search(link, now)
+
+    def _down(self, peer: Peer, link: Link) -> None:
+        link.down()
+        self._log("info", f"link: host: {peer.node} link: {link.number} is down")
+        self._link_changed(link)
+        self._choose(peer)
 
     def _choose(self, peer: Peer) -> None:
         """Which links carry data from now on."""

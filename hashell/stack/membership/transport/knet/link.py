@@ -14,6 +14,7 @@ _BACKOFF = 10
 _EASE = 0.2  #: seconds; libknet is seen to be at its configured timeout two seconds after a link came up
 _HISTORY = 100
 _SETTLED = 1.0
+TRIES = 10  #: pings in a row without an answer before a link is down
 
 
 def time_bytes(now: float) -> bytes:
@@ -34,6 +35,8 @@ class Link:
         "pong_seen",
         "last_pong",
         "next_ping",
+        "unanswered",
+        "asked_at",
         "backoff",
         "backoff_at",
         "path",
@@ -51,6 +54,8 @@ class Link:
         self.pong_seen = False
         self.last_pong = 0.0
         self.next_ping = 0.0
+        self.unanswered = 0  #: pings since the last pong
+        self.asked_at = 0.0  #: when the first of them was sent
         self.backoff = _BACKOFF
         self.backoff_at = 0.0
         self.path = PathMtu(6 if ":" in target[0] else 4, fixed=mtu)
@@ -61,10 +66,20 @@ class Link:
     def pong_timeout(self) -> float:
         return self.config.ping_timeout * self.backoff + 2 * self.counters.latency
 
+    def is_silent(self, now: float) -> bool:
+        """Whether it has not answered for too long, though it was asked again and again."""
+        return now - self.last_pong > self.pong_timeout and self.unanswered >= TRIES
+
+    def is_overdue(self, now: float) -> bool:
+        """Whether a pong should have come by now, and it is worth asking again."""
+        return 0 < self.unanswered < TRIES and now - self.asked_at > 2 * self.counters.latency
+
     def note_ping(self, now: float) -> None:
         self.counters.pings += 1
         self._history.append([now, 0.0])
-        self.next_ping = now + self.config.ping_interval
+        if not self.unanswered:
+            self.asked_at = now
+        self.unanswered += 1
 
     def note_pong(self, stamp: bytes, now: float) -> bool:
         """A pong with the time we sent. False for one that is too late or was never asked for."""
@@ -83,6 +98,7 @@ class Link:
             return False
         self.pong_seen = True
         self.last_pong = now
+        self.unanswered = 0
         seen = self.counters
         seen.samples = min(seen.samples + 1, self.config.ping_precision)
         seen.latency += (took - seen.latency) / seen.samples
@@ -100,6 +116,7 @@ class Link:
         self.connected = True
         self.counters.ups += 1
         self.last_pong = self.backoff_at = now
+        self.unanswered = 0
 
     def down(self) -> None:
         self.connected = False

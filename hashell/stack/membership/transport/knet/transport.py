@@ -12,7 +12,7 @@ from collections.abc import Callable
 from hashell.model.diagnostics import HashellError
 from hashell.stack.membership.totem.packets import MCAST
 from hashell.stack.membership.transport.knet.config import KnetConfig, LinkConfig
-from hashell.stack.membership.transport.knet.core import TICK, KnetCore, crypto_of
+from hashell.stack.membership.transport.knet.core import KnetCore, crypto_of
 from hashell.stack.membership.transport.knet.frames import KnetError
 from hashell.stack.membership.transport.knet.link import Link
 from hashell.stack.membership.transport.report import LinkReport
@@ -155,14 +155,20 @@ class KnetTransport:
     def _tick(self) -> None:
         assert self._loop is not None
         now = self._loop.time()
-        intervals = [link.ping_interval for link in self.core.config.links]
-        step = min([TICK, *intervals])
-        late = now - self._last_tick - step
+        late = now - self._last_tick - self.core.step
         if late > _LATE:
             self.core.pause(late)
         self._last_tick = now
         self.core.tick(now)
-        self._ticker = self._loop.call_later(step, self._tick)
+        self._ticker = self._loop.call_later(self.core.short_step, self._insist)
+
+    def _insist(self) -> None:
+        assert self._loop is not None
+        now, due = self._loop.time(), self._last_tick + self.core.step
+        if self.core.insist(now) and now + self.core.short_step < due:
+            self._ticker = self._loop.call_later(self.core.short_step, self._insist)
+        else:
+            self._ticker = self._loop.call_at(due, self._tick)
 
     def _changed(self, link: Link) -> None:
         # The core is in the middle of its work: whoever is told may want to send.

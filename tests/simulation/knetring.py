@@ -1,0 +1,87 @@
+"""A ring in virtual time whose packets go over knet, which may itself hold them back when it doubts a link."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+
+from hashell.stack.corosyncconf.timing import LEAST_PONG
+from hashell.stack.membership.core import RingConfig
+from hashell.stack.membership.effects import SendPacket
+from hashell.stack.membership.totem.config import TotemConfig
+from hashell.stack.membership.totem.packets import MCAST
+from hashell.stack.membership.transport.knet.core import KnetCore
+from hashell.stack.membership.transport.knet.link import Link
+from hashell.stack.membership.votequorum.arithmetic import VoteConfig
+from tests.simulation.knet import config
+from tests.simulation.network import RingNetwork
+
+_MEMBERS = (1, 2, 3)
+
+
+class KnetNetwork(RingNetwork):
+    """Three nodes with the corosync.conf of a new cluster that has this token timeout. They do not crash here."""
+
+    def __init__(self, seed: int, token_ms: int, links: int = 1) -> None:
+        super().__init__(seed, _MEMBERS, partial(_ring, token_ms))
+        self.cut: set[int] = set()  #: the numbers of the links on which nothing arrives
+        self.cores = {n: self._core(n, links, max(token_ms / 2, LEAST_PONG) / 1000) for n in _MEMBERS}
+        for n, core in self.cores.items():
+            self.at(self.random.random() * core.step, partial(self._tick, n))
+
+    @property
+    def downs(self) -> int:
+        """How often a link was taken for down."""
+        links = (link for core in self.cores.values() for peer in core.peers.values() for link in peer.links.values())
+        return sum(link.counters.downs for link in links)
+
+    def _core(self, node: int, links: int, timeout: float) -> KnetCore:
+        usual = config(node, len(_MEMBERS), links)
+        timed = tuple(replace(link, ping_interval=timeout / 2, ping_timeout=timeout) for link in usual.links)
+        transmit, deliver = partial(self._transmit, node), partial(self._deliver, node)
+        return KnetCore(replace(usual, links=timed), transmit, deliver, lambda *_: None, bytes)
+
+    def _running(self, node: int, action: Callable[[], None]) -> None:
+        """Do it now, or when the node runs again."""
+        thaw = self.hosts[node].frozen_until
+        if self.now < thaw:
+            self.when(thaw, partial(self._running, node, action))
+        else:
+            action()
+
+    def _later(self, node: int, delay: float, action: Callable[[], None]) -> None:
+        self.at(delay, partial(self._running, node, action))
+
+    def _tick(self, node: int) -> None:
+        core = self.cores[node]
+        core.tick(self.now)
+        self._later(node, core.step, partial(self._tick, node))
+        self._later(node, core.short_step, partial(self._insist, node, self.now + core.step))
+
+    def _insist(self, node: int, until: float) -> None:
+        core = self.cores[node]
+        if self.now < until and core.insist(self.now):
+            self._later(node, core.short_step, partial(self._insist, node, until))
+
+    def _send(self, source: int, effect: SendPacket) -> None:
+        if effect.dest != source:
+            self.cores[source].send(effect.dest, effect.data)
+        if effect.dest == source or (effect.dest == 0 and effect.data[3] != MCAST):
+            self.at(0.00005, self._arrival(source, source, effect.data))
+
+    def _transmit(self, source: int, link: Link, packet: bytes) -> bool:
+        def arrive() -> None:
+            self.cores[link.node].received(link.number, packet, (link.config.local, link.config.port), self.now)
+
+        if link.number not in self.cut and not self._lost(source, link.node):
+            self._later(link.node, self.random.uniform(*self.delay), arrive)
+        return True
+
+    def _deliver(self, target: int, data: bytes, address: str) -> None:
+        self.at(0.0, self._arrival(int(address.rpartition(".")[2]), target, data))
+
+
+def _ring(token_ms: int, node: int) -> RingConfig:
+    votes = VoteConfig(node, expected=len(_MEMBERS), node_count=len(_MEMBERS))
+    return RingConfig(TotemConfig.derive(node, _MEMBERS, token_ms, 0), votes)

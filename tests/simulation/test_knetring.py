@@ -1,0 +1,63 @@
+"""A ring over knet, in noise: knet must not break a ring that would have borne it.
+
+`HASHELL_SEEDS=n` plays each noise for n seconds, if that is longer than usual.
+"""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+
+from hashell.stack.corosyncconf.timing import CALM, SAFE
+from tests.simulation.knetring import KnetNetwork
+from tests.simulation.network import converged
+
+SECONDS = max(30, int(os.environ.get("HASHELL_SEEDS", "0")))
+
+pytestmark = pytest.mark.parametrize("token_ms", [CALM, SAFE])
+
+
+def calm(token_ms: int, links: int = 1, seed: int = 1) -> KnetNetwork:
+    """With leases, and for long enough that its links are judged as strictly as they ever are."""
+    network = KnetNetwork(seed, token_ms, links)
+    network.check = False
+    for n in network.members:
+        network.start(n)
+    assert network.run_until(lambda: converged(network), 20)
+    for n in network.members:
+        network.node(n).hasten(True)
+    network.run(3)
+    network.log.clear()
+    return network
+
+
+def said(network: KnetNetwork, words: str) -> list[str]:
+    return [f"{when:.3f} node {node}: {text}" for when, node, text in network.log if words in text]
+
+
+def test_nobody_is_left_out_when_a_fifth_of_all_packets_is_lost(token_ms: int) -> None:
+    network = calm(token_ms)
+    network.loss = 0.2
+    network.run(SECONDS)
+    assert not said(network, "left:")
+    assert network.downs <= SECONDS / 100
+
+
+def test_a_node_that_stalls_keeps_its_links_and_its_ring(token_ms: int) -> None:
+    network = calm(token_ms)
+    end = network.now + SECONDS
+    while network.now < end:
+        seconds = network.random.uniform(0.0, 0.4 * token_ms / 1000)
+        network.freeze(1, seconds)
+        network.run(seconds + network.random.uniform(0.05, 1.0))
+    assert not said(network, "forming new")
+
+
+def test_the_second_link_takes_over_before_the_token_is_lost(token_ms: int) -> None:
+    for seed in range(10):
+        network = calm(token_ms, links=2, seed=seed)
+        network.run(network.random.random())
+        network.cut.add(0)
+        network.run(2)
+        assert network.downs == 6 and not said(network, "forming new")

@@ -51,6 +51,7 @@ class RingNetwork:
         self.on_effect = on_effect or (lambda node_id, effect: None)
         self.hosts = {n: Host(n) for n in members}
         self.loss = 0.0
+        self.lossy: dict[int, float] = {}  #: by node, the part of its packets that gets lost instead of that
         self.delay = (0.0002, 0.001)
         self.cells = dict.fromkeys(members, 0)  #: nodes of one cell hear each other
         self.deaf: dict[tuple[int, int], None] = {}  #: (source, target) whose packets get lost: one way only
@@ -137,6 +138,7 @@ class RingNetwork:
         self.cells = dict.fromkeys(self.members, 0)
         self.deaf.clear()
         self.missed.clear()
+        self.lossy.clear()
         self.loss = self.twice = 0.0
 
     # ------------------------------------------------------------------- node
@@ -209,7 +211,7 @@ class RingNetwork:
     def _lost(self, source: int, target: int) -> bool:
         if self.cells[target] != self.cells[source] or (source, target) in self.deaf:
             return True
-        return self.random.random() < self.loss
+        return self.random.random() < self.lossy.get(source, self.loss)
 
     def _misses(self, source: int, target: int) -> bool:
         part = self.missed.get((source, target), 0.0) if self.missed else 0.0

@@ -304,3 +304,15 @@ def test_the_addresses_of_healthy_nodes_speak_on_while_another_comes_back(stall:
         for _ in range(1000):
             network.run(0.001)
             assert network.machines[speaker].speaks(), f"silent at {network.now:.3f}"
+
+
+@pytest.mark.parametrize("leases", [True, False])
+def test_a_ring_that_is_formed_anew_keeps_the_node_whose_packets_get_lost(leases: bool) -> None:
+    network = (with_leases if leases else formed)(flat((1, 2, 3), 300))
+    for turn in range(90):
+        network.lossy = {1 + turn % 3: 0.2}
+        for n in network.members:
+            node = network.node(n)
+            network.apply(n, node.call(node.totem.force_gather))
+        network.run(0.4)
+    assert not [text for _, _, text in network.log if "left:" in text]

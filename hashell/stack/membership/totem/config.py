@@ -16,6 +16,8 @@ _TRIES = 8  #: to pass the token on, before it counts as lost
 _COMMON_HOLD = 0.05
 _COMMON_JOIN = 0.03
 _JOINS = 2  #: within the patience, so that one may get lost
+_HURRIED_JOINS = 6  #: the same while it runs: a network that has lost the token loses joins as well
+_ALL_JOINS = 48  #: of all nodes together, as each has to read them all
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +51,12 @@ class TotemConfig:
     def patience(self) -> float:
         """What is left to silent nodes once most of the ring has answered."""
         return self.shorter_patience or patience(self.token * 1000, len(self.members)) / 1000
+
+    @property
+    def hurried_join(self) -> float:
+        """Between two joins of a node whose patience runs: so does that of the others, who may not have heard it."""
+        joins = max(_JOINS, min(_HURRIED_JOINS, _ALL_JOINS // len(self.members)))
+        return min(self.join, self.patience / joins)
 
     @property
     def silence(self) -> float:

@@ -97,14 +97,14 @@ class Totem(Recovery):
             if self.state is not State.GATHER:
                 # A network that loses one packet loses more, and a ring that breaks for it may leave a sound node out.
                 self._resend_token()
-                self._set("again")
+                self._set("commit" if self._races_patience() else "again")
         elif name == "hold":
             if self.state in (State.OPERATIONAL, State.RECOVERY):
                 self._resend_token()
         elif name == "join":
             if self.state in (State.GATHER, State.COMMIT):
                 self._send_join()
-                self._set("join")
+                self._set("hurried" if self.hurried else "join")
         elif name == "send_join":
             if self.state is State.GATHER:
                 self._send_join()
@@ -303,6 +303,7 @@ class Totem(Recovery):
         if 2 * here > len(self.memb_list) and 2 * len(self.consensus) > len(self.config.members):
             self.hurried = True
             self._set("patience")
+            self._set("hurried")
 
     def _commit_if_mine(self) -> None:
         if self.failed_to_recv:

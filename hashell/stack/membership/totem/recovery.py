@@ -55,7 +55,14 @@ class Recovery(Ordering):
         self.token_ring_id_seq = token.ring.seq
         self.state = State.COMMIT
         self._start_token_timers()
+        if self._races_patience():
+            self._set("commit")
         self.trc = self.pbl = self.cbl = 0
+
+    def _races_patience(self) -> bool:
+        """Whether our commit token is for a node that still gathers. If that has missed our joins, of which no more
+        come, it gives us up when its patience is over."""
+        return self.state is State.COMMIT and self.token_target != self.ring_id.rep
 
     def _fill_entry(self, token: CommitToken) -> None:
         self.new_memb_list = list(token.addr)

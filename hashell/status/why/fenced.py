@@ -48,8 +48,10 @@ def story_of(event: FencingEvent, records: Records | None) -> list[str]:
         loss = next((loss for loss in losses(lines, Names.of(cib)) if event.target in loss.nodes), None)
         up = loss.taken_over() if loss is not None else []
         away = {step.about: f"{step.about} on {step.who} after {loss.away(step.about):.1f} s" for step in up if loss}
-        said += [f"{name} was promoted on {target}" for name, target in promoted.items() if name not in away]
-        said += _services(gone, away)
+        done = event.state == "success"  # else the decision is all that there is: nothing has followed from it
+        was = "was" if done else "was then to be"
+        said += [f"{name} {was} promoted on {target}" for name, target in promoted.items() if name not in away]
+        said += _services(gone, away, "went to" if done else "had to wait for it, to start on")
     seconds = fencing_seconds(lines, event.target)
     if seconds is not None:
         said.append(f"from the request to its end it took {seconds:.1f} s")
@@ -94,13 +96,13 @@ def _decision(
     return None
 
 
-def _services(gone: dict[str, str], away: dict[str, str]) -> Iterator[str]:
+def _services(gone: dict[str, str], away: dict[str, str], went: str) -> Iterator[str]:
     """Where the services of the node went, and how long they were away where the logs tell that."""
     if away:
         yield f"its services were up again: {listed(list(away.values()))}"
     for target in dict.fromkeys(gone.values()):
         names = [name for name, place in gone.items() if place == target and name not in away]
         if names and target:
-            yield f"{listed(names)} went to {target}"
+            yield f"{listed(names)} {went} {target}"
         elif names:
             yield f"{listed(names)} ran there and had nowhere to go"

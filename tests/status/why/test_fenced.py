@@ -93,3 +93,9 @@ def test_without_records_the_fencer_s_memory_is_told() -> None:
 def test_what_the_fencing_itself_led_to_is_no_cause_of_it(records: Records) -> None:
     told = story_of(replace(FENCED, client="stonith_admin.7"), records)
     assert "somebody on" in told[0] and not any("had been seen" in line for line in told)
+
+
+@pytest.mark.parametrize("how", ["pending", "failed"])
+def test_nothing_has_gone_elsewhere_by_a_fencing_that_was_not_done(records: Records, how: str) -> None:
+    told = story_of(replace(FENCED, state=how), records)
+    assert "web had to wait for it, to start on n2" in told and "web went to n2" not in told

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
 from hashell.grammar.tree import CONTAINERS
-from hashell.model.parameters import parameters
+from hashell.model.parameters import agent_element, parameters
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -37,7 +37,8 @@ def _readdressed(cib: _Element, wanted: _Element, names: Collection[str]) -> Ite
 
 
 def _address(primitive: _Element) -> str:
-    return parameters(primitive).get("ip", "")
+    """Where it is served. That of a fence device is the address of a switch, which stays where it is."""
+    return "" if agent_element(primitive).get("class") == "stonith" else parameters(primitive).get("ip", "")
 
 
 def _services(cib: _Element, names: Collection[str], changed: Collection[str] = ()) -> Iterator[str]:
@@ -45,5 +46,8 @@ def _services(cib: _Element, names: Collection[str], changed: Collection[str] = 
     for top in cib.iterfind("configuration/resources/*"):
         inside = {each.get("id") for each in top.iter("primitive", *CONTAINERS)}
         if inside & set(names):
-            addresses = [address for each in top.iter("primitive") if (address := _address(each)) not in ("", *changed)]
+            hit = [each for each in top.iter("primitive") if each.get("id") in names]
+            # An address that goes alone takes no other one with it; a server is missed at all of them.
+            asked = hit if hit and all(map(_address, hit)) else top.iter("primitive")
+            addresses = [address for each in asked if (address := _address(each)) not in ("", *changed)]
             yield f"{top.get('id')} ({', '.join(addresses)})" if addresses else top.get("id", "")

@@ -102,3 +102,15 @@ def test_an_address_that_is_changed_answers_no_more() -> None:
     gone, paused = unserved(present.root, wanted.root, (), ("vip", "db"))
     assert gone == ["192.0.2.9 (vip has 192.0.2.8 instead)"] and paused == ["vip", "db"]
     assert unserved(present.root, wanted.root, ("vip",), ("vip",)) == (["vip (192.0.2.9)"], [])
+
+
+def test_only_addresses_that_go_are_told_and_never_that_of_a_power_switch() -> None:
+    names = ("first", "server", "second")
+    group = f'<group id="web">{"".join(map(primitive, names))}</group>'
+    device = '<primitive id="switch" class="stonith" type="fence_ipmilan"/>'
+    _, present = edited(cib(group + device), lambda cib: None)
+    for number, name in enumerate(("first", "second", "switch"), 1):
+        set_parameter(present, name, "ip", f"192.0.2.{number}")
+    root = present.root
+    assert unserved(root, root, ["second"], ["second", "switch"]) == (["web (192.0.2.2)"], ["switch"])
+    assert unserved(root, root, names[1:], names[1:]) == (["web (192.0.2.1, 192.0.2.2)"], [])

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Protocol
 
 from hashell.authoring.typed import words_of
-from hashell.grammar.agents import Parameter
+from hashell.grammar.agents import Parameter, is_for_the_fencer
 from hashell.grammar.builtinattributes import rule_faults
 from hashell.grammar.lines import LogicalLine, Word, logical_lines
 from hashell.grammar.tree import CHILD_REF, KEYWORDS, PROPERTY_LIKE
@@ -182,6 +182,7 @@ class Marks:
                 and equals
                 and name != "description"
                 and name[:1] not in "$@"
+                and not (words[2].text.startswith("stonith:") and is_for_the_fencer(name))
                 and (name.replace("-", "_") not in parameters and name not in parameters)
             ):
                 near = difflib.get_close_matches(name, parameters, 1)

@@ -2,11 +2,23 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
 from typing import Protocol
 
 from hashell.lightclass import dataclass, field
 from hashell.model import misspelt
+
+_FENCE_ONLY = frozenset({
+    "stonith-timeout", "priority", "provides", "pcmk_host_argument", "pcmk_host_map", "pcmk_host_list",
+    "pcmk_host_check", "pcmk_delay_max", "pcmk_delay_base", "pcmk_action_limit",
+})  # fmt: skip
+_FENCE_PATTERN = re.compile(r"pcmk_\w+_(action|timeout|retries)\Z")
+
+
+def is_for_the_fencer(name: str) -> bool:
+    """Whether every fence device has a parameter, whatever its agent says."""
+    return name in _FENCE_ONLY or _FENCE_PATTERN.match(name) is not None
 
 
 @dataclass(frozen=True)

@@ -7,12 +7,11 @@ Errors can be overridden with `commit force`, except fatal ones; warnings never 
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator, Mapping
 
 from lxml import etree
 
-from hashell.grammar.agents import AgentInfo, Parameter, package_of
+from hashell.grammar.agents import AgentInfo, Parameter, is_for_the_fencer, package_of
 from hashell.grammar.builtinattributes import rule_faults
 from hashell.grammar.checkaddresses import borrowed, mismasked, outside, unbrought, unconnected
 from hashell.grammar.checkclones import doubled
@@ -51,11 +50,6 @@ _GROUP_META = META_ATTRIBUTES - {
     "notify",
     "promotable",
 }
-_FENCE_ONLY = frozenset({
-    "stonith-timeout", "priority", "provides", "pcmk_host_argument", "pcmk_host_map", "pcmk_host_list",
-    "pcmk_host_check", "pcmk_delay_max", "pcmk_delay_base", "pcmk_action_limit",
-})  # fmt: skip
-_FENCE_PATTERN = re.compile(r"pcmk_\w+_(action|timeout|retries)\Z")
 _WITH_PARAMETERS = ("instance_attributes", "nvpair")
 _EXEMPT = ("action", "port", "plug", "method")
 #: Set by the cluster itself, or known to older versions.
@@ -220,7 +214,7 @@ def _parameters(element: Element, source: Element, info: AgentInfo) -> Iterator[
         name = pair.get("name", "")
         if not name or name in info.parameters:
             continue
-        if source.get("class") == "stonith" and (name in _FENCE_ONLY or _FENCE_PATTERN.match(name)):
+        if source.get("class") == "stonith" and is_for_the_fencer(name):
             continue
         # Fence agents differ from release to release: what was recorded of one that is not here holds nobody up.
         yield (_warning if info.recorded and source.get("class") == "stonith" else _error)(

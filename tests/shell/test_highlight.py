@@ -199,3 +199,15 @@ def test_the_toolbar_fits_and_keeps_what_matters() -> None:
     assert "DC node1" in "".join(piece for _, piece in toolbar(seen, 3, "", 200))
     assert "node2 may be serving" in [text for _, text in toolbar(replace(seen, unseen="node2"), 3, "", 80)]
     assert len("".join(p for _, p in toolbar(seen, 3, "x" * 300, 80))) == 80
+
+
+def test_what_the_fencer_reads_of_every_device_is_not_marked(
+    knowledge: Knowledge, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(knowledge, "parameters", lambda agent: {})
+    device = "primitive f stonith:fence_embedded pcmk_host_list=n1 pcmk_off_timeout=9s "
+    assert fault(knowledge, "configure", device) is None
+    assert fault(knowledge, "configure", f"{device}plog=1 ") == (
+        "plog=1",
+        "stonith:fence_embedded has no parameter plog",
+    )

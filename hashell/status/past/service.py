@@ -62,7 +62,7 @@ class Service:
         inputs = self._past.records.inputs()
         states = [_state(inputs, end) for end in asked["ends"]]
         if states[0] is None or states[1] is None:
-            yield "Nothing of that time is kept on the nodes: the cluster had not decided anything yet."
+            yield "No decision of that time is in the records that could be read: the node that was DC then keeps them."
         else:
             yield from compared(states[0], states[1])
 

@@ -202,11 +202,13 @@ class ClusterActions(MonitorBase):
         began = time.time()
         try:
             with self.suspend():
-                subprocess.run(words, env=environment)
+                failed = subprocess.run(words, env=environment).returncode != 0
         except SuspendNotSupported:
             self.warn(f"an editor needs a terminal: hashell {command}")
         else:
-            self.view.note(command, began)
+            self.view.note(command, began, failed=failed)
+            if failed:  # what it said is behind the board by now
+                self.warn(f"`{told(command)}` failed; in a shell it tells why. Key e edits without an editor")
         self.feeds[self.current].look_again()
 
     # -- resources ----------------------------------------------------------------------------------------------

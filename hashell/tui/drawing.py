@@ -63,6 +63,14 @@ class DrawingActions(ViewActions):
         if self.may_change():
             self._open("edit")
 
+    def do_proposed(self, command: str) -> None:
+        """What is to be edited gets its form: a host may have no editor, and a browser has no terminal for one."""
+        match command.split():
+            case ["configure", "edit", name]:
+                self._open("edit", name.partition(":")[0])
+            case _:
+                super().do_proposed(command)
+
     def action_add(self) -> None:
         if self.may_change():
             self._open("add")

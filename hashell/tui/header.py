@@ -70,10 +70,24 @@ def draft_words(view: ClusterView) -> str:
     return f"DRAFT {view.drafted} changed" if view.drafted else ""
 
 
-def append_draft(line: Text, view: ClusterView, styles: Mapping[str, Style]) -> None:
-    """Put the same at the end of a line, so that it is seen."""
-    if words := draft_words(view):
-        line.append("   ").append(f" {words} ", styles.get("mark", Style()) + Style(reverse=True))
+def heading_text(
+    view: ClusterView, pieces: Sequence[Piece], width: int, styles: Mapping[str, Style], *, draft: bool = True
+) -> Text:
+    """What stands on top of a view other than the board: its own words, what is urgent of the cluster, and the draft.
+
+    What is urgent comes before the first of the pieces that has rank 0.
+    """
+    cib = view.live.cib
+    urgent = marks_of(view.live.board) if cib is not None else []
+    if view.trouble:
+        urgent.insert(0, Piece(" CLUSTER STALE " if cib is not None else " CONNECTING ", "loud"))
+    elif view.is_followed and cib is not None and cib.get("have-quorum") == "0" and not view.live.board.unseen:
+        urgent.insert(0, Piece(" NO QUORUM ", "loud"))
+    if draft and view.drafted:
+        urgent.append(Piece(f" {draft_words(view)} ", "marked"))
+    at = next((number for number, piece in enumerate(pieces) if not piece.rank), len(pieces))
+    more = {"title": Style(bold=True), "marked": styles.get("mark", Style()) + Style(reverse=True)}
+    return Text("\n").join(_wrapped(_kept([*pieces[:at], *urgent, *pieces[at:]], width), width, {**styles, **more}))
 
 
 def _state(view: ClusterView) -> list[Piece]:
@@ -138,15 +152,19 @@ def _marks(view: ClusterView, age: float, now: float) -> tuple[list[Piece], list
 
 def _fitted(pieces: Sequence[Piece], width: int, styles: dict[str, Style]) -> Text:
     """One line, without what matters least where the width is not enough for all."""
+    line = Text(_GAP).join(Text(p.text, styles.get(p.word, Style())) for p in _kept(pieces, width))
+    line.truncate(max(width, 0), overflow="ellipsis")
+    return line
+
+
+def _kept(pieces: Sequence[Piece], width: int) -> list[Piece]:
     left = list(pieces)
     while len(left) > 1 and sum(cell_len(p.text) + len(_GAP) for p in left) - len(_GAP) > width:
         least = max(left, key=lambda piece: piece.rank)
         if not least.rank:
             break
         left.remove(least)
-    line = Text(_GAP).join(Text(p.text, styles.get(p.word, Style())) for p in left)
-    line.truncate(max(width, 0), overflow="ellipsis")
-    return line
+    return left
 
 
 def _wrapped(pieces: Iterable[Piece], width: int, styles: dict[str, Style]) -> list[Text]:

@@ -74,9 +74,13 @@ class ViewActions(ClusterActions):
 
         def chosen(command: str | None) -> None:
             if command:
-                self.ask_and_run(command)
+                self.do_proposed(command)
 
         self.push_screen(StoryView(story, self.can_change, work if view.is_present else None), chosen)
+
+    def do_proposed(self, command: str) -> None:
+        """What a story says would help."""
+        self.ask_and_run(command)
 
     def _story_of(self, view: ClusterView, row: Row, node: str, tab: str) -> Callable[[], Story]:
         """The work of telling the story of a row as things are now; node: that of the column under the cursor."""

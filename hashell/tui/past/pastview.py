@@ -22,7 +22,7 @@ from hashell.status.board.notices import count_of
 from hashell.status.history.liverecords import PERIOD
 from hashell.status.past.moments import Kind, Moment, age, one_line
 from hashell.tui.grid import Grid, Row
-from hashell.tui.header import append_draft, footer_text
+from hashell.tui.header import Piece, footer_text, heading_text
 from hashell.tui.keys import Command
 from hashell.tui.pages import Page
 from hashell.tui.past.choosing import Choice, items, parts_of
@@ -58,6 +58,7 @@ class PastView(Screen[None]):
 
     DEFAULT_CSS = """
     PastView > #past-header, PastView > #past-keys { height: 1; padding: 0 1; background: $panel; }
+    PastView > #past-header { height: auto; }
     PastView > #past-state { height: 1; padding: 0 1; }
     PastView > #past-keys { link-style: none; link-style-hover: bold; }
     PastView > VerticalScroll { height: 1fr; border-top: solid $panel; padding: 0 1; display: none; }
@@ -108,7 +109,7 @@ class PastView(Screen[None]):
 
     def _follow(self) -> None:
         """Draw anew after each look at the cluster, and once a minute for the ages."""
-        mark = self._view.live.when, self._historian.whole, int(time.time() // 60)
+        mark = self._view.live.when, self._view.trouble, self._historian.whole, int(time.time() // 60)
         if mark != self._drawn:
             self._drawn = mark
             self.draw()
@@ -152,16 +153,12 @@ class PastView(Screen[None]):
         return [Row(_OLDER, (("older", "head"), ("", ""), ("", ""), (text, "mark")), _OLDER)]
 
     def _header(self) -> Text:
-        line = Text(no_wrap=True, overflow="ellipsis")
-        line.append(self._view.live.board.cluster_name or self._view.watched.name, Style(bold=True))
-        line.append("   history   ")
+        name = self._view.live.board.cluster_name or self._view.watched.name
+        time_shown = Piece(f"since {stamp(self._start)}" if self._start else "all that there is", rank=3)
         if self._marked is not None:
-            text = f" ◆ {stamp(self._marked.when)}: d on another moment compares "
-            line.append(text, self._styles.get("mark", Style()) + Style(reverse=True))
-        else:
-            line.append(f"since {stamp(self._start)}" if self._start else "all that there is")
-        append_draft(line, self._view, self._styles)
-        return line
+            time_shown = Piece(f" ◆ {stamp(self._marked.when)}: d on another moment compares ", "marked")
+        pieces = [Piece(name, "title", 2), Piece("history", rank=1), time_shown]
+        return heading_text(self._view, pieces, self.app.size.width - 2, self._styles)
 
     def _state(self) -> Text:
         """What is shown of it, what is still being read, and what is missing."""

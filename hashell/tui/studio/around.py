@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from lxml import etree
 
@@ -10,15 +10,19 @@ from hashell.authoring.draft.outline import Entry
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.sentences.links import links_in, sentences_in
 from hashell.model.ids import base_name
-from hashell.status.board.views import Board
+from hashell.status.board.views import Board, ResourceView
 from hashell.status.fencedevices import fencing_of_nodes
 from hashell.tui.studio.fencingpage import summary
 
+_NOBODY_KNOWS = "nobody knows whether that still runs"
+_LOST = f"lost on {{}}; {_NOBODY_KNOWS}"
 
-def around(entry: Entry, config: Configuration, board: Board) -> list[str]:
-    """Headings with indented lines. config: as it is in the draft."""
+
+def around(entry: Entry, config: Configuration, board: Board, *, stale: bool = False) -> list[str]:
+    """Headings with indented lines. config: as it is in the draft. stale: the cluster does not answer."""
     lines: list[str] = []
-    for title, said in (("Now", now_of(entry, board)), ("Rules", rules_about(entry.id, config))):
+    now = "When the cluster last answered" if stale else "Now"
+    for title, said in ((now, now_of(entry, board)), ("Rules", rules_about(entry.id, config))):
         found = [f"  {line}" for line in said]
         lines += ["", title, *found] if found else []
     return lines
@@ -30,11 +34,39 @@ def now_of(entry: Entry, board: Board) -> Iterator[str]:
     if node is not None:
         inside = [r.id for r in board.resources if r.kind == "primitive" and node.name in r.nodes]
         yield f"{node.state}{', the DC' if node.dc else ''}"
-        yield f"runs {', '.join(dict.fromkeys(map(base_name, inside)))}" if inside else "runs nothing"
-    elif entry.mark != "+" and any(base_name(resource.id) == entry.id for resource in board.resources):
-        places = board.places(entry.id)
-        named = ", ".join(f"{name} (promoted)" if promoted else name for name, promoted in places.items())
-        yield f"runs on {named}" if places else "does not run"
+        names = ", ".join(dict.fromkeys(map(base_name, inside)))
+        yield f"had {names}; {_NOBODY_KNOWS}" if node.lost and names else f"runs {names or 'nothing'}"
+    elif entry.mark != "+":
+        parts = next((board.parts(view) for view in board.resources if base_name(view.id) == entry.id), set())
+        yield from _states([view for view in board.resources if base_name(view.id) in parts])
+
+
+def _states(views: Sequence[ResourceView]) -> Iterator[str]:
+    """Where these are in which state, and what of them is nowhere."""
+    places: dict[str, dict[str, bool]] = {}
+    leaves = [view for view in views if view.kind == "primitive"]
+    for view in leaves:
+        for node in (*view.nodes, *view.left):
+            there = places.setdefault(_LOST if node in view.left else _words(view), {})
+            there[node] = there.get(node, False) or view.role == "Promoted"
+    for words, nodes in places.items():
+        yield words.format(", ".join(f"{name} (promoted)" if led else name for name, led in nodes.items()))
+    active = {base_name(view.id) for view in leaves if view.nodes}
+    absent = [*dict.fromkeys(base_name(view.id) for view in leaves if base_name(view.id) not in active)]
+    if views and (absent or not places):
+        words = "nobody knows whether it runs" if any(view.state == "Unknown" for view in views) else "does not run"
+        yield f"{words}: {', '.join(absent)}" if places else words
+
+
+def _words(view: ResourceView) -> str:
+    """How it is on its nodes, which take the place of {}."""
+    if view.lost:
+        return _LOST
+    if view.failed or view.blocked:
+        return "FAILED on {}"
+    if view.maintenance:
+        return "ran on {} before its maintenance"
+    return "runs on {}" if view.serves else f"{view.role.lower()} on {{}}"
 
 
 def rules_about(name: str, config: Configuration) -> list[str]:

@@ -22,9 +22,10 @@ from hashell.authoring.knowledge import Knowledge
 from hashell.client.cibcommands import partly_seen
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import HashellError
+from hashell.status.board.problems import some
 from hashell.status.ring.lease import silent_now
 from hashell.status.simulation.forecast import Forecast
-from hashell.tui.header import append_draft, footer_text
+from hashell.tui.header import Piece, footer_text, heading_text
 from hashell.tui.keyline import key_text
 from hashell.tui.prose import prose
 from hashell.tui.studio.around import around, fencing_now
@@ -61,7 +62,7 @@ class StudioBase(Screen[None]):
     #studio-header, #studio-findings, #studio-plan, #studio-about, #studio-keys, #studio-title {
         text-wrap: nowrap; text-overflow: ellipsis;
     }
-    #studio-header { height: 1; padding: 0 1; background: $panel; }
+    #studio-header { height: auto; padding: 0 1; background: $panel; }
     #studio-body { height: 1fr; }
     #studio-tree { width: 1fr; min-width: 30; max-width: 60; }
     #studio-work { width: 2fr; padding: 0 1; border-left: solid $panel; }
@@ -88,6 +89,7 @@ class StudioBase(Screen[None]):
         self._typed: object = None  #: stands for what was typed last
         self._ahead: etree._Element | None = None  #: the CIB of which the future is asked for
         self._followed: etree._Element | None = None
+        self._drawn = 0.0, False  #: the look at the cluster that is shown, and whether it was stale
 
     def compose(self) -> ComposeResult:
         yield Static(id="studio-header", markup=False)
@@ -213,6 +215,8 @@ class StudioBase(Screen[None]):
             self._followed = cib
             await self.desk.follow(cib)
             self.came()
+        elif (self.view.live.when, bool(self.view.trouble)) != self._drawn:
+            self.draw()
         self.write("header", self._header())
 
     def _learned(self, asked: bool) -> None:
@@ -234,7 +238,7 @@ class StudioBase(Screen[None]):
         if self._written.get(part) != text:
             self._written[part] = text
             for line in self.query(f"#studio-{part}").results(Static):
-                line.update(text, layout=part in ("findings", "text", "keys"))  # the others have one line
+                line.update(text, layout=part in ("header", "findings", "text", "keys"))  # the others have one line
 
     def draw(self) -> None:
         if not self.query(ConfigurationTree):
@@ -242,6 +246,7 @@ class StudioBase(Screen[None]):
         if not len(self.desk.picture.config.root):
             self.write("title", "reading the configuration …")
             return
+        self._drawn = self.view.live.when, bool(self.view.trouble)
         self.outline.fill(self.desk.picture.entries, self.title_of)
         self.write("header", self._header())
         self.write("keys", self._keys())
@@ -251,30 +256,23 @@ class StudioBase(Screen[None]):
 
     def title_of(self, entry: Entry) -> str:
         """How an object is called in the tree; of a node also that it is lost."""
-        return f"{entry.title}  OFFLINE" if entry.title in self._lost() else entry.title
+        state = self._lost().get(entry.title)
+        return f"{entry.title}  {state.upper()}" if state else entry.title
 
-    def _lost(self) -> list[str]:
-        """The nodes that are not there, as the board knows them."""
-        return [node.name for node in self.view.live.board.nodes if node.state in ("offline", "UNCLEAN")]
+    def _lost(self) -> dict[str, str]:
+        """The nodes that are not there, and how, as the board knows them."""
+        return {node.name: node.state for node in self.view.live.board.nodes if node.state in ("offline", "UNCLEAN")}
 
     def _header(self) -> Text:
-        line = Text(no_wrap=True, overflow="ellipsis")
-        line.append(self.view.shown.board.cluster_name or self.view.watched.name, Style(bold=True))
-        line.append("   configuration")
-        if self.can_edit and self.view.is_followed:
-            state = " NO QUORUM " if self._is_alone() else ""
-            if self.view.trouble:  # it is the board behind that is old, not the draft
-                state = " CLUSTER STALE " if self.view.live.cib is not None else " CONNECTING "
-            line.append("   " if state else "").append(state, self.styles_by_word.get("loud", Style()))
-        if self.can_edit:
-            append_draft(line, self.view, self.styles_by_word)
-        if lost := self._lost():
-            line.append("   ").append(f"{' '.join(lost)} offline", self.styles_by_word.get("bad", Style()))
+        name, lost = self.view.shown.board.cluster_name or self.view.watched.name, self._lost()
+        pieces = [Piece(name, "title", 3), Piece("configuration", rank=2)]
         if trouble := self.desk.trouble or self._overtaken():
-            line.append("   ").append(trouble, self.styles_by_word.get("bad", Style()))
+            pieces.append(Piece(trouble, "bad"))
+        for state in dict.fromkeys(lost.values()):
+            pieces.append(Piece(f"{some([node for node in lost if lost[node] == state])} {state}", "bad"))
         if not self.can_edit:
-            line.append("   read-only", self.styles_by_word.get("dim", Style()))
-        return line
+            pieces.append(Piece("read-only", "dim"))
+        return heading_text(self.view, pieces, self.app.size.width - 2, self.styles_by_word, draft=self.can_edit)
 
     def _overtaken(self) -> str:
         """That others have changed what is being edited, in a few words."""
@@ -285,10 +283,6 @@ class StudioBase(Screen[None]):
         if now == lines_of(self.written, self.edited):
             return ""
         return f"somebody else has {'changed' if now else 'deleted'} {self.edited}"
-
-    def _is_alone(self) -> bool:
-        cib = self.view.live.cib
-        return cib is not None and cib.get("have-quorum") == "0"  # access rules may hide it
 
     def _keys(self) -> Text:
         if self.editor is not None:
@@ -323,7 +317,7 @@ class StudioBase(Screen[None]):
         if entry is not None:
             title = "  ".join(filter(None, (entry.title, _MARKS.get(entry.mark, ""), entry.about)))
             text = self._difference(entry) if entry.mark == "~" else self._coloured(entry)
-            more = around(entry, self.desk.picture.config, self.view.live.board)
+            more = around(entry, self.desk.picture.config, self.view.live.board, stale=bool(self.view.trouble))
             text = Text("\n").join([text, *prose(more, self.query_one("#studio-text").size.width)])
         self.write("title", title)
         self.write("text", text)

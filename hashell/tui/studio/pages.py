@@ -8,31 +8,25 @@ from lxml import etree
 from textual.app import ComposeResult
 from textual.binding import Binding
 from textual.screen import Screen
-from textual.widgets import Static
 
 from hashell.grammar.configuration import Configuration
+from hashell.tui.heading import Heading
 from hashell.tui.studio.fencingpage import Ask, FencingPage
 from hashell.tui.studio.graphview import GraphView
-
-_TITLE = "{name} > .title {{ height: 1; padding: 0 1; background: $panel; text-style: bold; }}"
-
-
-def _titled(title: str, draft: str) -> str:
-    return f"{title}   {draft}" if draft else title
+from hashell.tui.view import ClusterView
 
 
 class GraphScreen(Screen[str]):
-    """Ends with the id of what is to be opened, or ''. wanted: what to begin with. draft: what it shows, if that."""
+    """Ends with the id of what is to be opened, or ''. wanted: what to begin with."""
 
-    DEFAULT_CSS = _TITLE.format(name="GraphScreen")
     BINDINGS: ClassVar = [Binding("escape,q,G", "leave", "Back")]
 
-    def __init__(self, config: Configuration, wanted: str = "", draft: str = "") -> None:
+    def __init__(self, view: ClusterView, config: Configuration, wanted: str = "") -> None:
         super().__init__()
-        self._config, self._wanted, self._title = config, wanted, _titled("What hangs on what", draft)
+        self._view, self._config, self._wanted = view, config, wanted
 
     def compose(self) -> ComposeResult:
-        yield Static(self._title, classes="title", markup=False)
+        yield Heading(self._view, "What hangs on what")
         yield GraphView(self._config, self._wanted)
 
     def on_graph_view_chosen(self, event: GraphView.Chosen) -> None:
@@ -45,15 +39,14 @@ class GraphScreen(Screen[str]):
 class FencingScreen(Screen[FencingPage.Chosen | FencingPage.Wanted | None]):
     """Ends with what is to be opened or added, if anything."""
 
-    DEFAULT_CSS = _TITLE.format(name="FencingScreen")
     BINDINGS: ClassVar = [Binding("escape,q,F", "leave", "Back")]
 
-    def __init__(self, cib: etree._Element, ask: Ask | None, draft: str = "") -> None:
+    def __init__(self, view: ClusterView, cib: etree._Element, ask: Ask | None) -> None:
         super().__init__()
-        self._cib, self._ask, self._title = cib, ask, _titled("What fences each node", draft)
+        self._view, self._cib, self._ask = view, cib, ask
 
     def compose(self) -> ComposeResult:
-        yield Static(self._title, classes="title", markup=False)
+        yield Heading(self._view, "What fences each node")
         yield FencingPage(self._cib, self._ask)
 
     def on_fencing_page_chosen(self, event: FencingPage.Chosen) -> None:

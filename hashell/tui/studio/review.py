@@ -29,6 +29,7 @@ from hashell.status.fencingreasons import LossWatch
 from hashell.status.ring.lease import silent_now
 from hashell.status.simulation.forecast import Forecast
 from hashell.tui.dialogs import Confirm
+from hashell.tui.heading import Heading
 from hashell.tui.keyline import KeyLine
 from hashell.tui.pages import Page
 from hashell.tui.studio.desk import Desk
@@ -36,7 +37,7 @@ from hashell.tui.studio.engine import PARTLY, Engine
 from hashell.tui.studio.filebox import saved
 from hashell.tui.studio.keys import here
 from hashell.tui.studio.overlapbox import OverlapBox
-from hashell.tui.studio.reviewtext import KEYS_THERE, review_text
+from hashell.tui.studio.reviewtext import KEYS_THERE, put_off, review_text
 from hashell.tui.studio.settling import new_problems, settled
 from hashell.tui.typeahead import Asking
 from hashell.tui.view import ClusterView
@@ -71,7 +72,6 @@ class Review(Asking, Screen[None]):
     """
 
     DEFAULT_CSS = """
-    Review #review-title { height: 1; padding: 0 1; background: $panel; text-style: bold; }
     Review VerticalScroll { height: 1fr; padding: 0 1; }
     Review #review-state { height: auto; max-height: 8; padding: 0 1; }
     """
@@ -101,7 +101,7 @@ class Review(Asking, Screen[None]):
         self._keys = _KEYS.format(f"Save {self._file.name}" if self._file else "Commit")
 
     def compose(self) -> ComposeResult:
-        yield Static(id="review-title", markup=False)
+        yield Heading(self._view, "Review", draft=False, id="review-title")
         with VerticalScroll():
             yield Static(id="review-text", markup=False)
         yield Static(id="review-state", markup=False)
@@ -143,7 +143,7 @@ class Review(Asking, Screen[None]):
         draft, before = self._desk.picture.config, self._desk.picture.original.root
         seen = draft.root
         self._seen = seen
-        self._write("title", f"Review   {self._desk.picture.changed} changed")
+        self._call(f"Review   {self._desk.picture.changed} changed")
         known = self._known[1] if self._known[0] is seen else None
         if isinstance(self._usual, LiveSource) and partly_seen(before):
             known = PARTLY
@@ -151,13 +151,15 @@ class Review(Asking, Screen[None]):
             silent = await silent_now(self._place(), seen)
             async with self._asking:
                 known = await self._engine.forecast(seen, silent, before)
+        later = await asyncio.to_thread(put_off, seen)
         if self._busy or not self._is_shown(seen):  # it is being committed as it was shown, or is another one by now
             return
         self._findings, self._shown = findings, seen
         alone = isinstance(self._usual, LiveSource) and before.get("have-quorum") == "0"
         place = self._place()
         cut = what_is_cut(known, before, place, address_of()) if isinstance(place, LiveSource) else ""
-        self._write("text", review_text(before, draft, known, findings, lines, self._styles, alone=alone, cut=cut))
+        text = review_text(before, draft, known, findings, lines, self._styles, alone=alone, cut=cut, later=later)
+        self._write("text", text)
         if self._forecast is None:
             self._say(self._news, "warn")
             self._news = ""
@@ -182,6 +184,10 @@ class Review(Asking, Screen[None]):
         """Fill a part of the screen; it is not there any more when an answer comes after it was left."""
         for each in self.query(f"#review-{part}").results(Static):
             each.update(text)
+
+    def _call(self, title: str) -> None:
+        for heading in self.query(Heading):
+            heading.tell(title)
 
     def _offer(self, keys: str) -> None:
         """Say what keys do now."""
@@ -257,7 +263,7 @@ class Review(Asking, Screen[None]):
             work = partial(Draft.commit, force=force, shown=shown)
             notes = await self._by_any_node(lambda: self._desk.do(work))
             self._committed = True
-            self._write("title", "Saved" if self._file else "Committed")
+            self._call("Saved" if self._file else "Committed")
             self._say("" if self._file else _FOLLOWED.format("deciding"))
             if self._back is None:
                 self._offer(_DONE_KEYS)
@@ -343,6 +349,7 @@ class Review(Asking, Screen[None]):
             self.run_worker(self._go_on(before, notes), group="look")
         elif back is not None:
             self._say("It is done.")
+            self.run_worker(self._go_on(before, notes), group="look")  # whoever keeps it relies on that
         else:
             done = [saved(self._file.absolute())] if self._file else ["done", *notes]
             self.notify("\n".join(done), markup=False)

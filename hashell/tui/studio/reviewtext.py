@@ -12,6 +12,9 @@ from hashell.authoring.draft.draft import Finding
 from hashell.authoring.draft.vain import cannot_start
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.roles import promotable
+from hashell.model.diagnostics import HashellError
+from hashell.model.ids import base_name
+from hashell.status.board.build import build_board
 from hashell.status.simulation.effects import listed
 from hashell.status.simulation.forecast import Forecast
 from hashell.status.simulation.served import unserved
@@ -21,6 +24,8 @@ from hashell.tui.studio.keys import here
 _ALONE = "There is no quorum here. The change may be lost, or replace what others do in the other part of the cluster."
 
 _CUT = "The change is taken back unless you then say that you are still there."
+
+_LEAVING_ALONE = ("maintenance-mode", "maintenance", "is-managed")
 
 KEYS_THERE = "These are keys of the configuration: Esc leads there."
 
@@ -35,16 +40,19 @@ def review_text(
     *,
     alone: bool = False,
     cut: str = "",
+    later: str = "",
 ) -> Text:
     """before: the CIB as it is without the draft. alone: this part of the cluster has no quorum.
 
-    cut: what the reader may lose of his own way in.
+    cut: what the reader may lose of his own way in. later: what `put_off` says.
     """
     text, vain = Text(), cannot_start(findings, draft)
     if alone:
         text.append(f"{_ALONE}\n\n", styles.get("bad", Style()))
     if cut:
         text.append(f"{cut[:1].upper()}{cut[1:]}. {_CUT}\n\n", styles.get("warn", Style()))
+    if later:
+        text.append(f"{later}\n\n", styles.get("warn", Style()))
     if forecast.waiting:
         what = "Waiting for quorum" if alone else "Waiting, with this change or without"
         text.append(f"{what}: {listed(list(forecast.waiting))}\n\n")
@@ -52,6 +60,22 @@ def review_text(
         text.append(f"{title}\n", Style(bold=True)).append(part).append("\n")
     text.append("What is different\n", Style(bold=True))
     return text.append(difference_text(difference, dict(styles)))
+
+
+def put_off(wanted: etree._Element) -> str:
+    """That a plan leaves out what the cluster leaves alone: what is changed or deleted there is hit later."""
+    if not any(pair.get("name") in _LEAVING_ALONE for pair in wanted.iter("nvpair")):
+        return ""
+    try:
+        board = build_board(wanted)
+    except HashellError:
+        return ""  # then there is no plan either, and that is told
+    later = "What this change stops, moves or restarts there happens when that ends, and is not told below."
+    if board.maintenance:
+        return f"The cluster is in maintenance. {later}"
+    alone = board.highest(lambda view: view.maintenance or not view.managed)
+    names = list(dict.fromkeys(base_name(view.id) for view in alone))
+    return f"The cluster leaves {listed(names)} alone. {later}" if names else ""
 
 
 def _parts(

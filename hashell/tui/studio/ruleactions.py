@@ -19,7 +19,6 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.parser import CrmParser
 from hashell.grammar.sentences.links import sentences_in
 from hashell.model.agentmeta import agent_name
-from hashell.tui.header import draft_words
 from hashell.tui.studio.addbox import AddBox, agents_of
 from hashell.tui.studio.base import StudioBase
 from hashell.tui.studio.editing import Editor
@@ -120,7 +119,7 @@ class RuleActions(StudioBase):
 
         entry = self.outline.entry
         wanted = entry.id if entry is not None else ""
-        self.app.push_screen(GraphScreen(self.desk.picture.config, wanted, draft_words(self.view)), chosen)
+        self.app.push_screen(GraphScreen(self.view, self.desk.picture.config, wanted), chosen)
 
     def action_fencing(self) -> None:
         def chosen(found: FencingPage.Chosen | FencingPage.Wanted | None) -> None:
@@ -135,7 +134,7 @@ class RuleActions(StudioBase):
 
         source = self.view.watched.source
         ask = partial(ask_in_cluster, source, environ=os.environ) if isinstance(source, LiveSource) else None
-        self.app.push_screen(FencingScreen(self.desk.picture.config.root, ask, draft_words(self.view)), chosen)
+        self.app.push_screen(FencingScreen(self.view, self.desk.picture.config.root, ask), chosen)
 
     async def _add_device(self, node: str) -> None:
         """Ask what switches the node off, and open its form. '' while no node is known."""

@@ -162,7 +162,7 @@ async def test_a_committed_draft_is_not_offered_again_and_what_came_of_it_stays_
         await press(pilot, "y")
         await until(pilot, lambda: "db does not run" in said(app.screen, "review-state"))
         assert states == [""], "what is saved is not being saved any more"
-        assert said(app.screen, "review-title") == "Saved" and "y Save " not in said(app.screen, "review-keys")
+        assert said(app.screen, "review-title").startswith("Saved") and "y Save " not in said(app.screen, "review-keys")
         wrong.clear()
         app.view.came(replace(app.view.live, cib=deepcopy(app.view.live.cib)))
         await until(pilot, lambda: "It is done." in said(app.screen, "review-state"))
@@ -188,7 +188,7 @@ async def test_a_cluster_that_is_too_busy_to_answer_is_asked_until_it_is_at_rest
         await press(pilot, "ctrl+s")
         await until(pilot, lambda: "What would happen" in said(app.screen, "review-text"))
         await press(pilot, "y")
-        await until(pilot, lambda: said(app.screen, "review-title") == "Saved")
+        await until(pilot, lambda: said(app.screen, "review-title").startswith("Saved"))
         app.view.trouble = "the cluster does not answer"
         await until(pilot, lambda: "did not answer" in said(app.screen, "review-state"))
         assert "no cluster is running" not in said(app.screen, "review-state")
@@ -291,7 +291,7 @@ async def test_what_was_taken_back_is_not_called_done(tmp_path: Path, monkeypatc
         await press(pilot, "ctrl+s")
         await until(pilot, lambda: "What would happen" in said(app.screen, "review-text"))
         await press(pilot, "y")
-        await until(pilot, lambda: said(app.screen, "review-title") == "Saved")
+        await until(pilot, lambda: said(app.screen, "review-title").startswith("Saved"))
         asked = app.screen
         assert isinstance(asked, Review)
         asked._count_down()
@@ -387,3 +387,25 @@ async def test_a_node_that_joins_later_may_be_named_by_who_insists(tmp_path: Pat
         await press(pilot, "y")
         await until(pilot, lambda: isinstance(app.screen, Studio))
         assert 'node="node7"' in path.read_text()
+
+
+async def test_whoever_is_to_keep_a_change_hears_of_what_fails_after_it_was_done(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    wrong: list[str] = []
+
+    async def arm(screen: Review, *_: object) -> None:
+        screen._back = WayBack(Guarded(), "")  # type: ignore[arg-type]
+
+    monkeypatch.setattr(Review, "_arm", arm)
+    monkeypatch.setattr(review, "new_problems", lambda before, after: list(wrong))
+    async with monitor(cib_file(tmp_path)) as (app, pilot):
+        screen = await studio(app, pilot)
+        await screen.change(lambda draft: draft.delete("db", force=True))
+        await press(pilot, "ctrl+s")
+        await until(pilot, lambda: "What would happen" in said(app.screen, "review-text"))
+        await press(pilot, "y")
+        await until(pilot, lambda: "It is done." in said(app.screen, "review-state"))
+        wrong.append("www does not run")
+        app.view.came(replace(app.view.live, cib=deepcopy(app.view.live.cib)))
+        await until(pilot, lambda: "www does not run" in said(app.screen, "review-state"))

@@ -1,0 +1,39 @@
+"""The title of a view that hides the board, which keeps up with what is urgent of the cluster."""
+
+from __future__ import annotations
+
+from rich.text import Text
+from textual.widgets import Static
+
+from hashell.tui.header import Piece, heading_text
+from hashell.tui.themes import palette
+from hashell.tui.view import ClusterView
+
+#: How often it is looked how the cluster is, in seconds.
+_LOOK_SECONDS = 0.5
+
+
+class Heading(Static):
+    """draft: whether it is said that there is one."""
+
+    DEFAULT_CSS = "Heading { height: auto; padding: 0 1; background: $panel; }"
+
+    def __init__(self, view: ClusterView, title: str, *, draft: bool = True, id: str | None = None) -> None:
+        super().__init__(id=id, markup=False)
+        self._view, self._title, self._draft = view, title, draft
+        self._drawn: Text | None = None
+
+    def on_mount(self) -> None:
+        self._draw()
+        self.set_interval(_LOOK_SECONDS, self._draw)
+
+    def tell(self, title: str) -> None:
+        self._title = title
+        self._draw()
+
+    def _draw(self) -> None:
+        width, styles = self.app.size.width - 2, palette(self.app.current_theme)
+        text = heading_text(self._view, [Piece(self._title, "title", 1)], width, styles, draft=self._draft)
+        if text != self._drawn:
+            self._drawn = text
+            self.update(text)

@@ -116,7 +116,7 @@ class ClusterActions(MonitorBase):
                 self.push_screen(StillThere(back))
             return await work(tell)
         except HashellError as error:
-            self.notify(str(error), severity="error", timeout=20)
+            self.tell_failure(str(error))
             return None
         except asyncio.CancelledError:
             self._left.append(state)

@@ -7,6 +7,7 @@ wrong place: a password would go into the field above, and the first letters of 
 from __future__ import annotations
 
 import asyncio
+import time
 from collections import deque
 from typing import Any
 
@@ -22,6 +23,8 @@ OPENING = "opening"
 PATIENCE_SECONDS = 10.0
 #: Messages that may follow from each other before a key has had its effect.
 _STEPS = 4
+#: How long it takes to notice what nobody has waited for.
+READING_SECONDS = 3.0
 _TEXTS = (Input, TextArea)
 
 
@@ -40,7 +43,13 @@ class TypeAhead(App[int]):
     def __init__(self) -> None:
         super().__init__()
         self._typed: deque[events.Event] = deque()
+        self._unread_until = 0.0
         self.is_dealing = False
+
+    def tell_failure(self, text: str) -> None:
+        """That something has failed which took its time: a key that is pressed just then says nothing of reading it."""
+        self._unread_until = time.monotonic() + READING_SECONDS
+        self.notify(text, severity="error", timeout=20)
 
     async def on_event(self, event: events.Event) -> None:
         if not isinstance(event, (events.Key, events.Paste)) or event.is_forwarded:
@@ -49,7 +58,8 @@ class TypeAhead(App[int]):
             self._typed.append(event)
         else:
             place, before = self._place(), self.screen
-            self.clear_notifications()  # whoever goes on has read them, and wants to see what is below
+            if time.monotonic() >= self._unread_until:
+                self.clear_notifications()  # whoever goes on has read them, and wants to see what is below
             self.is_dealing = True
             await super().on_event(event)
             self.run_worker(self._deal(event, place, before), group="typed")

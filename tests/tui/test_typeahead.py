@@ -120,3 +120,15 @@ async def test_no_name_that_was_typed_ahead_fences_a_node() -> None:
         type_at_once(app, "f", *"node2", "enter")
         await until(pilot, lambda: isinstance(app.screen, TypeName) and not app.is_dealing)
         assert not stage.operator.actions
+
+
+async def test_a_key_that_is_pressed_just_then_does_not_wipe_out_a_failure(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(typeahead, "READING_SECONDS", 3600.0)
+    stage = Stage()
+    stage.operator.refuse = True
+    async with stage.open() as (app, pilot):
+        app.go_to("db")
+        await press(pilot, "T", "y")
+        await until(pilot, lambda: any("the cluster says no" in one.message for one in app._notifications))
+        await press(pilot, "down")
+        assert any("the cluster says no" in one.message for one in app._notifications)

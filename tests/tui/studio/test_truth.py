@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 from pathlib import Path
 
+import pytest
 from lxml import etree
 
 from hashell.authoring.draft.outline import SERVICES, Entry
@@ -11,6 +13,7 @@ from hashell.grammar.cib import Cib
 from hashell.grammar.edit.roles import set_meta
 from hashell.grammar.edit.values import set_option
 from hashell.status.board.build import build_board
+from hashell.tui import clusteractions
 from hashell.tui.storyview import StoryView
 from hashell.tui.studio.around import now_of
 from hashell.tui.studio.formview import FormView
@@ -96,3 +99,14 @@ async def test_the_proposal_to_edit_opens_the_form(tmp_path: Path) -> None:
         app.screen.dismiss("configure edit www")
         await until(pilot, lambda: isinstance(app.screen, Studio) and isinstance(app.screen.editor, FormView))
         assert isinstance(app.screen, Studio) and app.screen.edited == "www"
+
+
+async def test_an_editor_that_fails_is_told_and_not_logged_as_done(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(clusteractions, "invocation", lambda source, command: (["false"], None))
+    async with monitor(cib_file(tmp_path)) as (app, pilot):
+        monkeypatch.setattr(app, "suspend", contextlib.nullcontext)
+        app.ask_and_run("configure edit db")
+        await until(pilot, lambda: any("edit db` failed" in one.message for one in app._notifications))
+        assert "which failed" in app.view.script()[-1]

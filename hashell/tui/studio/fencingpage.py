@@ -17,7 +17,7 @@ from hashell.client.fencetest import FenceTest
 from hashell.grammar.cib import Cib
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
-from hashell.status.fencedevices import FenceDevice, NodeFencing, fencing_of_nodes, monitored
+from hashell.status.fencedevices import FenceDevice, NodeFencing, fencing_of_nodes, monitored, waiting_for_a_device
 from hashell.tui.grid import Grid, Row
 from hashell.tui.keyline import KeyLine
 from hashell.tui.themes import palette
@@ -64,6 +64,7 @@ class FencingPage(Vertical):
         super().__init__()
         self._cib, self._ask = cib, ask
         self._found: list[NodeFencing] = []
+        self._stopped: dict[str, str] = {}  #: by node, the device that would fence it if it were started
         self._tests: dict[tuple[str, str], FenceTest | None] = {}  #: None while one waits for the answer
 
     def compose(self) -> ComposeResult:
@@ -81,7 +82,7 @@ class FencingPage(Vertical):
 
     def show(self, cib: etree._Element) -> None:
         """The configuration has changed."""
-        self._cib, self._found = cib, fencing_of_nodes(cib)
+        self._cib, self._found, self._stopped = cib, fencing_of_nodes(cib), waiting_for_a_device(cib)
         self._draw()
 
     # -- drawing ------------------------------------------------------------------------------------------------
@@ -91,6 +92,9 @@ class FencingPage(Vertical):
         self.query_one("#fencing-said", Static).update(summary(self._cib, self._found))
 
     def _rows(self, node: NodeFencing) -> list[Row]:
+        if device := self._stopped.get(node.node):
+            cells = ((node.node, "head"), (device, "bad"), ("STOPPED: it fences nobody", "bad"), ("", ""), ("", ""))
+            return [Row(node.node, cells, "resource", device, node.node)]
         if not node.devices:
             said = (f"ends with {node.inside}, in which it runs", "dim") if node.inside else ("NO DEVICE", "bad")
             cells = ((node.node, "head"), said, ("", ""), ("", ""), ("", ""))
@@ -183,7 +187,10 @@ def summary(cib: etree._Element, found: Sequence[NodeFencing]) -> str:
     if not bare:
         return "Every node has something that fences it."
     names = ", ".join(bare[:6]) + (f" and {len(bare) - 6} more" if len(bare) > 6 else "")
-    told = f"Nothing fences {names}: what ran there when it was lost cannot start elsewhere. `a` adds a device."
+    told = f"Nothing fences {names}: what ran there when it was lost cannot start elsewhere."
+    if stopped := [*dict.fromkeys(filter(None, waiting_for_a_device(cib).values()))]:
+        return f"{told} Stopped: {', '.join(stopped)}. Key S on the board starts a device."
+    told += " `a` adds a device."
     if len(bare) == len(found):
         told += f" {without}"
     return told

@@ -74,3 +74,12 @@ async def test_devices_do_not_hide_that_fencing_is_off() -> None:
     page = FencingPage(configured(f"{TEXT}property stonith-enabled=false\n").root)
     async with alone(page, (100, 20)):
         assert "Fencing is switched off" in str(page.query_one("#fencing-said").render())
+
+
+async def test_a_stopped_device_is_to_be_started_and_fencing_is_not_to_be_switched_off() -> None:
+    text = "node 1: node1\nprimitive power stonith:fence_ipmilan params pcmk_host_list=node1 meta target-role=Stopped\n"
+    page = FencingPage(configured(text).root)
+    async with alone(page, (100, 20)):
+        assert rows(page)[0][:3] == ["node1", "power", "STOPPED: it fences nobody"]
+        said = str(page.query_one("#fencing-said").render())
+    assert "Stopped: power" in said and "stonith-enabled" not in said

@@ -208,7 +208,7 @@ class ClusterActions(MonitorBase):
         else:
             self.view.note(command, began, failed=failed)
             if failed:  # what it said is behind the board by now
-                self.warn(f"`{told(command)}` failed; in a shell it tells why. Key e edits without an editor")
+                self.warn("the editing has failed: the same command in a shell tells why. Key e needs no editor")
         self.feeds[self.current].look_again()
 
     # -- resources ----------------------------------------------------------------------------------------------

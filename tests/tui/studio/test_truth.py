@@ -108,5 +108,5 @@ async def test_an_editor_that_fails_is_told_and_not_logged_as_done(
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         monkeypatch.setattr(app, "suspend", contextlib.nullcontext)
         app.ask_and_run("configure edit db")
-        await until(pilot, lambda: any("edit db` failed" in one.message for one in app._notifications))
+        await until(pilot, lambda: any("editing has failed" in one.message for one in app._notifications))
         assert "which failed" in app.view.script()[-1]

@@ -89,7 +89,7 @@ class StudioBase(Screen[None]):
         self._typed: object = None  #: stands for what was typed last
         self._ahead: etree._Element | None = None  #: the CIB of which the future is asked for
         self._followed: etree._Element | None = None
-        self._drawn = 0.0, False  #: the look at the cluster that is shown, and whether it was stale
+        self._drawn: tuple[etree._Element | None, bool] = None, False  #: the CIB that is shown, and if as stale
 
     def compose(self) -> ComposeResult:
         yield Static(id="studio-header", markup=False)
@@ -215,7 +215,7 @@ class StudioBase(Screen[None]):
             self._followed = cib
             await self.desk.follow(cib)
             self.came()
-        elif (self.view.live.when, bool(self.view.trouble)) != self._drawn:
+        elif self._drawn != (cib, bool(self.view.trouble)):
             self.draw()
         self.write("header", self._header())
 
@@ -246,7 +246,7 @@ class StudioBase(Screen[None]):
         if not len(self.desk.picture.config.root):
             self.write("title", "reading the configuration …")
             return
-        self._drawn = self.view.live.when, bool(self.view.trouble)
+        self._drawn = self.view.live.cib, bool(self.view.trouble)
         self.outline.fill(self.desk.picture.entries, self.title_of)
         self.write("header", self._header())
         self.write("keys", self._keys())

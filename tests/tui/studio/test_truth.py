@@ -14,6 +14,7 @@ from hashell.grammar.edit.roles import set_meta
 from hashell.grammar.edit.values import set_option
 from hashell.status.board.build import build_board
 from hashell.tui import clusteractions
+from hashell.tui.app import Monitor
 from hashell.tui.storyview import StoryView
 from hashell.tui.studio.around import now_of
 from hashell.tui.studio.formview import FormView
@@ -32,6 +33,12 @@ def with_options(root: etree._Element, **values: str) -> etree._Element:
     for name, value in values.items():
         set_option(changed, name.replace("_", "-"), value)
     return changed.root
+
+
+def stale_with(app: Monitor, *words: str) -> bool:
+    """Whether the screen has these while the cluster does not answer. Each look of the feed would end that."""
+    app.view.trouble = "the cluster does not answer"
+    return all(word in shown(app) for word in words)
 
 
 def now(root: etree._Element, name: str, keyword: str = "primitive") -> list[str]:
@@ -61,8 +68,7 @@ async def test_a_configuration_that_is_only_looked_at_keeps_up_with_the_cluster(
         await until(pilot, lambda: "runs on node2" in said(screen, "studio-text"))
         stage.becomes(cluster(db_failed=True))
         await until(pilot, lambda: "FAILED on node2" in said(screen, "studio-text"))
-        app.view.trouble = "the cluster does not answer"
-        await until(pilot, lambda: "When the cluster last answered" in said(screen, "studio-text"))
+        await until(pilot, lambda: stale_with(app, "When the cluster last answered"))
 
 
 async def test_what_is_urgent_stands_above_every_view(tmp_path: Path) -> None:
@@ -74,8 +80,7 @@ async def test_what_is_urgent_stands_above_every_view(tmp_path: Path) -> None:
             if key:
                 await press(pilot, key)
                 await until(pilot, lambda: app.screen is not screen)
-            app.view.trouble = "the cluster does not answer"
-            await until(pilot, lambda: all(mark in shown(app) for mark in ("STALE", "MAINTENANCE", "NO FENCING")))
+            await until(pilot, lambda: stale_with(app, "STALE", "MAINTENANCE", "NO FENCING"))
             app.view.trouble = ""
             if key == "ctrl+s":
                 await until(pilot, lambda: "The cluster is in maintenance" in said(app.screen, "review-text"))

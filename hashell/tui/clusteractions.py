@@ -116,7 +116,7 @@ class ClusterActions(MonitorBase):
                 self.push_screen(StillThere(back))
             return await work(tell)
         except HashellError as error:
-            self.notify(str(error), severity="error", timeout=20)
+            self.tell_failure(str(error))
             return None
         except asyncio.CancelledError:
             self._left.append(state)
@@ -202,11 +202,13 @@ class ClusterActions(MonitorBase):
         began = time.time()
         try:
             with self.suspend():
-                subprocess.run(words, env=environment)
+                failed = subprocess.run(words, env=environment).returncode != 0
         except SuspendNotSupported:
             self.warn(f"an editor needs a terminal: hashell {command}")
         else:
-            self.view.note(command, began)
+            self.view.note(command, began, failed=failed)
+            if failed:  # what it said is behind the board by now
+                self.warn("the editing has failed: the same command in a shell tells why. Key e needs no editor")
         self.feeds[self.current].look_again()
 
     # -- resources ----------------------------------------------------------------------------------------------

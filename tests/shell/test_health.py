@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from hashell.client.hosts import Host
+from hashell.deploy.migration.releases import Release
+from hashell.settings import NodeSettings
 from hashell.shell.commands import health
 from hashell.shell.session import Session
 from hashell.status.ring.lease import LeaseView
@@ -29,3 +32,16 @@ def test_a_node_without_a_device_is_a_problem_though_others_have_one(hashell: Ha
         told = hashell("cluster", "health").out
         assert ("no fencing device is for it" in told) != good, told
         assert ("ok      each node has a fencing device" in told) == good, told
+
+
+def test_nothing_is_called_good_of_a_machine_that_does_not_answer(
+    hashell: Hashell, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("os.geteuid", lambda: 0)
+    monkeypatch.setattr(health, "all_hosts", lambda _: [Host(name, NodeSettings()) for name in ("one", "two")])
+    monkeypatch.setattr("hashell.deploy.migration.releases.look", lambda _: [Release("one", "1.0.1")])
+    monkeypatch.setattr("hashell.deploy.ring.unlike.unlike", lambda _: None)
+    session = Session()
+    unknown, *others = map(str, health._machines(session, session.board()))
+    assert unknown.startswith("note    the release and the corosync.conf of two are not known")
+    assert len(others) == 2 and all(line.startswith("ok      the nodes that answer ") for line in others)

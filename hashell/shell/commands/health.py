@@ -123,13 +123,19 @@ def _machines(session: Session, board: Board) -> list[Finding]:
     if os.geteuid() or not hosts or hosts[0].settings.embedded:
         return []
     hosts = [replace(host, seconds=_PATIENCE) for host in hosts]
-    found = [one for one in look(hosts) if one.installed]
+    answers = look(hosts)
+    silent = sorted({host.name for host in hosts} - {one.name for one in answers})
+    who = "the nodes that answer" if silent else "the nodes"
+    found = [one for one in answers if one.installed]
     releases = [Finding(f"{one.text()}: {one.remedy()}", False) for one in apart(found)]
     if found and not releases:
-        releases = [Finding(f"the nodes run one release of hashell: {found[0].installed}")]
+        releases = [Finding(f"{who} run one release of hashell: {found[0].installed}")]
+    if silent:
+        unknown = f"the release and the corosync.conf of {' '.join(silent)} are not known"
+        releases.insert(0, Finding(f"{unknown}: check that this works without a password: ssh {silent[0]} true", None))
     if (other := unlike(hosts)) is not None:
         return [*releases, Finding(f"{other.text()}: {other.remedy()}", False)]
-    return [*releases, Finding("the nodes have one corosync.conf")]
+    return [*releases, Finding(f"{who} have one corosync.conf")]
 
 
 def _ring(session: Session) -> list[Finding]:

@@ -113,6 +113,7 @@ def _links(addresses: Sequence[str], named: Mapping[str, str], hosts: Sequence[H
 def _addresses_of(hosts: Sequence[Host], *, ipv6: bool) -> dict[str, str]:
     """Name and address of machines that are to become nodes. Raises HashellError for one that cannot."""
     nodes = {}
+    taken = {this_machine(): "this machine"}
     for host in hosts:
         result = host.run("hostname -s; command -v hashelld >/dev/null")
         if result.returncode:
@@ -121,6 +122,12 @@ def _addresses_of(hosts: Sequence[Host], *, ipv6: bool) -> dict[str, str]:
                 "install hashell there too, or have it installed: --install",
             )
         name = result.stdout.decode().strip() or host.name
+        if name in taken:
+            raise failed(
+                f"{host.name} has the host name {name}, as {taken[name]} has, and each node needs one of its own",
+                f"on {host.name}: hostnamectl set-hostname NAME",
+            )
+        taken[name] = host.name
         try:
             family = socket.AF_INET6 if ipv6 else socket.AF_INET
             nodes[name] = str(socket.getaddrinfo(host.name, None, family, socket.SOCK_DGRAM)[0][4][0])

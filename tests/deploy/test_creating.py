@@ -233,3 +233,13 @@ def test_a_cluster_that_runs_is_not_replaced(monkeypatch: pytest.MonkeyPatch, pi
     monkeypatch.setattr(creating, "running_pid", lambda settings: pid)
     with pytest.raises(HashellError, match=remedy):
         creating.check_stopped(None)
+
+
+@pytest.mark.parametrize("own, first", [("debian", "this machine"), ("node1", "192.0.2.12")])
+def test_copies_of_one_machine_need_names_of_their_own(own: str, first: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Else corosync.conf would have one node for all of them."""
+    monkeypatch.setattr(creating, "this_machine", lambda: own)
+    monkeypatch.setattr(creating.conffile, "cluster_of", lambda _: None)
+    monkeypatch.setattr(Host, "run", lambda _, command: subprocess.CompletedProcess(command, 0, b"debian\n", b""))
+    with pytest.raises(HashellError, match=f"has the host name debian, as {first} has"):
+        creating._addresses_of([Host(f"192.0.2.{last}", NodeSettings()) for last in (12, 13)], ipv6=False)

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line, this_host, this_machine
-from hashell.deploy.events import Tell, note
+from hashell.deploy.events import Tell, note, warn
 from hashell.model.diagnostics import HashellError
 
 #: A machine that is met for the first time is believed; one whose key has changed is not.
@@ -27,7 +27,12 @@ set -e
 umask 077
 home=$(getent passwd "$(id -u)" | cut -d: -f6)/.ssh
 mkdir -p "$home"
-ls "$home"/id_*.pub >/dev/null 2>&1 || ssh-keygen -q -t ed25519 -N '' -f "$home/id_ed25519" </dev/null
+if ! ls "$home"/id_*.pub >/dev/null 2>&1; then
+    [ -e "$home/id_ed25519" ] || ssh-keygen -q -t ed25519 -N '' -f "$home/id_ed25519" </dev/null
+    # A key that was brought here may lack its public half.
+    public=$(ssh-keygen -y -P '' -f "$home/id_ed25519" </dev/null)
+    printf '%s\\n' "$public" >"$home/id_ed25519.pub"
+fi
 file=$home/authorized_keys
 while IFS= read -r line; do
     if [ "$line" = known ]; then file=$home/known_hosts; continue; fi
@@ -109,7 +114,16 @@ def exchange(tell: Tell, names: Sequence[str], through: Host) -> None:
         known += _named(host.name, machine)
     for host in hosts:
         _meet(host, keys, known, through)
-    note(tell, f"root of {', '.join(names)} gets from each to each without a password")
+    # The others were reached just now. Nobody has come to this machine yet, which may have no server for ssh.
+    back = _run_through(through, this_machine(), "true")
+    if back.returncode:
+        warn(
+            tell,
+            f"root of {through.name} does not get into {this_machine()}: {last_line(back.stderr, 'no answer')}",
+            f"check that this works there without a password: ssh {this_machine()} true",
+        )
+    else:
+        note(tell, f"root of {', '.join(names)} gets from each to each without a password")
 
 
 def _run_through(

@@ -117,7 +117,7 @@ _PACKAGES = {
     "ocf:pacemaker": "pacemaker-resource-agents",
     "ocf:linbit": "drbd-utils",
     "ocf:ceph": "ceph-resource-agents",
-    "stonith": "fence-agents-all",
+    "stonith": "fence-agents",  # Debian 12 has no other; in 13 it brings all agents
 }
 
 

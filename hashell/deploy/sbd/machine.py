@@ -104,7 +104,8 @@ def check_programs(hosts: Sequence[Host]) -> None:
         if missing:
             raise failed(
                 f"{host.name}: {' and '.join(missing)} {'is' if len(missing) == 1 else 'are'} not installed",
-                f"there: apt-get install {' '.join(missing)}",
+                f"there: apt-get install {' '.join(missing)}"
+                + "; on Debian 12 the agent is in fence-agents" * (_PACKAGES["fence_sbd"] in missing),
             )
         if host.run("test -d /run/systemd/system").returncode:
             raise failed(f"{host.name}: sbd is started by systemd, which does not run there", "boot it with systemd")

@@ -105,7 +105,7 @@ def test_one_disk_under_two_names() -> None:
     ("missing", "message"),
     [
         ("sbd\n", "sbd is not installed .*apt-get install sbd"),
-        ("sbd\nfence-agents-sbd\n", "are not installed .*apt-get install sbd fence-agents-sbd"),
+        ("sbd\nfence-agents-sbd\n", "are not installed .*apt-get install sbd fence-agents-sbd; on Debian 12"),
     ],
 )
 def test_missing_packages_are_named(missing: str, message: str) -> None:

@@ -25,6 +25,11 @@ from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.text import CorosyncText
 
 _KEYS = "/root/.ssh/authorized_keys"
+#: Says yes where hashell is gone and certainly no node runs: pgrep ends with 1 for none, and otherwise when it fails.
+_BARE = (
+    "PATH=$PATH:/usr/local/bin; command -v hashell >/dev/null || "
+    "{ pgrep '^(hashelld|corosync|pacemaker)' >/dev/null; [ $? != 1 ] || echo yes; }"
+)
 _FORGET_SECONDS = 120.0
 _POLL_SECONDS = 0.5
 
@@ -54,18 +59,19 @@ def remove(tell: Tell, running: Running, hosts: Sequence[Host], names: Sequence[
 
 
 def _check_reached(tell: Tell, gone: Sequence[Host], left: Sequence[Host], *, force: bool) -> list[Host]:
-    """The machines of those to be removed that are not reached, which takes force. Raises HashellError."""
+    """Those to be removed where hashell is not reached, which takes force. Raises HashellError."""
     for host in left:
         host.run("true")
     absent = []
     for host in gone:
         try:
-            host.run("true")
+            if host.run(_BARE).stdout.strip() == b"yes":
+                raise failed(f"{host.name} has no hashell any more")
         except HashellError as error:
             if not force:
                 raise failed(
                     error.diagnostics[0].text(),
-                    "do it when it is reached again; with -F it is not stopped, and keeps its files",
+                    "do it when hashell answers there again; with -F it is not stopped, and keeps its files",
                 ) from None
             warn(
                 tell,

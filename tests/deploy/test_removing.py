@@ -53,3 +53,18 @@ def test_a_node_that_never_came_is_not_waited_for(monkeypatch: pytest.MonkeyPatc
     told: list[Diagnostic] = []
     removing._forget(Machine("node1", NodeSettings()), "node3", told.append)
     assert [one.text() for one in told] == ["node3 is out of the cluster"]
+
+
+@pytest.mark.parametrize("pgrep, passed_over", [(1, True), (0, False), (127, False)])
+def test_a_machine_without_hashell_is_passed_over_only_where_no_node_runs(
+    pgrep: int, passed_over: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Its packages were purged before the others were told."""
+
+    def run(_host: Host, command: str) -> subprocess.CompletedProcess[bytes]:
+        played = f"command() {{ return 1; }}; pgrep() {{ return {pgrep}; }}; {command}"
+        return subprocess.run(["sh", "-c", played], capture_output=True)
+
+    monkeypatch.setattr(Host, "run", run)
+    gone = [Host("node3", NodeSettings())]
+    assert removing._check_reached(lambda _: None, gone, [], force=True) == gone * passed_over

@@ -181,7 +181,9 @@ class Interference(Mishaps):
         self._cluster.power.failing = 1.0
         self._cut_off(node)
         self._net.run(2.5)
-        self._cluster.set_attribute(self._other(node), node)
+        other = self._other(node)
+        if self._net.cells[other.id] != self._net.cells[node.id]:  # the end of an earlier trouble heals everything
+            self._cluster.set_attribute(other, node)
         self._cluster.set_attribute(node, node)
         own = str(self._cluster.changes)
         self._net.run(0.5)

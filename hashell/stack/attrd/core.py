@@ -212,7 +212,8 @@ class AttrdCore:
         """A message of the group, ours included."""
         if element.get("crm_task"):
             active = list(self.members)
-            can_win = not self._gives_way()
+            # Others give way to our vote: if we did to theirs, nobody would write.
+            can_win = self.election.state is ElectionState.IN_PROGRESS or not self._gives_way()
             effects = self.election.message(sender, element, now, self._cpu(), active, can_win=can_win)
             return self._elected(effects, now)
         if self.stopping:

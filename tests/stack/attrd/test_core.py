@@ -339,6 +339,20 @@ def test_the_last_of_the_nodes_that_stop_has_its_attributes_written():
     assert net.writers() == [last] and net.written("shutdown") == {last[1:]: "123"}
 
 
+@pytest.mark.parametrize("stops", ["n1", "n3"])
+def test_somebody_writes_after_two_writers_met_of_whom_one_stops(net, stops):
+    net[stops].set("shutdown", "1")
+    net.wait(10)
+    for name in ("n1", "n3"):
+        net[name].core.election.state = type(net[name].core.election.state).WON
+        net[name].core.writer = name
+    net["n1"].set("a", "1", settle=False)
+    net["n3"].set("a", "3")
+    assert len(net.writers()) == 1
+    net["n2"].set("a", "2")
+    assert net.written("a") == {"1": "1", "2": "2", "3": "3"}
+
+
 def test_who_changes_an_attribute_answers_for_it(net):
     """What a user may not write is not tried again and again, and does not keep others from writing it."""
     net.denied = "reader"

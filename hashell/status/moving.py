@@ -42,6 +42,7 @@ class Move:
         self._node, self._away_from = node, list(away_from)
         self._before: dict[str, Element] = {}  #: the constraints of earlier moves and bans
         self._begun = False
+        self._is_led = False  #: whether it had a primary: then that is what has to arrive
         self.holds = False  #: whether `end` left a constraint, as the resource would move again without it
 
     @property
@@ -50,6 +51,7 @@ class Move:
 
     async def begin(self) -> None:
         self._before = _constraints(Cib(await self._cluster.cib()))
+        self._is_led = bool((await read_board(self._cluster)).primaries(self._name))
         self._begun = True
         await self._cluster.change(self._edit)
 
@@ -84,7 +86,8 @@ class Move:
 
         settled: whether the cluster became idle. Raises HashellError when the resource is not in its place.
         """
-        nodes = list((await read_board(self._cluster)).places(self._name))
+        board = await read_board(self._cluster)
+        nodes = board.primaries(self._name) if self._is_led else list(board.places(self._name))
         if not self._is_there(nodes) and not settled:
             self.holds = True
             made = self._made(Cib(await self._cluster.cib()))
@@ -93,12 +96,12 @@ class Move:
                 f"`resource clear {self._name}` once it is there",
             )
         if not self._is_there(nodes):
-            place = " ".join(nodes) or "no node"
+            place = f"{'promoted on' if self._is_led else 'on'} {' '.join(nodes) or 'no node'}"
             raise failed(
-                f"{self._name} did not move there: it is on {place}; the constraint is removed",
+                f"{self._name} did not move there: it is {place}; the constraint is removed",
                 f"`why {self._name}{' ' + self._node if self._node else ''}` tells the reason",
             )
-        arrived = Note(message=f"{self._name} runs on {' '.join(nodes)}")
+        arrived = Note(message=f"{self._name} {'is promoted' if self._is_led else 'runs'} on {' '.join(nodes)}")
         cib = Cib(await self._cluster.cib())
         made, plan = self._made(cib), plan_of(cib.root)
         placement.remove_constraints(cib, made)

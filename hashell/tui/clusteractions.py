@@ -236,12 +236,15 @@ class ClusterActions(MonitorBase):
     def action_move(self) -> None:
         if (resource := self._resource()) is None:
             return
-        targets = [n for n in self.view.shown.board.nodes if n.state == "online" and n.name not in resource.nodes]
+        board = self.view.shown.board
+        primaries = board.primaries(resource.id)
+        targets = [n for n in board.nodes if n.state == "online" and n.name not in (primaries or resource.nodes)]
+        what = f"the primary of {resource.id}" if primaries else resource.id
         if not targets:
-            self.warn(f"no other online node can take {resource.id}")
+            self.warn(f"no node is online that does not have {what} already")
             return
         self._choose_node(
-            f"Move {resource.id} to which node?", targets, lambda node: self.ask(Action("move", resource.id, node))
+            f"Move {what} to which node?", targets, lambda node: self.ask(Action("move", resource.id, node))
         )
 
     def action_ban(self) -> None:
@@ -283,7 +286,15 @@ class ClusterActions(MonitorBase):
             self._plain("stop")
 
     def action_promote(self) -> None:
-        self._plain("promote")
+        """Where another node has the primary, that is moved to the one under the cursor: a target-role names none."""
+        if (whole := self._resource()) is None:
+            return
+        node, board = self.node_here(), self.view.shown.board
+        primaries = board.primaries(whole.id)
+        if primaries and node is not None and node.name not in primaries:
+            self.ask(Action("move", whole.id, node.name))
+        else:
+            self._plain("promote")
 
     def action_demote(self) -> None:
         self._plain("demote")

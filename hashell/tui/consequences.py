@@ -35,8 +35,8 @@ from hashell.tui.wayin import Leaves, cut_by
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-#: The changes of the resource itself that an action already says.
-_SAID = {"stop": ("Stop",), "move": ("Move", "Migrate"), "promote": ("Promote",), "demote": ("Demote",)}
+#: The changes of the resource itself that an action already says. To promote does not say where.
+_SAID = {"stop": ("Stop",), "move": ("Move", "Migrate"), "demote": ("Demote",)}
 #: What these are for is that something changes. When nothing would, that has a reason.
 _WISHES = ("start", "stop", "move", "promote", "demote")
 

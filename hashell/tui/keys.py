@@ -97,7 +97,7 @@ COMMANDS: tuple[Command, ...] = (
     Command("u", "clear", "Clear", "remove the constraints that moves and bans left behind", "Change", changes=True),
     Command("S", "start", "Start", "let the resource run, or grant the ticket", "Change", changes=True, footer=5),
     Command("T", "stop", "Stop", "stop the resource, or revoke the ticket", "Change", changes=True, footer=5),
-    Command("P", "promote", "Promote", "promote the resource: make it the primary", "Change", changes=True),
+    Command("P", "promote", "Promote", "promote the resource; move its primary to this node", "Change", changes=True),
     Command("D", "demote", "Demote", "demote the resource: it is no primary then", "Change", changes=True),
     Command(
         "s", "standby", "Standby", "put the node, or the ticket, in standby, or back", "Change", changes=True, footer=4

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -10,9 +11,11 @@ import pytest
 from runningcib import let_run
 
 from hashell.client.file import CibFile
+from hashell.model.xmltext import pretty
 from hashell.shell.session import Session
 from hashell.status.board.views import Board, NodeView
 from tests.hashellcommand import Hashell
+from tests.status.clusters import cluster
 
 SETUP = "primitive a ocf:pacemaker:Dummy\nprimitive s ocf:pacemaker:Stateful\nclone c s\n"
 
@@ -50,6 +53,13 @@ def test_change(hashell: Hashell, words: list[str], shown: str) -> None:
 def test_lifetime_becomes_a_rule(hashell: Hashell) -> None:
     assert hashell("resource", "move", "a", "node1", "PT10M").code == 0
     assert "rule #uname eq node1 and date lt" in hashell("configure", "show", "cli-prefer-a").out
+
+
+@pytest.mark.parametrize("words", [(), ("node3", "force")])
+def test_a_primary_moves_and_the_other_copies_stay(hashell: Hashell, cib_file: Path, words: tuple[str, ...]) -> None:
+    cib_file.write_text(pretty(cluster()))
+    assert hashell("resource", "move", "disk-clone", *words).code == 0
+    assert re.findall(r'id="(cli-ban-[^"]*)"', cib_file.read_text()) == ["cli-ban-disk-clone-on-node1"]
 
 
 def test_clear_removes_both_kinds(hashell: Hashell) -> None:

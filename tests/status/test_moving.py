@@ -63,6 +63,13 @@ async def test_it_stays_when_the_resource_would_go_back(place: CibFile) -> None:
     assert constraints(place) == [("cli-prefer-db", "node2")] and move.holds
 
 
+async def test_a_copy_that_is_not_promoted_there_has_not_arrived(place: CibFile) -> None:
+    move = to(place, "disk-clone", "node2")
+    await move.begin()
+    with pytest.raises(HashellError, match="did not move there: it is promoted on node1;"):
+        await move.end(settled=True)
+
+
 async def test_what_did_not_arrive_is_taken_back(place: CibFile) -> None:
     move = to(place, "db", "node1")
     await move.begin()

@@ -57,6 +57,30 @@ async def test_a_question_says_what_will_happen(row: str, column: str, keys: str
         await until(pilot, lambda: effect in said(app))
 
 
+def unchanged(cib: etree._Element) -> etree._Element:
+    """With the digest of no parameters, so that nothing restarts for its definition."""
+    for op in cib.iter("lrm_rsc_op"):
+        op.set("op-digest", "f2317cad3d54cec5d7d7aa7d0bf35cf8")
+    return cib
+
+
+@pytest.mark.parametrize("keys", [("P",), ("m", "enter")])
+async def test_a_primary_is_switched_to_the_node_under_the_cursor(keys: tuple[str, ...]) -> None:
+    stage = Stage(unchanged(cluster()))
+    async with stage.open() as (app, pilot):
+        assert app.grid().go_to("disk-clone", "node3")
+        await press(pilot, *keys)
+        await until(pilot, lambda: "disk is promoted on node3" in said(app))
+        await press(pilot, "y")
+        await until(pilot, lambda: stage.operator.actions == [Action("move", "disk-clone", "node3")])
+
+
+def test_who_promotes_is_told_where() -> None:
+    cib = unchanged(cluster(web_on=0))
+    demoted = consequences.after_action(Action("demote", "disk-clone"), cib)
+    assert "disk is promoted on node1" in consequences.forecast(Action("promote", "disk-clone"), demoted)
+
+
 async def test_what_the_configuration_does_not_allow_is_not_asked_about() -> None:
     async with Stage().open() as (app, pilot):
         app.grid().go_to("db")

@@ -59,7 +59,7 @@ def move(session: Session, words: list[str]) -> None:
     cib = session.cib()
     cib.resource(words[0])
     target = Target(words[1:], cib.node_names())
-    current = where(session, words[0]) if cib.root.find("status/node_state") is not None else []
+    current = _origins(session, words[0]) if cib.root.find("status/node_state") is not None else []
     if not target.node and not current:
         raise failed(
             f"{words[0]} is not running, so there is nowhere to move it from", f"name a node: move {words[0]} NODE"
@@ -88,6 +88,12 @@ def move(session: Session, words: list[str]) -> None:
             session.note(f"there is nothing to wait for, so the constraint stays until `resource clear {words[0]}`")
         return
     _carry_out(session, words[0], Move(session.cluster(), words[0], work, target.node, current))
+
+
+def _origins(session: Session, name: str) -> list[str]:
+    """The nodes that a move takes it from. The other copies of what has a primary stay: one of them takes over."""
+    board = session.board()
+    return board.primaries(name) or list(board.places(name))
 
 
 def _carry_out(session: Session, name: str, move: Move) -> None:

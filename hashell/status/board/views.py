@@ -332,6 +332,10 @@ class Board:
         inside = [view for view in self.resources if view.id.partition(":")[0] in names]
         return any(view.coming == "start" or view.role in _UNDER_WAY for view in inside)
 
+    def primaries(self, name: str) -> list[str]:
+        """The nodes on which a resource is promoted. Where it has some, these are what a move is about."""
+        return [node for node, promoted in self.places(name).items() if promoted]
+
     def places(self, name: str) -> dict[str, bool]:
         """The nodes on which a resource or an instance of it is active, and whether it is promoted there."""
         found: dict[str, bool] = {}

@@ -90,10 +90,12 @@ class Question:
         row, shot = self.row, self.shot
         if shot.cib is None:
             return None
+        # A large log takes seconds and hundreds of megabytes, anew for each line that it gains: that waits for Enter.
+        decisions = self.records and self.records.without_logs()
         if self.tab == "fencing" and (event := fencing_of(shot, row)) is not None:
-            return fencing_story(event, self.records)
+            return fencing_story(event, decisions)
         if row.kind == "node" and (self.node or row.subject):
-            return node_story(shot, self.node or row.subject, records=self.records)
+            return node_story(shot, self.node or row.subject, records=decisions)
         if row.kind == "constraint":
             return element_story(shot, row.subject)
         known = any(r.id.partition(":")[0] == row.subject.partition(":")[0] for r in shot.board.resources)

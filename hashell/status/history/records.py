@@ -11,7 +11,7 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.client.diagnostics import UnreadableFile, failed
-from hashell.lightclass import dataclass, field
+from hashell.lightclass import dataclass, field, replace
 from hashell.model import patterns
 from hashell.model.diagnostics import HashellError
 from hashell.model.values import integer
@@ -76,6 +76,10 @@ class Records:
     detail: int = 0  #: 1: events with every line of the log
     _read: dict[str, tuple[object, list[LogLine]]] = field(default_factory=dict, repr=False)
     _dates: dict[Path, float] = field(default_factory=dict, repr=False)
+
+    def without_logs(self) -> Records:
+        """The saved inputs alone."""
+        return replace(self, places=[(node, folders, []) for node, folders, _ in self.places], _read={})
 
     def inputs(self) -> list[PeInput]:
         """Saved inputs in order of time; each once, though several nodes have been DC."""

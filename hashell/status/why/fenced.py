@@ -51,7 +51,7 @@ def story_of(event: FencingEvent, records: Records | None) -> list[str]:
         loss = next((loss for loss in before if event.target in loss.nodes), None)
         up = loss.taken_over() if loss is not None else []
         away = {step.about: f"{step.about} on {step.who} after {loss.away(step.about):.1f} s" for step in up if loss}
-        led = "was promoted on {}" if is_done else "had to wait for it, to be promoted on {}"
+        led = "was then to be promoted on {}" if is_done else "had to wait for it, to be promoted on {}"
         said += [f"{name} {led.format(target)}" for name, target in promoted.items() if name not in away]
         said += _services(gone, away, is_done)
     seconds = fencing_seconds([line for line in lines if line.when <= moment + _LATER], event.target)
@@ -101,13 +101,14 @@ def _decision(
 def _services(gone: dict[str, str], away: dict[str, str], is_done: bool) -> Iterator[str]:
     """Where the services of the node went, and how long they were away where the logs tell that.
 
-    is_done: whether the node was fenced. Until then what was decided is only a plan.
+    is_done: whether the node was fenced. Whether a start went well after that, only the logs tell.
     """
     if away:
         yield f"its services were up again: {listed(list(away.values()))}"
     for target in dict.fromkeys(gone.values()):
         names = [name for name, place in gone.items() if place == target and name not in away]
         if names and target:
-            yield f"{listed(names)} {'went' if is_done else 'had to wait for it, to go'} to {target}"
+            sent = f"the cluster sent {listed(names)}" if is_done else f"{listed(names)} had to wait for it, to go"
+            yield f"{sent} to {target}"
         elif names:
             yield f"{listed(names)} ran there and had nowhere to go"

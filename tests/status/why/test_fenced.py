@@ -17,6 +17,8 @@ from hashell.status.history.records import Records, stored_records
 from hashell.status.history.replay import Replay
 from hashell.status.why.fenced import story_of
 from hashell.status.why.story import fencing_story, node_story
+from hashell.tui.beside import Question
+from hashell.tui.tabrows import fencing_rows
 from tests.stack.pengine.cibs import cib, clone, options, primitive, ran, state
 from tests.status.why.situations import FENCE
 
@@ -54,7 +56,7 @@ def test_it_is_told_who_asked_what_was_seen_what_became_of_the_services_and_how_
     assert story_of(FENCED, records) == [
         "the cluster itself asked for it: n2 led it then",
         "before that, this had been seen: peer is no longer part of the cluster",
-        "web went to n2",
+        "the cluster sent web to n2",
         "db ran there and had nowhere to go",
         "from the request to its end it took 11.0 s",
     ]
@@ -79,7 +81,7 @@ def test_who_leads_a_clone_instead_is_told_and_the_log_is_that_of_the_fencing(re
         os.utime(path, (WHEN - 10, WHEN - 10))
     os.utime(folder / "pacemaker.log", (WHEN + 60, WHEN + 60))
     kept = stored_records(folder.parent)
-    assert "disk was promoted on n2" in story_of(FENCED, kept)
+    assert "disk was then to be promoted on n2" in story_of(FENCED, kept)
     _, (_, told) = fencing_story(FENCED, kept, Replay(kept).log_lines).sections
     assert "n1 state is now lost" in "".join(told) and "requesting fencing" in "".join(told)
     assert not any("<node_state" in line for line in told)
@@ -103,7 +105,7 @@ def test_no_service_is_said_to_have_moved_by_a_fencing_that_is_not_done(
 ) -> None:
     told = story_of(replace(FENCED, state=result, when=when), records)
     assert "web had to wait for it, to go to n2" in told
-    assert not any("went to" in line or "it took" in line for line in told)
+    assert not any("sent" in line or "it took" in line for line in told)
 
 
 def test_a_later_loss_of_the_same_node_lends_no_figures(records: Records) -> None:
@@ -131,3 +133,10 @@ def test_the_story_of_a_node_tells_why_it_was_fenced_last(records: Records) -> N
     shot = snapshot_of(parse(cib(FENCE)), events, when=WHEN + 90)
     answer = dict(node_story(shot, "n1", records=records).sections)["Why was n1 fenced?"]
     assert answer == ["n1 was fenced on 2026-12-23 17:45:26 by n2", *story_of(FENCED, records)]
+
+
+@pytest.mark.parametrize("tab", ["board", "fencing"])
+def test_a_cursor_that_only_rests_there_has_no_log_read(records: Records, tab: str) -> None:
+    shot = snapshot_of(parse(cib(primitive("web"), states=state(1) + state(2)).encode()), (FENCED,), when=WHEN)
+    told = "\n".join(Question(shot, fencing_rows(shot.board)[0], "n1", tab=tab, records=records).answer())
+    assert "peer is no longer part of the cluster" in told and "it took" not in told

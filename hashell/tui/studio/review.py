@@ -59,6 +59,7 @@ _NO_ANSWER = "No node of the cluster answers, and the change may have come throu
 _OTHERS = "Somebody else has changed the configuration meanwhile. This is what would happen now."
 _FOLLOWED = "It is committed. The cluster is at it: {}"
 _WRONG = "It is committed, and now:"
+_STILL_WRONG = "This is wrong now, and was not before the change:"
 _FIRST = "first see what would happen: it is being worked out …"
 _READING_KEYS = "↑↓ Scroll  Esc Back to the draft"
 _KEYS = f"y {{}}  w What if a node is lost  {_READING_KEYS}"
@@ -94,6 +95,7 @@ class Review(Asking, Screen[None]):
         self._engine = Engine()
         self._asking = asyncio.Lock()  #: the engine answers one question after the other
         self._busy = self._committed = False
+        self._before = desk.picture.original.root  #: the cluster as it was when the commit began
         self._back: WayBack | None = None
         self._losses: LossWatch | None = None  #: of nodes that are fenced for the change
         self._usual = view.watched.source
@@ -256,6 +258,7 @@ class Review(Asking, Screen[None]):
     async def _commit(self, *, force: bool) -> None:
         self._busy = True
         before, wanted, shown = self._desk.picture.original.root, self._desk.picture.config.root, self._shown
+        self._before = before
         try:
             await self._arm(before, wanted)
             await self._watch_losses()
@@ -412,8 +415,20 @@ class Review(Asking, Screen[None]):
             self._back = None
             self._say(ended, "warn")
             self._offer(_DONE_KEYS if self._committed else self._keys)
+            if self._committed:
+                self.run_worker(self._tell_what_is_left(ended), group="look")
         else:
             self._offer(self._back.keys())
+
+    async def _tell_what_is_left(self, ended: str) -> None:
+        """The configuration of before does not bring back what has failed or was fenced meanwhile."""
+        seen = None
+        while True:
+            if (newer := self._view.live.cib) is not None and newer is not seen:
+                seen = newer
+                wrong = [*await self._lost(), *await asyncio.to_thread(new_problems, self._before, newer, stands=False)]
+                self._say("\n".join([ended, *[_STILL_WRONG] * bool(wrong), *wrong]), "bad" if wrong else "warn")
+            await asyncio.sleep(_LOOK_SECONDS)
 
     def action_keep(self) -> None:
         if self._back is not None and self._back.can_be_kept:

@@ -17,7 +17,8 @@ if TYPE_CHECKING:
 
     from hashell.client.source import Source
 
-_KEYS = "(These are keys of the board: Esc Esc leads there. z there takes the change back.)"
+_KEYS = "(These are keys of the board: Esc Esc leads there.{})"
+_UNDO = " z there takes the change back."
 #: How long a change may take, and how often one looks how far it is, in seconds.
 _SECONDS, _LOOK_SECONDS = 600.0, 0.5
 
@@ -43,8 +44,9 @@ async def settled(source: Source, before: _Element, tell: Callable[[str], None])
         await cluster.close()
 
 
-def new_problems(before: _Element, after: _Element) -> list[str]:
-    """The problems that a cluster has with the later of two CIBs only."""
+def new_problems(before: _Element, after: _Element, *, stands: bool = True) -> list[str]:
+    """The problems that a cluster has with the later of two CIBs only. stands: the change can still be taken back."""
     known = {problem.what for problem in problems_of(build_board(before))}
     new = [problem for problem in problems_of(build_board(after)) if problem.what not in known]
-    return [problem.worded(key_for) for problem in new] + [_KEYS] * any(problem.remedy for problem in new)
+    keys = _KEYS.format(_UNDO * stands)
+    return [problem.worded(key_for) for problem in new] + [keys] * any(problem.remedy for problem in new)

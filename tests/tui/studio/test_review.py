@@ -16,6 +16,7 @@ from textual.widgets import Static
 from hashell.authoring.draft.draft import Draft
 from hashell.client.diagnostics import NotConnected, failed
 from hashell.model.diagnostics import HashellError
+from hashell.model.xmltext import pretty
 from hashell.tui.app import Monitor
 from hashell.tui.studio import review
 from hashell.tui.studio.engine import Engine
@@ -23,6 +24,7 @@ from hashell.tui.studio.overlapbox import OverlapBox
 from hashell.tui.studio.review import Review
 from hashell.tui.studio.screen import Studio
 from hashell.tui.wayback import TOO_LATE, WayBack
+from tests.status.clusters import cluster
 from tests.tui.stage import press, until
 from tests.tui.studio.desk import cib_file, monitor, said, shown, studio, write
 from tests.tui.wayback import Guarded
@@ -298,6 +300,10 @@ async def test_what_was_taken_back_is_not_called_done(tmp_path: Path, monkeypatc
         at_rest.set()
         await until(pilot, lambda: not asked._busy)
         assert app.screen is asked and "it was taken back" in said(asked, "review-state")
+        path = tmp_path / "cib.xml"
+        path.write_text(pretty(cluster(www_failed=True)).replace('epoch="7"', 'epoch="20"'))
+        await until(pilot, lambda: "www failed on node1" in said(asked, "review-state"))
+        assert "it was taken back" in said(asked, "review-state") and "z there" not in said(asked, "review-state")
 
 
 async def test_nothing_is_committed_before_it_is_seen(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

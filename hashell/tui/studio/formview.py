@@ -197,11 +197,13 @@ class FormView(Editor):
         Binding("escape", "leave", "Leave", priority=True),
     ]
 
-    def __init__(self, form: Form, given: Mapping[str, str] | None = None) -> None:
-        """given: values that are known already."""
+    def __init__(
+        self, form: Form, given: Mapping[str, str] | None = None, typed: Mapping[str, str] | None = None
+    ) -> None:
+        """given: values that are known already. typed: those that count as the user's changes."""
         super().__init__()
         self.form, self._given = form, {**form.values, **(given or {})}
-        self._typed: dict[str, str] = {}  #: before it was left
+        self._typed = dict(typed or {})
         self._judged: dict[str, str] | None = None  #: the values that it was last found out about
         self.faults: dict[str, str] = {}
         self._refused = ""  #: why it cannot be taken although no field is wrong by itself
@@ -231,9 +233,7 @@ class FormView(Editor):
         return self.values != self._given
 
     def again(self) -> FormView:
-        view = FormView(self.form, self._given)
-        view._typed = self.values
-        return view
+        return FormView(self.form, self._given, self.values)
 
     def compose(self) -> ComposeResult:
         yield Paragraph(self.form.about, id="form-about")

@@ -11,6 +11,8 @@ from lxml import etree
 from hashell.authoring.draft.draft import Draft
 from hashell.authoring.draft.outline import RULES, SERVICES, Entry
 from hashell.authoring.forms.containers import as_they_start
+from hashell.authoring.forms.opening import form_of
+from hashell.authoring.forms.places import Members
 from hashell.authoring.sentences.sentence import Sentence, new_rule, rule_of
 from hashell.client.fencequestion import ask_in_cluster
 from hashell.client.source import LiveSource
@@ -19,10 +21,13 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.parser import CrmParser
 from hashell.grammar.sentences.links import sentences_in
 from hashell.model.agentmeta import agent_name
+from hashell.model.diagnostics import HashellError
 from hashell.tui.studio.addbox import AddBox, agents_of
 from hashell.tui.studio.base import StudioBase
 from hashell.tui.studio.editing import Editor
 from hashell.tui.studio.fencingpage import FencingPage
+from hashell.tui.studio.forming import form_in
+from hashell.tui.studio.formview import FormView
 from hashell.tui.studio.pages import FencingScreen, GraphScreen
 from hashell.tui.studio.picklist import PickList
 from hashell.tui.studio.ruleview import RuleView
@@ -89,28 +94,47 @@ class RuleActions(StudioBase):
             for each in config.objects()
             if each.tag == "primitive" and each.get("class") != "stonith" and config.container_of(each) is None
         ]
+        groups = [each for each in config.objects() if each.tag == "group" and config.container_of(each) is None]
         holder = config.container_of(here) if here is not None and here.tag == "primitive" else here
         if holder is not None and holder.tag == "group":
             self.outline.go_to(object_id(holder))
             await self.run_action("edit")
-        elif here not in alone or len(alone) == 1:
-            await self.add("group")
+        elif here in alone and (others := [*groups, *(one for one in alone if one is not here)]):
+            self._ask_for_company(object_id(here), others)
         else:
-            self._ask_for_company(object_id(here), [one for one in alone if one is not here])
+            await self.add("group")
 
     def _ask_for_company(self, name: str, others: Sequence[etree._Element]) -> None:
         """Ask what else is to be in the group of a service, and open its form."""
+        groups = {
+            object_id(one): Members(self.desk.picture.config.find).read(one) for one in others if one.tag == "group"
+        }
+
+        def about(one: etree._Element) -> str:
+            return f"the group of {groups[object_id(one)]}" if one.tag == "group" else agent_name(one)
 
         def chosen(other: str | None) -> None:
-            if other is not None:
+            if other is not None and other in groups:
+                self.run_worker(self._join(name, other), group=OPENING)
+            elif other is not None:
                 members = as_they_start(self.desk.picture.config, (name, other))
                 self.run_worker(self.add("group", members=" ".join(members)))
 
-        items = [(object_id(one), object_id(one), agent_name(one)) for one in others]
+        items = [(object_id(one), object_id(one), about(one)) for one in others]
         self.app.push_screen(
             PickList(f"What runs together with {name}?", lambda text: [one for one in items if text.strip() in one[0]]),
             chosen,
         )
+
+    async def _join(self, name: str, group: str) -> None:
+        """Open the form of a group with one more member: as the last, which restarts none of the others."""
+        try:
+            form = await form_in(self.desk, lambda config, agents: form_of(config, agents, group))
+        except HashellError as error:
+            self.complain(error)
+        else:
+            self.outline.go_to(group)
+            await self.open_editor(FormView(form, typed={"members": f"{form.values['members']} {name}"}), group, group)
 
     def action_graph(self) -> None:
         def chosen(name: str | None) -> None:

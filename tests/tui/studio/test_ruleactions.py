@@ -135,6 +135,19 @@ async def test_two_services_are_put_into_a_group_and_it_is_found_from_them(tmp_p
         await until(pilot, lambda: isinstance(screen.editor, FormView) and screen.edited == "my-group")
 
 
+async def test_a_service_joins_a_group_as_its_last_member(tmp_path: Path) -> None:
+    async with monitor(cib_file(tmp_path)) as (app, pilot):
+        screen = await studio(app, pilot)
+        screen.outline.go_to("db")
+        await press(pilot, "g")
+        await until(pilot, lambda: isinstance(app.screen, PickList))
+        await press(pilot, *"web", "enter")
+        await until(pilot, lambda: isinstance(app.screen, Studio) and isinstance(screen.editor, FormView))
+        await press(pilot, "enter")
+        await until(pilot, lambda: screen.editor is None)
+        assert screen.desk.picture.text("web") == "group web ip www db"
+
+
 async def test_a_double_click_in_the_tree_opens_the_form_alone(tmp_path: Path) -> None:
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)

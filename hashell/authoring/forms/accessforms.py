@@ -62,7 +62,7 @@ def role_form(config: Configuration, element: Element | None = None) -> ElementF
         about = "one right more" if number > 1 else "read, write or deny, and what: write meta:web:target-role"
         field = Field(f"right {number}", about, "", kind="right", required=number == 1, choices=choices)
         slots.append(Slot(field, Permission(config.parser, ident)))
-    about = "what those may do who have it; the first right that fits counts"
+    about = "what those may do who have it; deny wins over a right to the same thing, in any order"
     return ElementForm(
         config, made, "role", [*slots, description_slot()], title=object_id(made) or "new: role", about=about
     )

@@ -104,7 +104,7 @@ def _recipients(element: Element) -> Iterator[Slot]:
 
 
 def _events() -> Field:
-    about = "what it is told of; without a word of nodes, fencing and resources"
+    about = "what it is told of; if empty: nodes, fencing, resources"
     return Field("events", about, "", kind="resources", choices=_EVENTS)
 
 

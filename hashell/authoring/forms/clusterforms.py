@@ -106,7 +106,8 @@ def node_form(config: Configuration, name: str = "") -> ElementForm:
     slots = [] if name else [_NEW_NODE]
     for one in named:
         about, choices = _NODE.get(one, _ATTRIBUTE)
-        slots.append(Slot(Field(one, about, "attributes", choices=choices), Pair(attributes, one)))
+        kind = "boolean" if one in _NODE else "string"
+        slots.append(Slot(Field(one, about, "attributes", kind=kind, choices=choices), Pair(attributes, one)))
     slots += [
         pairs_slot(
             "new",

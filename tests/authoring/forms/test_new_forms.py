@@ -173,3 +173,15 @@ def test_a_new_server_listens_on_the_floating_address() -> None:
     assert "listenaddress" not in second.statement(second.values)
     alone = new_form(configured(), DESK, "ocf:hashell:webserver")
     assert "listenaddress" not in alone.statement(alone.values)
+
+
+@pytest.mark.parametrize("name", ["standby", "maintenance"])
+def test_a_node_rests_or_does_not(name: str) -> None:
+    form = new_form(configured(BASE), DESK, "node")
+    assert f"{name}=on" in form.statement({"id": "n9", f"attributes.{name}": "on"})
+    with pytest.raises(HashellError, match=f"{name} cannot be '3'"):
+        form.statement({"id": "n9", f"attributes.{name}": "3"})
+
+
+def test_a_role_does_not_promise_that_the_order_of_its_rights_counts() -> None:
+    assert "deny wins" in new_form(configured(BASE), DESK, "role").about

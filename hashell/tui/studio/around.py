@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from lxml import etree
 
@@ -10,7 +10,7 @@ from hashell.authoring.draft.outline import Entry
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.sentences.links import links_in, sentences_in
 from hashell.model.ids import base_name
-from hashell.status.board.views import Board, ResourceView
+from hashell.status.board.views import Board, NodeView, ResourceView
 from hashell.status.fencedevices import fencing_of_nodes
 from hashell.tui.studio.fencingpage import summary
 
@@ -32,13 +32,24 @@ def now_of(entry: Entry, board: Board) -> Iterator[str]:
     """How a node or a resource is; nothing of what the cluster does not have."""
     node = next((node for node in board.nodes if entry.keyword == "node" and entry.title == node.name), None)
     if node is not None:
-        inside = [r.id for r in board.resources if r.kind == "primitive" and node.name in r.nodes]
         yield f"{node.state}{', the DC' if node.dc else ''}"
-        names = ", ".join(dict.fromkeys(map(base_name, inside)))
-        yield f"had {names}; {_NOBODY_KNOWS}" if node.lost and names else f"runs {names or 'nothing'}"
+        inside = [r for r in board.resources if r.kind == "primitive" and node.name in r.nodes]
+        yield from _on_node(node, inside, board.unseen)
     elif entry.mark != "+":
         parts = next((board.parts(view) for view in board.resources if base_name(view.id) == entry.id), set())
         yield from _states([view for view in board.resources if base_name(view.id) in parts])
+
+
+def _on_node(node: NodeView, views: Sequence[ResourceView], unseen: Collection[str]) -> Iterator[str]:
+    """What a node has, by its state."""
+    names: dict[str, dict[str, None]] = {}
+    for view in views:
+        names.setdefault(_LOST if node.lost else _words(view), {})[base_name(view.id)] = None
+    for words, these in names.items():
+        listed = ", ".join(these)
+        yield f"had {listed}; {_NOBODY_KNOWS}" if words == _LOST else f"{words.replace('on {}', 'here')}: {listed}"
+    if not views:
+        yield "nobody knows here what it runs" if node.name in unseen else "runs nothing"
 
 
 def _states(views: Sequence[ResourceView]) -> Iterator[str]:
@@ -66,6 +77,8 @@ def _words(view: ResourceView) -> str:
         return "FAILED on {}"
     if view.maintenance:
         return "ran on {} before its maintenance"
+    if view.serves and view.unmonitored:
+        return "was started on {}, and is not monitored"
     return "runs on {}" if view.serves else f"{view.role.lower()} on {{}}"
 
 

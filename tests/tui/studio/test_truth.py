@@ -57,7 +57,13 @@ def test_nor_is_what_has_failed_what_nobody_watches_or_a_half_of_a_group() -> No
     assert now(cluster(db_failed=True), "db") == ["FAILED on node2"]
     assert now(with_options(cluster(), maintenance_mode="true"), "db") == ["ran on node2 before its maintenance"]
     half = etree.fromstring(cib(GROUP, states=state(1, ran("ip")) + state(2)))
-    assert now(half, "web") == ["runs on n1", "does not run: www"]
+    assert now(half, "web") == ["was started on n1, and is not monitored", "does not run: www"]
+
+
+def test_a_node_is_not_said_to_run_what_has_failed_or_what_nobody_watches() -> None:
+    assert now(cluster(db_failed=True), "node2", "node")[1:] == ["runs here: disk", "FAILED here: db"]
+    resting = with_options(cluster(), maintenance_mode="true")
+    assert now(resting, "node2", "node")[1:] == ["ran here before its maintenance: disk, db"]
 
 
 async def test_a_configuration_that_is_only_looked_at_keeps_up_with_the_cluster() -> None:

@@ -18,6 +18,7 @@ def test_the_page_names_no_other_host_and_only_files_that_are_there() -> None:
     links = re.findall(r'(?:href|src)="([^"]+)"|url\("([^"]+)"\)', text)
     files = [link for pair in links for link in pair if link and not link.startswith("data:")]
     assert len(files) == 4 and "<title>hashell monitor</title>" in text
+    assert re.search(r'rel="icon"[^>]*href="data:', text)
     for link in files:
         assert (Path(textual_serve.__file__ or "").parent / link).is_file(), link
     assert not re.findall(r"https?://(?!www\.w3\.org/2000/svg)", text)

@@ -15,13 +15,15 @@ from hashell.status.fencedevices import fencing_of_nodes
 from hashell.tui.studio.fencingpage import summary
 
 _NOBODY_KNOWS = "nobody knows whether that still runs"
+_ALONE = "As seen here; the others may have quorum"
 _LOST = f"lost on {{}}; {_NOBODY_KNOWS}"
 
 
 def around(entry: Entry, config: Configuration, board: Board, *, stale: bool = False) -> list[str]:
     """Headings with indented lines. config: as it is in the draft. stale: the cluster does not answer."""
     lines: list[str] = []
-    now = "When the cluster last answered" if stale else "Now"
+    is_alone = bool(board.dc) and not (board.have_quorum or board.partial)
+    now = "When the cluster last answered" if stale else _ALONE if is_alone else "Now"
     for title, said in ((now, now_of(entry, board)), ("Rules", rules_about(entry.id, config))):
         found = [f"  {line}" for line in said]
         lines += ["", title, *found] if found else []

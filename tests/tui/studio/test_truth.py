@@ -16,10 +16,11 @@ from hashell.status.board.build import build_board
 from hashell.tui import clusteractions
 from hashell.tui.app import Monitor
 from hashell.tui.storyview import StoryView
-from hashell.tui.studio.around import now_of
+from hashell.tui.studio.around import around, now_of
 from hashell.tui.studio.formview import FormView
 from hashell.tui.studio.reviewtext import put_off
 from hashell.tui.studio.screen import Studio
+from tests.authoring.forms.desk import configured
 from tests.stack.pengine.cibs import cib, options, primitive, ran, state
 from tests.status.clusters import cluster
 from tests.tui.stage import Stage, press, until
@@ -58,6 +59,13 @@ def test_nor_is_what_has_failed_what_nobody_watches_or_a_half_of_a_group() -> No
     assert now(with_options(cluster(), maintenance_mode="true"), "db") == ["ran on node2 before its maintenance"]
     half = etree.fromstring(cib(GROUP, states=state(1, ran("ip")) + state(2)))
     assert now(half, "web") == ["was started on n1, and is not monitored", "does not run: www"]
+
+
+def test_a_part_without_quorum_speaks_for_itself_only() -> None:
+    root = cluster(lost=2)
+    root.set("have-quorum", "0")
+    told = around(Entry(SERVICES, "db", "primitive", "db", ""), configured(""), build_board(root))
+    assert told[1:3] == ["As seen here; the others may have quorum", "  does not run"]
 
 
 def test_a_node_is_not_said_to_run_what_has_failed_or_what_nobody_watches() -> None:

@@ -114,7 +114,7 @@ async def test_the_proposal_to_edit_opens_the_form(tmp_path: Path) -> None:
     async with monitor(cib_file(tmp_path, cluster(db_failed=True))) as (app, pilot):
         app.go_to("db")
         await press(pilot, "enter")
-        await until(pilot, lambda: isinstance(app.screen, StoryView))
+        await until(pilot, lambda: isinstance(app.screen, StoryView) and app.screen.is_mounted)
         app.screen.dismiss("configure edit www")
         await until(pilot, lambda: isinstance(app.screen, Studio) and isinstance(app.screen.editor, FormView))
         assert isinstance(app.screen, Studio) and app.screen.edited == "www"

@@ -53,7 +53,7 @@ def cib_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         "TERM": "dumb",
     }.items():
         monkeypatch.setenv(name, value)
-    for name in ("CIB_shadow", "HASHELL_TALK_TO", "XDG_CACHE_HOME", "XDG_STATE_HOME"):
+    for name in ("CIB_shadow", "HASHELL_TALK_TO", "XDG_CACHE_HOME", "XDG_CONFIG_HOME", "XDG_STATE_HOME"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.chdir(tmp_path)
     return path

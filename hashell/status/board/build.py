@@ -241,6 +241,7 @@ def _node(working_set: WorkingSet, node: Node, dc: Node | None) -> NodeView:
         within=launcher.id if launcher is not None else "",
         left=connection is not None and parse_role(connection.meta.get("target-role")) == Role.STOPPED,
         lost=_is_lost(node),
+        vanished=node.expected_up and node_state(node) == "offline" and not working_set.fencing_enabled,
         connecting=host,
         since=since,
         # The policy engine has everything that joins stand by.

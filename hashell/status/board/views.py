@@ -44,6 +44,7 @@ class NodeView:
     within: str = ""  #: the resource that a guest ends with
     left: bool = False  #: the connection to a remote node was stopped on purpose
     lost: bool = False  #: nobody hears of it, and it was not fenced yet
+    vanished: bool = False  #: it is offline and has not said that it stops, which without fencing nobody looks into
     connecting: str = ""  #: the member that is trying to reach a remote node or guest
     since: int = 0  #: when it began with that, epoch seconds, 0 = unknown
     standby: bool = False  #: also where its state is something more urgent
@@ -283,7 +284,8 @@ class Board:
     def unseen(self) -> tuple[str, ...]:
         """The members that a part without quorum, or without a DC, does not reach: they may have both, and serve."""
         known = (self.have_quorum and self.dc) or self.partial or self.drawn
-        return () if known else tuple(n.name for n in self.nodes if n.kind == "member" and n.state == "UNCLEAN")
+        members = () if known else (n for n in self.nodes if n.kind == "member")
+        return tuple(n.name for n in members if n.state == "UNCLEAN" or n.vanished)
 
     def unknown(self) -> int:
         """How many may run on those."""

@@ -177,7 +177,7 @@ def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs, records: Re
         story.help_with("corosync status", view.way_back())  # it may be in the part that serves, or off
     if view.state == "UNCLEAN" and (name not in shot.board.unseen or shot.board.no_quorum == "ignore"):
         story.help_with(f"node fence {name}", f"node clearstate {name}")
-    if view.state == "offline":
+    if view.state == "offline" and name not in shot.board.unseen:
         story.help_with(view.way_back())
     story.help_with(*(f"resource cleanup {f.resource} {name}" for f in shot.board.failures if f.node == name))
     return story

@@ -204,6 +204,17 @@ def test_who_is_cut_off_does_not_say_that_the_others_are_down() -> None:
     assert not [each.what for each in others if "promoted nowhere" in each.what or "cluster start" in each.remedy]
 
 
+def test_without_fencing_the_others_may_be_serving_as_well() -> None:
+    cib = dead(dead(cluster(web_on=3), "node2"), "node3")
+    cib.set("have-quorum", "0")
+    cib.find(".//nvpair[@name='stonith-enabled']").set("value", "false")
+    board = seen(cib)
+    first, *others = problems_of(board)
+    assert "node2 node3 may be serving" in first.what and first.remedy == "corosync status"
+    assert next(view for view in board.resources if view.id == "web").state == "Unknown"
+    assert not [each.what for each in others if "not run" in each.what or "nothing runs" in each.what]
+
+
 def test_who_is_cut_off_is_told_first_who_can_bring_a_vote_back() -> None:
     cib = dead(cluster(lost=3), "node2")
     cib.set("have-quorum", "0")

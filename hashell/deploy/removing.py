@@ -16,6 +16,7 @@ from hashell.deploy.machines.unit import UNIT, elsewhere
 from hashell.deploy.plan import Plan, Step, carry_out
 from hashell.deploy.ring import conffile
 from hashell.deploy.ring.check import checked, machines_of
+from hashell.deploy.ring.former import removal
 from hashell.deploy.running import Running
 from hashell.deploy.sbd import applying
 from hashell.deploy.sbd import machine as sbdmachine
@@ -43,6 +44,9 @@ def check(gone: Sequence[Host], hosts: Sequence[Host], *, force: bool) -> None:
         )
     if (len(gone) == len(hosts) or any(host.local for host in gone)) and not force:
         raise failed("this machine is among them", "remove it from another node, or use -F")
+    # Its corosync.conf is of the past, and would take the place of that of the others.
+    if not any(host.local for host in gone) and (removed := removal(hosts)) is not None:
+        raise failed(removed.text(), removed.remedy())
 
 
 def remove(tell: Tell, running: Running, hosts: Sequence[Host], names: Sequence[str], *, force: bool) -> None:
@@ -54,11 +58,13 @@ def remove(tell: Tell, running: Running, hosts: Sequence[Host], names: Sequence[
         gone = [host for host in hosts if host.name in names]
         # Others may have joined while this one waited for its turn.
         left = [host for host in machines_of(own_of(hosts).conf(), hosts) if host.name not in names]
-        absent = _check_reached(tell, gone, left, force=force)
+        absent = _check_reached(tell, running, gone, left, force=force)
         carry_out(plan(running, gone, left, absent), tell)
 
 
-def _check_reached(tell: Tell, gone: Sequence[Host], left: Sequence[Host], *, force: bool) -> list[Host]:
+def _check_reached(
+    tell: Tell, running: Running, gone: Sequence[Host], left: Sequence[Host], *, force: bool
+) -> list[Host]:
     """Those to be removed where hashell is not reached, which takes force. Raises HashellError."""
     for host in left:
         host.run("true")
@@ -68,6 +74,7 @@ def _check_reached(tell: Tell, gone: Sequence[Host], left: Sequence[Host], *, fo
             if host.run(_BARE).stdout.strip() == b"yes":
                 raise failed(f"{host.name} has no hashell any more")
         except HashellError as error:
+            _check_off(running, host.name, error.diagnostics[0].text())
             if not force:
                 raise failed(
                     error.diagnostics[0].text(),
@@ -80,6 +87,27 @@ def _check_reached(tell: Tell, gone: Sequence[Host], left: Sequence[Host], *, fo
             )
             absent.append(host)
     return absent
+
+
+def _check_off(running: Running, name: str, trouble: str) -> None:
+    """Raise HashellError for a node that nobody can stop from here, unless the cluster knows that it runs nothing.
+
+    Once it is forgotten it is not fenced, and its services start elsewhere whether or not they still run there.
+    """
+    try:
+        state = running.node_state(name)
+    except HashellError:
+        return  # no node runs here that could know
+    if state == "UNCLEAN":
+        raise failed(
+            f"{name} is lost and was not fenced: its services may still run there, and would be started elsewhere",
+            f"switch it off, then: node clearstate {name}",
+        )
+    if state not in ("offline", "unknown"):
+        raise failed(
+            f"the cluster still runs on {name}, and cannot be stopped from here: {trouble}",
+            "type `cluster stop` there, or switch it off; then remove it with -F",
+        )
 
 
 def _check_elsewhere(host: Host, left: CorosyncText) -> None:

@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import subprocess
 from dataclasses import dataclass, field
+from types import SimpleNamespace
+from typing import cast
 
 import pytest
 
+from hashell.client.diagnostics import Warned, failed
 from hashell.client.hosts import Host
 from hashell.client.undo.record import FORGET
 from hashell.deploy import removing
-from hashell.model.diagnostics import Diagnostic
+from hashell.deploy.running import Running
+from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
 
 
@@ -23,6 +27,10 @@ class Machine(Host):
     def run(self, command: str, data: bytes | None = None) -> subprocess.CompletedProcess[bytes]:
         self.commands.append(command)
         return subprocess.CompletedProcess(command, 0, b"", b"")
+
+
+def _seeing(state: str) -> Running:
+    return cast(Running, SimpleNamespace(node_state=lambda _: state))
 
 
 def test_the_record_of_changes_goes_with_the_key() -> None:
@@ -67,4 +75,35 @@ def test_a_machine_without_hashell_is_passed_over_only_where_no_node_runs(
 
     monkeypatch.setattr(Host, "run", run)
     gone = [Host("node3", NodeSettings())]
-    assert removing._check_reached(lambda _: None, gone, [], force=True) == gone * passed_over
+    assert removing._check_reached(lambda _: None, _seeing("offline"), gone, [], force=True) == gone * passed_over
+
+
+@pytest.mark.parametrize("force", [False, True])
+@pytest.mark.parametrize(
+    ("state", "refusal"),
+    [
+        ("online", "the cluster still runs on node3"),
+        ("maintenance", "the cluster still runs on node3"),
+        ("UNCLEAN", "may still run there"),
+    ],
+)
+def test_a_node_that_ssh_does_not_reach_stays_while_it_may_run_services(
+    state: str, refusal: str, force: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """They would be started a second time, and nobody would fence it any more."""
+
+    def run(host: Host, _command: str) -> None:
+        raise failed(f"{host.name} cannot be reached")
+
+    monkeypatch.setattr(Host, "run", run)
+    with pytest.raises(HashellError, match=refusal):
+        removing._check_reached(lambda _: None, _seeing(state), [Host("node3", NodeSettings())], [], force=force)
+
+
+def test_a_machine_that_was_removed_removes_nobody_but_itself(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The others would get its former corosync.conf."""
+    monkeypatch.setattr(removing, "removal", lambda _: Warned(message="node3 was removed", hint="cluster stop"))
+    hosts = [Host(f"node{number}", NodeSettings(), local=number == 3) for number in (1, 2, 3)]
+    removing.check(hosts[2:], hosts, force=True)
+    with pytest.raises(HashellError, match="node3 was removed"):
+        removing.check(hosts[:1], hosts, force=True)

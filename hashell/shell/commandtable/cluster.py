@@ -21,7 +21,8 @@ def _membership() -> tuple[Command, ...]:
         Command("remove", "setup:remove", "take nodes out of the cluster for good", (_WORDS,),
                 "remove [-y] [-F] NODE…\nremove --qdevice\n\nAsks first. Stops the nodes, takes them out of "
                 "corosync.conf and the CIB, deletes their\ncorosync.conf and key, and sets their CIB aside. -F is "
-                "needed for this machine, for the last node,\nand for a node that cannot be reached.",
+                "needed for this machine, for the last node,\nand for a node that cannot be reached. "
+                "That one has to be known to be stopped or off.",
                 ("delete",), grave="It leaves the cluster for good.", example="remove -y node3", needs="machine",
                 crmsh="better: asks first, and works for a node that is gone"),
         Command("add-remote", "remotes:add", "have a machine outside the ring run services", (_WORDS,),

@@ -45,3 +45,16 @@ def test_nothing_is_called_good_of_a_machine_that_does_not_answer(
     unknown, *others = map(str, health._machines(session, session.board()))
     assert unknown.startswith("note    the release and the corosync.conf of two are not known")
     assert len(others) == 2 and all(line.startswith("ok      the nodes that answer ") for line in others)
+
+
+def test_nodes_are_not_said_to_run_hashell_because_one_has_its_shell(
+    hashell: Hashell, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """They may all be Pacemaker's."""
+    monkeypatch.setattr("os.geteuid", lambda: 0)
+    monkeypatch.setattr(health, "all_hosts", lambda _: [Host(name, NodeSettings()) for name in ("one", "two")])
+    found = [Release("one", "1.0.1"), Release("two", "")]
+    monkeypatch.setattr("hashell.deploy.migration.releases.look", lambda _: found)
+    monkeypatch.setattr("hashell.deploy.ring.unlike.unlike", lambda _: None)
+    session = Session()
+    assert health._machines(session, session.board())[0].what == "the nodes with hashell have one release of it: 1.0.1"

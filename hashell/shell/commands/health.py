@@ -61,7 +61,7 @@ _SECONDS = 180.0
 _PATIENCE = 15.0
 #: What holds where there is no problem of a kind.
 _WELL = {
-    "cluster": "there is a DC, quorum and fencing",
+    "cluster": "there is a DC and quorum, and fencing is enabled",
     "node": "no node is lost",
     "resource": "all resources run that should, and none has failed",
     "constraint": "no constraint of move or ban is left over",
@@ -125,11 +125,12 @@ def _machines(session: Session, board: Board) -> list[Finding]:
     hosts = [replace(host, seconds=_PATIENCE) for host in hosts]
     answers = look(hosts)
     silent = sorted({host.name for host in hosts} - {one.name for one in answers})
-    who = "the nodes that answer" if silent else "the nodes"
+    who = "the nodes that answer" if silent or lost else "the nodes"
     found = [one for one in answers if one.installed]
     releases = [Finding(f"{one.text()}: {one.remedy()}", False) for one in apart(found)]
     if found and not releases:
-        releases = [Finding(f"{who} run one release of hashell: {found[0].installed}")]
+        having, what = (who, "hashell") if found == answers else ("the nodes with hashell", "it")
+        releases = [Finding(f"{having} have one release of {what}: {found[0].installed}")]
     if silent:
         unknown = f"the release and the corosync.conf of {' '.join(silent)} are not known"
         releases.insert(0, Finding(f"{unknown}: check that this works without a password: ssh {silent[0]} true", None))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import re
 import shlex
+import sys
 import tarfile
 from collections.abc import Sequence
 from pathlib import Path
@@ -94,10 +95,19 @@ def renew(tell: Tell, host: Host) -> None:
 
 
 def _has(host: Host, program: str) -> bool:
-    return host.run(f"command -v {program} >/dev/null").returncode == 0
+    beside = host.local and Path(sys.executable).with_name(program).exists()
+    return beside or host.run(f"command -v {program} >/dev/null").returncode == 0
 
 
 def _install(host: Host, place: Repository, program: str) -> None:
+    if not host.local:
+        _bring(host, place)
+    wanted = " ".join(f"{name}='{VERSION}-*'" for name in dict.fromkeys(("hashell", program)))
+    _must(host, f"apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q {wanted}")
+
+
+def _bring(host: Host, place: Repository) -> None:
+    """Have apt of another machine know the repository. Raises HashellError."""
     codename = host.run(_CODENAME).stdout.decode().strip()
     entry = place.entry.replace(place.debian, codename) if place.debian else place.entry
     host.write(_SOURCES / f"hashell{place.suffix}", entry.encode())
@@ -107,8 +117,6 @@ def _install(host: Host, place: Repository, program: str) -> None:
         target = shlex.quote(str(place.folder))
         # The owners here may be other people there.
         _must(host, f"mkdir -p {target} && tar --no-same-owner -xC {target}", _packed(place.folder))
-    wanted = " ".join(f"{name}='{VERSION}-*'" for name in dict.fromkeys(("hashell", program)))
-    _must(host, f"apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q {wanted}")
 
 
 def _packed(folder: Path) -> bytes:

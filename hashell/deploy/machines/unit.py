@@ -84,7 +84,10 @@ def _program(host: Host) -> str:
         return str(beside)
     result = host.run("command -v hashelld")
     if result.returncode:
-        raise failed(f"{host.name}: there is no hashelld in the path", "install hashell there too")
+        raise failed(
+            f"{host.name}: there is no hashelld in the path",
+            "install the package hashelld, which runs a node; init and join do so with --install",
+        )
     return result.stdout.decode().strip()
 
 

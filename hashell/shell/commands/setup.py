@@ -61,7 +61,7 @@ def init(session: Session, words: list[str]) -> ExitCode:
     creating.check_stopped(old)
     running, others = SessionCluster(session), creating.others(session.tell, options)
     if options.install:
-        packages.install_missing(session.tell, others, "hashelld")
+        packages.install_missing(session.tell, [this_host(), *others], "hashelld")
     text = creating.new_conf(session.tell, options, others)
     disks = _disks(session, options, [this_host(), *others]) if options.disks else None
     cluster.forget_changes(NodeSettings())
@@ -133,6 +133,8 @@ def join(session: Session, words: list[str]) -> ExitCode:
         for line in joining.plan(running, options, found).lines():
             session.out(line)
     session.confirm(f"Take {this_machine()} into cluster {found.text.cluster}", yes=options.yes)
+    if options.install:
+        packages.install_missing(session.tell, [this_host()], "hashelld")
     code = joining.join(session.tell, running, options, found)
     if options.install:  # root reaches them all by now
         packages.install_missing(session.tell, found.others, "hashell")

@@ -50,7 +50,7 @@ already stays as it is.
     -n NAME      only if the cluster has that name
     -i ADDRESS   this machine's address or interface, for each link (default: the one that reaches HOST)
     --voter      this machine only votes: it runs no resources, and the loss of one of two nodes leaves a majority
-    --install    installs hashell's shell on those nodes of the cluster that lack it
+    --install    installs hashelld here, and hashell's shell on the other nodes, where they are missing
     -q           says less"""
 
 ADD_REMOTE_HELP = """\

@@ -96,3 +96,18 @@ def test_where_hashell_is_from_no_repository(monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setattr(packages, "this_host", lambda: Machine("node1"))
     with pytest.raises(HashellError, match="knows no repository"):
         packages.install_missing(lambda _: None, [Machine("node3")], "hashelld")
+
+
+@pytest.mark.usefixtures("here")
+def test_this_machine_gets_the_daemons_from_the_repository_that_it_has(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It has only the shell. Where pip has put them beside it, they need not be in the path."""
+    monkeypatch.setattr("sys.executable", str(tmp_path / "python3"))
+    own = Machine("node1", local=True)
+    packages.install_missing(lambda _: None, [own], "hashelld")
+    assert "hashelld='" in own.commands[-1] and not own.files and not own.sent
+    (tmp_path / "hashelld").touch()
+    own.commands.clear()
+    packages.install_missing(lambda _: None, [own], "hashelld")
+    assert not own.commands

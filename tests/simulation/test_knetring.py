@@ -61,3 +61,33 @@ def test_the_second_link_takes_over_before_the_token_is_lost(token_ms: int) -> N
         network.cut.add(0)
         network.run(2)
         assert network.downs == 6 and not said(network, "forming new")
+
+
+def test_a_link_that_fails_again_just_after_it_came_back_breaks_no_ring(token_ms: int) -> None:
+    network = calm(token_ms, links=2)
+    for _ in range(5):
+        network.cut.add(0)
+        network.run(1 + network.random.random())
+        network.cut.clear()
+        network.run(1.3)
+    assert network.downs == 30 and not said(network, "forming new")
+
+
+def test_pings_that_are_repeated_do_not_make_a_link_look_worse(token_ms: int) -> None:
+    network = calm(token_ms)
+    network.run(30)
+    link = network.cores[1].peers[2].links[0]
+    for stall in (True, False):
+        pings, samples = link.counters.pings, link.counters.samples
+        network.cut.add(0)
+        assert network.run_until(lambda: link.unanswered == 1, 1)
+        if stall:
+            network.cut.clear()
+            network.freeze(2, 0.25 * token_ms / 1000)
+        assert network.run_until(lambda: link.unanswered == 6, 1)
+        network.cut.clear()
+        assert network.run_until(lambda: not link.unanswered, 1)
+        network.run(0.002)
+        assert link.counters.pings - pings > 5 and link.counters.samples - samples <= 1
+    network.run(2)
+    assert 0 < link.loss(network.now) < 0.03

@@ -66,6 +66,10 @@ class Peer:
         self.active: list[Link] = []  #: links that carry data now; empty = unreachable
         self.turn = 0
 
+    def has_spare(self, link: Link) -> bool:
+        """Whether another link than this one is up."""
+        return any(other.connected and other is not link for other in self.links.values())
+
 
 class KnetCore:
     """Calls that it makes, none of which may call back into it:
@@ -285,18 +289,19 @@ class KnetCore:
         links = (link for peer in self.peers.values() for link in peer.links.values())
         owing = [link for link in links if link.connected and link.unanswered]
         for link in owing:
-            if link.is_silent(now):  # another link has to take over before the token counts as lost
-                self._down(self.peers[link.node], link)
+            peer = self.peers[link.node]
+            if link.is_silent(now, peer.has_spare(link)):  # that has to take over before the token counts as lost
+                self._down(peer, link)
             elif link.is_overdue(now):
-                self._ping(link, now)
+                self._ping(link, now, repeated=True)
         return bool(owing)
 
-    def _ping(self, link: Link, now: float) -> None:
-        link.note_ping(now)
+    def _ping(self, link: Link, now: float, repeated: bool = False) -> None:
+        link.note_ping(now, repeated)
         self._send(link, Ping(PING, self.me, link.number, time_bytes(now), self.seq, 1).encode())
 
     def _watch(self, peer: Peer, link: Link, now: float) -> None:
-        if link.is_silent(now):
+        if link.is_silent(now, peer.has_spare(link)):
             self._down(peer, link)
             return
         link.ease(now)

@@ -22,6 +22,10 @@ def time_bytes(now: float) -> bytes:
     return _TIME.pack(seconds, round((now - seconds) * 1e9))
 
 
+def _entry(pings: deque[list[float]], stamp: bytes) -> list[float] | None:
+    return next((entry for entry in reversed(pings) if time_bytes(entry[0]) == stamp), None)
+
+
 class Link:
     """State of a link. `target` is the other end's (address, port); times are seconds of a steady clock."""
 
@@ -42,6 +46,7 @@ class Link:
         "path",
         "counters",
         "_history",
+        "_repeats",
     )
 
     def __init__(self, node: int, config: LinkConfig, target: tuple[str, int], mtu: int) -> None:
@@ -61,22 +66,30 @@ class Link:
         self.path = PathMtu(6 if ":" in target[0] else 4, fixed=mtu)
         self.counters = LinkCounters()
         self._history: deque[list[float]] = deque(maxlen=_HISTORY)
+        #: Pings that were sent out of turn. They come in heaps when a link is at its worst, so they measure nothing.
+        self._repeats: deque[list[float]] = deque(maxlen=_HISTORY)
 
     @property
     def pong_timeout(self) -> float:
-        return self.config.ping_timeout * self.backoff + 2 * self.counters.latency
+        return self._timeout(self.backoff)
 
-    def is_silent(self, now: float) -> bool:
-        """Whether it has not answered for too long, though it was asked again and again."""
-        return now - self.last_pong > self.pong_timeout and self.unanswered >= TRIES
+    def _timeout(self, backoff: int) -> float:
+        return self.config.ping_timeout * backoff + 2 * self.counters.latency
+
+    def is_silent(self, now: float, spare: bool) -> bool:
+        """Whether it has not answered for too long, though it was asked again and again.
+
+        One that has just come up gets more time, but not while a `spare` one could carry what it swallows."""
+        timeout = self._timeout(1) if spare else self.pong_timeout
+        return now - self.last_pong > timeout and self.unanswered >= TRIES
 
     def is_overdue(self, now: float) -> bool:
         """Whether a pong should have come by now, and it is worth asking again."""
         return 0 < self.unanswered < TRIES and now - self.asked_at > 2 * self.counters.latency
 
-    def note_ping(self, now: float) -> None:
+    def note_ping(self, now: float, repeated: bool) -> None:
         self.counters.pings += 1
-        self._history.append([now, 0.0])
+        (self._repeats if repeated else self._history).append([now, 0.0])
         if not self.unanswered:
             self.asked_at = now
         self.unanswered += 1
@@ -84,14 +97,11 @@ class Link:
     def note_pong(self, stamp: bytes, now: float) -> bool:
         """A pong with the time we sent. False for one that is too late or was never asked for."""
         seconds, nanoseconds = _TIME.unpack(stamp)
-        for entry in reversed(self._history):
-            if time_bytes(entry[0]) == stamp:
-                break
-        else:
+        regular = _entry(self._history, stamp)
+        entry = regular or _entry(self._repeats, stamp)
+        if entry is None or entry[1]:
             return False
         took = max(0.0, now - (seconds + nanoseconds / 1e9))
-        if entry[1]:
-            return False
         entry[1] = now
         self.counters.pongs += 1
         if took > self.pong_timeout:
@@ -99,13 +109,17 @@ class Link:
         self.pong_seen = True
         self.last_pong = now
         self.unanswered = 0
+        if regular:
+            self._measure(took, now)
+        return True
+
+    def _measure(self, took: float, now: float) -> None:
         seen = self.counters
         seen.samples = min(seen.samples + 1, self.config.ping_precision)
         seen.latency += (took - seen.latency) / seen.samples
         seen.latency_max = max(seen.latency_max, took)
         seen.latency_min = min(seen.latency_min or took, took)
         seen.trips.note(took, now)
-        return True
 
     def loss(self, now: float) -> float:
         """The part of the last pings, 0 to 1, that got no reply."""

@@ -10,7 +10,7 @@ from lxml import etree
 from hashell.model.coverage.metas import Metas
 from hashell.model.coverage.nodes import any_failure_fences, doubtful_nodes, is_member
 from hashell.model.coverage.rule import coverage_of
-from hashell.model.coverage.takeover import begun, call_stopped, movable, running
+from hashell.model.coverage.takeover import begun, call_stopped, movable
 from hashell.model.coverage.use import has_fencing
 from hashell.model.values import is_true
 
@@ -77,7 +77,7 @@ class Questions:
         # Whether a node with Pacemaker Remote is lost only the policy engine knows.
         own = [state for state in states if not is_true(state.get("remote_node"))]
         lost = [state for state in own if state.get("id") in doubtful and not is_member(state)]
-        gone = [each for state in lost for each in running(state)]
+        gone = [each for state in lost for each in begun(state)]
         sound = [state for state in states if gone and state.get("id") not in doubtful]
         here = {each.get("id") for state in sound for each in begun(state)} & self._movable
         return [each for each in gone if each.get("id") in here]

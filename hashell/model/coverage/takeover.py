@@ -53,7 +53,7 @@ def begun(state: _Element) -> list[_Element]:
 
 
 def call_stopped(history: _Element) -> None:
-    """Have the history of something that runs say that it was stopped.
+    """Have the history of something that runs or starts say that it was stopped.
 
     Without any history there, the policy engine would not know what the resource did on that node. If it failed where
     it runs now, its next start would wait for the fencing.
@@ -61,7 +61,9 @@ def call_stopped(history: _Element) -> None:
     id = history.get("id")
     for entry in list(history):
         if entry.get("id") == f"{id}_last_0":
-            entry.attrib.update({"operation": "stop", "operation_key": f"{id}_stop_0"})
+            entry.attrib.update(
+                {"operation": "stop", "operation_key": f"{id}_stop_0", "op-status": "0", "rc-code": "0"}
+            )
             if key := TransitionKey.parse(entry.get("transition-key")):  # a probe had expected to find nothing
                 entry.set("transition-key", str(key._replace(target_rc=0)))
         else:

@@ -223,6 +223,12 @@ def test_what_still_starts_elsewhere_was_taken_over() -> None:
     assert [each.get("id") for each in Questions().taken_over(root)] == ["ip"]
 
 
+def test_what_an_heir_was_starting_when_it_was_lost_too_does_not_run_twice() -> None:
+    root = cib(SITE, LOST, history("ip", "start", 193, -1), history("ip"))
+    assert Questions().prepare(root, ()) == [("1", "ip")]
+    assert root.xpath("//node_state[@id='1']//*[@operation='stop' and @op-status='0' and @rc-code='0']")
+
+
 def test_without_fencing_the_question_needs_no_help() -> None:
     root = cib(f"{SITE}property stonith-enabled=false", LOST, history("ip"), history("ip"))
     assert not Questions().taken_over(root)

@@ -127,4 +127,4 @@ def left_alone(config: Configuration, original: Configuration) -> list[Element]:
     if not names:
         return []
     before, now = original.by_name(), config.by_name()
-    return [now[name] for name in names if name in now and same(before.get(name), now[name])]
+    return [now[name] for name in names if name and name in now and same(before.get(name), now[name])]

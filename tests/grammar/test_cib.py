@@ -6,8 +6,11 @@ import pytest
 from lxml import etree
 
 from hashell.grammar.cib import Cib, property_value
+from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.roles import in_maintenance
 from hashell.grammar.edit.values import set_option
+from hashell.grammar.parser import CrmParser
+from hashell.grammar.selection import left_alone
 
 
 def test_the_default_set_says_what_a_property_is_and_gets_the_change() -> None:
@@ -43,3 +46,11 @@ def test_who_asks_for_each_object_has_them_listed_once(monkeypatch: pytest.Monke
     monkeypatch.setattr(cib, "objects", lambda: listed.append(True) or objects())
     assert [cib.get(f"r{n}").get("id") for n in range(20)] == [f"r{n}" for n in range(20)]
     assert len(listed) == 1
+
+
+def test_a_set_without_an_id_is_not_what_an_object_without_references_names() -> None:
+    defaults = '<rsc_defaults><meta_attributes id-ref="m"/></rsc_defaults>'
+    text = f"<cib><configuration><resources>{{}}</resources>{defaults}</configuration></cib>"
+    roots = [etree.fromstring(text.format(resources)) for resources in ('<primitive id="a"/>', "")]
+    before, now = (Configuration(root, parser=CrmParser()) for root in roots)
+    assert left_alone(now, before) == []

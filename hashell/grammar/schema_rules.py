@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from lxml import etree
 
-from hashell.grammar.cib import object_id
+from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError
 from hashell.grammar.tree import keyword_of
@@ -26,7 +26,7 @@ _ROLE_NAMES = ("Stopped", "Started", "Promoted", "Unpromoted", "Master", "Slave"
 _DISCOVERY = ("always", "never", "exclusive")
 
 
-def schema_version(config: Configuration) -> tuple[int, int]:
+def schema_version(config: Cib) -> tuple[int, int]:
     """(major, minor) of validate-with; an unknown one counts as the newest."""
     match = re.match(r"pacemaker-(\d+)\.(\d+)", config.schema)
     return (int(match[1]), int(match[2])) if match else (4, 0)

@@ -60,6 +60,17 @@ def test_a_primary_moves_and_the_other_copies_stay(hashell: Hashell, cib_file: P
     cib_file.write_text(pretty(cluster()))
     assert hashell("resource", "move", "disk-clone", *words).code == 0
     assert re.findall(r'id="(cli-ban-[^"]*)"', cib_file.read_text()) == ["cli-ban-disk-clone-on-node1"]
+    assert "role=Promoted" in hashell("configure", "show", "cli-ban-disk-clone-on-node1").out
+
+
+@pytest.mark.parametrize("words", [(), ("node3", "force")])
+def test_several_primaries_are_not_all_demoted(
+    hashell: Hashell, cib_file: Path, monkeypatch: pytest.MonkeyPatch, words: tuple[str, ...]
+) -> None:
+    cib_file.write_text(pretty(cluster()))
+    monkeypatch.setattr(Board, "primaries", lambda board, name: ["node1", "node2"])
+    assert "has several primaries" in hashell("resource", "move", "disk-clone", *words).err
+    assert "cli-ban" not in cib_file.read_text()
 
 
 def test_clear_removes_both_kinds(hashell: Hashell) -> None:

@@ -9,6 +9,7 @@ from lxml import etree
 
 from hashell.grammar.cib import Cib, fault
 from hashell.grammar.edit.roles import whole_clone
+from hashell.grammar.schema_rules import schema_version
 from hashell.grammar.tree import RESOURCES, detach
 from hashell.model.durations import iso_seconds
 
@@ -26,15 +27,24 @@ def prefer(cib: Cib, name: str, node: str, lifetime: str = "") -> None:
     _note_whole_clone(cib, name)
 
 
-def ban(cib: Cib, name: str, node: str, lifetime: str = "") -> None:
-    """The constraint of `ban`: cli-ban-NAME-on-NODE."""
+def ban(cib: Cib, name: str, node: str, lifetime: str = "", *, as_primary: bool = False) -> None:
+    """The constraint of `ban`: cli-ban-NAME-on-NODE. as_primary: it may go on running there, unpromoted."""
     cib.resource(name)
     cib.node(node)
     remove_constraints(cib, (f"cli-ban-{name}-on-{node}",))
-    _constrain(cib, f"cli-ban-{name}-on-{node}", name, node, lifetime, score="-INFINITY")
+    location = _constrain(cib, f"cli-ban-{name}-on-{node}", name, node, lifetime, score="-INFINITY")
+    if as_primary:
+        # Where there is a rule, it is the role of the rule that counts.
+        for element in location.iter("rsc_location", "rule"):
+            element.set("role", _promoted(cib))
     end = f"for {lifetime.upper()}, or " if lifetime else ""
-    cib.note(f"{name} will not run on {node} {end}until `resource clear {name}`")
+    cib.note(f"{name} will not {'be promoted' if as_primary else 'run'} on {node} {end}until `resource clear {name}`")
     _note_whole_clone(cib, name)
+
+
+def _promoted(cib: Cib) -> str:
+    """The role as the schema of this CIB spells it."""
+    return "Promoted" if schema_version(cib) >= (3, 7) else "Master"
 
 
 def _note_whole_clone(cib: Cib, name: str) -> None:
@@ -45,15 +55,16 @@ def _note_whole_clone(cib: Cib, name: str) -> None:
         cib.note(f"{name} belongs to {whole.get('id')}: the constraint holds for all of it")
 
 
-def _constrain(cib: Cib, ident: str, name: str, node: str, lifetime: str, *, score: str) -> None:
+def _constrain(cib: Cib, ident: str, name: str, node: str, lifetime: str, *, score: str) -> Element:
     location = etree.SubElement(cib.section("constraints"), "rsc_location", id=ident, rsc=name, role="Started")
     if not lifetime:
         location.set("node", node)
         location.set("score", score)
-        return
+        return location
     rule = etree.SubElement(location, "rule", {"id": f"{ident}-rule", "score": score, "boolean-op": "and"})
     etree.SubElement(rule, "expression", id=f"{ident}-expr", attribute="#uname", operation="eq", value=node)
     etree.SubElement(rule, "date_expression", id=f"{ident}-lifetime", operation="lt", end=expiry(lifetime))
+    return location
 
 
 def expiry(lifetime: str) -> str:

@@ -59,19 +59,24 @@ def move(session: Session, words: list[str]) -> None:
     cib = session.cib()
     cib.resource(words[0])
     target = Target(words[1:], cib.node_names())
-    current = _origins(session, words[0]) if cib.root.find("status/node_state") is not None else []
+    current, is_led = _origins(session, words[0]) if cib.root.find("status/node_state") is not None else ([], False)
     if not target.node and not current:
         raise failed(
             f"{words[0]} is not running, so there is nowhere to move it from", f"name a node: move {words[0]} NODE"
         )
-    if target.node and current == [target.node]:
+    if current == [target.node] or (is_led and target.node in current):
         if not target.force and not target.stays:
             raise failed(
-                f"{words[0]} is already running on {target.node}",
+                f"{words[0]} is already {'promoted' if is_led else 'running'} on {target.node}",
                 f"have it held there: move {words[0]} {target.node} --keep",
             )
         change(session, lambda cib: placement.prefer(cib, words[0], target.node, target.lifetime))
         return
+    if is_led and len(current) > 1 and (target.force or not target.node):
+        raise failed(
+            f"{words[0]} has several primaries, on {' '.join(current)}, and all of them would be demoted",
+            f"name the node that is to have one, without force: move {words[0]} NODE",
+        )
 
     def work(cib: Cib) -> None:
         if target.node:
@@ -79,7 +84,7 @@ def move(session: Session, words: list[str]) -> None:
         if not target.node or target.force:
             for name in current:
                 if name != target.node:
-                    placement.ban(cib, words[0], name, target.lifetime)
+                    placement.ban(cib, words[0], name, target.lifetime, as_primary=is_led)
 
     agree_to_change(session, work, agreed=target.force)
     if session.is_file or target.stays or not current:
@@ -90,10 +95,11 @@ def move(session: Session, words: list[str]) -> None:
     _carry_out(session, words[0], Move(session.cluster(), words[0], work, target.node, current))
 
 
-def _origins(session: Session, name: str) -> list[str]:
-    """The nodes that a move takes it from. The other copies of what has a primary stay: one of them takes over."""
+def _origins(session: Session, name: str) -> tuple[list[str], bool]:
+    """The nodes that a move takes it from, and whether it is promoted there: then all its copies go on running."""
     board = session.board()
-    return board.primaries(name) or list(board.places(name))
+    primaries = board.primaries(name)
+    return primaries or list(board.places(name)), bool(primaries)
 
 
 def _carry_out(session: Session, name: str, move: Move) -> None:

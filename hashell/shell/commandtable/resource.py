@@ -61,7 +61,7 @@ def _actions() -> tuple[Command, ...]:
                 "If you interrupt it, the cluster goes on with the move, and the constraint stays until `clear`.\n"
                 "Without NODE, or with force, the resource is banned from the node where it runs. If it runs on NODE\n"
                 "already, force, --keep or --lifetime hold it there. Asks first if no other node is left.\n"
-                "Of a promotable clone it is the primary that moves.",
+                "Of a promotable clone it is the primary that moves; all copies go on running.",
                 ("migrate",), changes=True, confirmed=True,
                 example="move spare node2", needs="cluster",
                 crmsh="other: waits until the resource has moved, then removes the constraint, so that you need not "

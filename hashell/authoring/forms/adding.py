@@ -19,6 +19,12 @@ from hashell.ra.catalogue import known_names, purposes, summary_of
 AS_TEXT = "text"
 _MOST = 200
 _AGENT = re.compile(r"\b(?:ocf|stonith|systemd):[\w:.@-]+")
+#: Fence agents that come with the cluster itself, and that nobody should take for a power switch.
+_NO_DEVICES = {
+    "stonith:fence_embedded": "only for the nodes of an embedded cluster",
+    "stonith:fence_lease": "cuts no power: waits until the lease of a lost node is over",
+    "stonith:fence_watchdog": "no device: names the nodes that reset themselves",
+}
 #: Other things than services, with the words that people look for.
 _OTHERS = (
     ("group", "group", "resources that run together on one node", "together order"),
@@ -74,7 +80,7 @@ def addables(config: Configuration, installed: Iterable[str] = (), *, only: bool
     set_ups = wizard_names()
     for name in dict.fromkeys([*known_names(), *installed]):
         if not name.endswith("@"):  # a template of systemd
-            about = summary_of(name) or _kind(name)
+            about = summary_of(name) or _NO_DEVICES.get(name) or _kind(name)
             short = _short(name)
             title = name.removeprefix("ocf:") if short in set_ups else short
             place, absent = places.get(name, last + 1), only and name not in there
@@ -99,7 +105,14 @@ def _short(name: str) -> str:
     return name.removeprefix("ocf:heartbeat:").removeprefix("ocf:").removeprefix("stonith:")
 
 
+def _is_old_plugin(name: str) -> bool:
+    """Whether it is of cluster-glue, which comes with Debian's Pacemaker whatever devices there are."""
+    return name == "stonith:fence_legacy" or (name.startswith("stonith:") and not name.startswith("stonith:fence_"))
+
+
 def _kind(name: str) -> str:
+    if _is_old_plugin(name):
+        return "an old fencing plug-in of cluster-glue"
     standard = name.partition(":")[0]
     return {"systemd": "a service of this machine's systemd", "stonith": "a fencing device"}.get(
         standard, "installed on a node"
@@ -109,11 +122,16 @@ def _kind(name: str) -> str:
 def fitting(things: Sequence[Addable], text: str) -> list[Addable]:
     """Those that every word of the text fits, the best first; all of them, set-ups first, without a text.
 
-    What no node has stands last. Where nothing fits, words count that are written nearly so.
+    What no node has stands last, and with it old plug-ins that nobody has asked for. Where nothing fits, words
+    count that are written nearly so.
     """
     words = text.lower().split()
     scored = _scored(things, words, _fit) or _scored(things, words, _near)
-    scored.sort(key=lambda pair: (pair[1].absent, -pair[0], pair[1].place, pair[1].name))
+
+    def is_last(thing: Addable) -> bool:
+        return thing.absent or (not words and _is_old_plugin(thing.what))
+
+    scored.sort(key=lambda pair: (is_last(pair[1]), -pair[0], pair[1].place, pair[1].name))
     return [thing for _, thing in scored[:_MOST]]
 
 

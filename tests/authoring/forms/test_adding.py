@@ -74,3 +74,15 @@ def test_a_node_is_named_only_where_no_cluster_runs() -> None:
 def test_no_two_things_are_called_the_same() -> None:
     names = [thing.name for thing in addables(CONFIG)]
     assert len(names) == len(set(names))
+
+
+def test_old_plug_ins_stand_behind_the_common_fence_agents_until_they_are_asked_for() -> None:
+    installed = ["stonith:apcmaster", "stonith:external/ipmi", "stonith:fence_legacy", "stonith:fence_virsh"]
+    things = [thing for thing in addables(CONFIG, installed, only=True) if thing.what.startswith("stonith:")]
+    assert [thing.name for thing in fitting(things, "")[:2]] == ["fence_virsh", "fence_ipmilan"]
+    first = fitting(things, "ipmi")[0]
+    assert first.name == "external/ipmi" and "cluster-glue" in first.about
+
+
+def test_an_agent_that_cuts_no_power_says_so() -> None:
+    assert "cuts no power" in fitting(addables(CONFIG, ["stonith:fence_lease"]), "fence_lease")[0].about

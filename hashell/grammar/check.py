@@ -78,6 +78,8 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
             found += _options(element, keyword)
         elif keyword == "fencing_topology":
             found += unknown_in_topology(config, element)
+        elif keyword == "tag":
+            found += _tag(config, element)
     for element in elements:
         found += _hidden_values(element)
         found += unusable_values(config, element)
@@ -340,6 +342,12 @@ def _is_false(value: str | None) -> bool:
 def _names(config: Configuration, element: Element) -> list[str]:
     names = [element.get(a, "") for a in ("rsc", "with-rsc", "first", "then") if element.get(a)]
     return names + [r.get("id", "") for r in element.iter("resource_ref")]
+
+
+def _tag(config: Configuration, element: Element) -> Iterator[Diagnostic]:
+    for name in (ref.get("id", "") for ref in element.iterfind("obj_ref")):
+        if config.find(name) is None and not config.configuration.xpath(".//*[@id=$id][not(self::obj_ref)]", id=name):
+            yield _error(element, f"{name} does not exist", "take it out of the tag")
 
 
 def _constraint(config: Configuration, element: Element) -> Iterator[Diagnostic]:

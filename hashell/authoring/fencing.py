@@ -36,6 +36,14 @@ def lost_fencing(before: Cib, after: Cib) -> Iterator[CheckWarning]:
         yield CheckWarning(message=message, hint="add another one first")
 
 
+def idle_devices(before: Cib, after: Cib) -> Iterator[CheckWarning]:
+    """Devices that come while fencing stays off: whoever adds one believes that nodes are fenced from then on."""
+    new = sorted(_devices(after) - _devices(before, stopped=True))
+    if new and not is_fencing_on(before) and not is_fencing_on(after):
+        message = f"fences nobody, as fencing stays switched off (stonith-enabled): {_HARM}"
+        yield CheckWarning(owner=new[0], message=message, hint="`help Fencing` shows how to switch it on")
+
+
 def _devices(cib: Cib, *, stopped: bool = False) -> set[str]:
     """Those that can fence; or with the stopped ones, too."""
     return {each.id for each in configured_devices(cib) if stopped or not each.stopped}

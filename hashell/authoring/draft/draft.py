@@ -21,12 +21,13 @@ from hashell.authoring.draft.kept import Kept, Resumed
 from hashell.authoring.draft.log import COMMIT, DISCARD, Done, by_commit, command_of, in_one
 from hashell.authoring.draft.overlap import Overlap, overlap_of
 from hashell.authoring.draft.replacing import put_statements
-from hashell.authoring.fencing import lost_fencing
+from hashell.authoring.fencing import idle_devices, lost_fencing
 from hashell.authoring.interruption import refuse_members, taken_away
 from hashell.authoring.workspace import Choices, Workspace, is_fatal
 from hashell.client.diagnostics import UnreadableFile, UnwritableCib, failed
 from hashell.grammar.apply import Mode
 from hashell.grammar.check import check
+from hashell.grammar.cib import object_id, property_pair
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import ObjectFault
 from hashell.grammar.edit import objects
@@ -161,6 +162,12 @@ class Draft:
                 raise failed(f"{', '.join(running)} would be stopped", "stop it first, or delete it all the same")
         self._note(f"configure delete {'--force ' if force else ''}{' '.join(ids)}")
 
+    def switch_fencing_on(self) -> None:
+        """Where it was switched off, and by the same name: another option might not count."""
+        pair = property_pair(self.config, "stonith-enabled")
+        if pair is not None and (options := pair.getparent()) is not None:
+            self.put(f"property {object_id(options)}: {pair.get('name')}=true")
+
     def discard(self) -> None:
         """Go back to the configuration of the cluster, in one step that can be undone."""
         with self._space.change():
@@ -234,7 +241,7 @@ class Draft:
         refused, found = self._space.faults()
         return [
             replace(one, is_fatal=one.diagnostic in refused or is_fatal(one.diagnostic))
-            for one in _listed([*refused, *found])
+            for one in _listed([*refused, *found, *idle_devices(self.original, self.config)])
         ]
 
     def difference(self) -> list[str]:

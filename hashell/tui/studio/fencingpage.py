@@ -18,6 +18,7 @@ from hashell.grammar.cib import Cib
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
 from hashell.status.fencedevices import FenceDevice, NodeFencing, fencing_of_nodes, monitored, waiting_for_a_device
+from hashell.status.simulation.effects import listed
 from hashell.tui.grid import Grid, Row
 from hashell.tui.keyline import KeyLine
 from hashell.tui.themes import palette
@@ -37,12 +38,13 @@ class FencingPage(Vertical):
 
     DEFAULT_CSS = """
     FencingPage { height: 1fr; }
-    FencingPage > #fencing-said { height: auto; max-height: 4; padding: 0 1; }
+    FencingPage > #fencing-said { height: auto; max-height: 6; padding: 0 1; }
     """
     BINDINGS = [
         Binding("t", "test", "Test"),
         Binding("asterisk", "test_all", "Test all"),
         Binding("a", "add", "Add"),
+        Binding("o", "switch_on", "Switch on"),
         Binding("enter", "open", "Open"),
     ]
 
@@ -59,6 +61,9 @@ class FencingPage(Vertical):
         def __init__(self, subject: str) -> None:
             super().__init__()
             self.subject = subject
+
+    class SwitchedOn(Message):
+        """Fencing is to be switched on."""
 
     def __init__(self, cib: etree._Element, ask: Ask | None = None) -> None:
         super().__init__()
@@ -89,7 +94,10 @@ class FencingPage(Vertical):
 
     def _draw(self) -> None:
         self.grid.show([row for node in self._found for row in self._rows(node)])
-        self.query_one("#fencing-said", Static).update(summary(self._cib, self._found))
+        said = summary(self._cib, self._found)
+        if not is_fencing_on(Cib(self._cib)):
+            said += f" {_way_to_fencing(self._found)}"
+        self.query_one("#fencing-said", Static).update(said)
 
     def _rows(self, node: NodeFencing) -> list[Row]:
         if device := self._stopped.get(node.node):
@@ -162,6 +170,12 @@ class FencingPage(Vertical):
         row = self.grid.row
         self.post_message(self.Wanted(row.node if row is not None else ""))
 
+    def action_switch_on(self) -> None:
+        if is_fencing_on(Cib(self._cib)):
+            self.notify("fencing is switched on already")
+        else:
+            self.post_message(self.SwitchedOn())
+
     def action_open(self) -> None:
         row = self.grid.row
         if row is not None and row.subject:
@@ -170,6 +184,13 @@ class FencingPage(Vertical):
     def on_grid_chosen(self, event: Grid.Chosen) -> None:
         event.stop()
         self.action_open()
+
+
+def _way_to_fencing(found: Sequence[NodeFencing]) -> str:
+    """What is left to do while fencing is off."""
+    if bare := [node.node for node in found if not node.is_safe]:
+        return f"No device is for {listed(bare)}: `a` adds one. Then `o` switches fencing on in the draft."
+    return "`o` switches fencing on in the draft."
 
 
 def summary(cib: etree._Element, found: Sequence[NodeFencing]) -> str:

@@ -36,8 +36,8 @@ class GraphScreen(Screen[str]):
         self.dismiss("")
 
 
-class FencingScreen(Screen[FencingPage.Chosen | FencingPage.Wanted | None]):
-    """Ends with what is to be opened or added, if anything."""
+class FencingScreen(Screen[FencingPage.Chosen | FencingPage.Wanted | FencingPage.SwitchedOn | None]):
+    """Ends with what is to be opened, added or switched on, if anything."""
 
     BINDINGS: ClassVar = [Binding("escape,q,F", "leave", "Back")]
 
@@ -53,6 +53,9 @@ class FencingScreen(Screen[FencingPage.Chosen | FencingPage.Wanted | None]):
         self.dismiss(event)
 
     def on_fencing_page_wanted(self, event: FencingPage.Wanted) -> None:
+        self.dismiss(event)
+
+    def on_fencing_page_switched_on(self, event: FencingPage.SwitchedOn) -> None:
         self.dismiss(event)
 
     def action_leave(self) -> None:

@@ -146,10 +146,13 @@ class RuleActions(StudioBase):
         self.app.push_screen(GraphScreen(self.view, self.desk.picture.config, wanted), chosen)
 
     def action_fencing(self) -> None:
-        def chosen(found: FencingPage.Chosen | FencingPage.Wanted | None) -> None:
+        def chosen(found: FencingPage.Chosen | FencingPage.Wanted | FencingPage.SwitchedOn | None) -> None:
             if isinstance(found, FencingPage.Wanted):
                 if self.may_edit():
                     self.run_worker(self._add_device(found.node), group=OPENING)
+            elif isinstance(found, FencingPage.SwitchedOn):
+                if self.may_edit():
+                    self.run_worker(self._switch_fencing_on(), group=OPENING)
             elif found is not None and self.outline.go_to(found.subject):
                 self.run_worker(self.run_action("edit"), group=OPENING)
             elif self.only_passed:
@@ -159,6 +162,10 @@ class RuleActions(StudioBase):
         source = self.view.watched.source
         ask = partial(ask_in_cluster, source, environ=os.environ) if isinstance(source, LiveSource) else None
         self.app.push_screen(FencingScreen(self.view, self.desk.picture.config.root, ask), chosen)
+
+    async def _switch_fencing_on(self) -> None:
+        if await self.change(Draft.switch_fencing_on):
+            self.notify("fencing is switched on in the draft; ^S reviews it")
 
     async def _add_device(self, node: str) -> None:
         """Ask what switches the node off, and open its form. '' while no node is known."""

@@ -376,3 +376,21 @@ def test_a_typed_secret_is_stars(command: str) -> None:
 def test_a_command_without_secrets_is_told_as_it_was_typed() -> None:
     for command in ('configure filter "sed s/a/b/"', "corosync set totem.token 3000"):
         assert told(command) == command
+
+
+def test_a_tag_does_not_name_what_others_have_deleted(path: Path) -> None:
+    draft, other = draft_of(path), draft_of(path)
+    draft.put("tag both db ip")
+    assert not draft.findings()
+    other.delete("db")
+    other.commit()
+    draft.follow(etree.parse(path).getroot())
+    assert [one.diagnostic.text() for one in draft.findings() if one.is_error] == ["both: db does not exist"]
+
+
+def test_fencing_is_switched_on_and_the_other_options_stay(path: Path) -> None:
+    draft = draft_of(path)
+    draft.put("property cluster-delay=7s")
+    before = draft.config.show()
+    draft.switch_fencing_on()
+    assert draft.config.show() == before.replace("stonith-enabled=false", "stonith-enabled=true") != before

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from hashell.authoring.agents import ClusterAgents
+from hashell.authoring.fencing import is_fencing_on
 from hashell.tui.grid import Grid
 from hashell.tui.studio.formview import FormView
 from hashell.tui.studio.graphview import GraphCanvas
@@ -156,3 +157,21 @@ async def test_a_double_click_in_the_tree_opens_the_form_alone(tmp_path: Path) -
         await until(pilot, lambda: isinstance(screen.editor, FormView))
         await drawn(pilot)
         assert app.screen is screen and not [each for each in app.workers if each.group == "story"]
+
+
+async def test_the_first_device_leads_to_fencing_that_is_switched_on(tmp_path: Path) -> None:
+    async with monitor(cib_file(tmp_path)) as (app, pilot):
+        screen = await studio(app, pilot)
+        await screen.change(
+            lambda draft: draft.put("primitive power stonith:fence_ipmilan ip=::1 pcmk_host_list=node1")
+        )
+        await press(pilot, "ctrl+s")
+        await until(pilot, lambda: "What is different" in shown(app) and "fencing stays switched off" in shown(app))
+        await press(pilot, "escape", "F")
+        await until(pilot, lambda: isinstance(app.screen, FencingScreen) and bool(app.screen.query_one(Grid).rows))
+        offer = said(app.screen, "fencing-said")
+        assert "No device is for node2" in offer and "`o` switches fencing on" in offer
+        await press(pilot, "o")
+        await until(pilot, lambda: is_fencing_on(screen.desk.picture.config))
+        assert not is_fencing_on(screen.desk.picture.original)
+        assert "switched off" not in str(await screen.desk.do(lambda draft: draft.findings()))

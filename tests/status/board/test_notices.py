@@ -17,6 +17,7 @@ from hashell.status.board.snapshot import snapshot_of
 from hashell.status.board.views import Board
 from hashell.status.live.events import Event, dated, events_between
 from hashell.status.why.ofnode import explain_node
+from hashell.status.why.story import resource_story
 from hashell.tui.boardrows import Folds, board_columns, board_rows
 from hashell.tui.header import header_text
 from hashell.tui.view import ClusterView
@@ -213,6 +214,13 @@ def test_without_fencing_the_others_may_be_serving_as_well() -> None:
     assert "node2 node3 may be serving" in first.what and first.remedy == "corosync status"
     assert next(view for view in board.resources if view.id == "web").state == "Unknown"
     assert not [each.what for each in others if "not run" in each.what or "nothing runs" in each.what]
+
+
+def test_the_story_of_a_service_says_first_that_the_others_may_be_serving() -> None:
+    cib = dead(dead(cluster(web_on=3), "node2"), "node3")
+    cib.set("have-quorum", "0")
+    (_, why), *_ = resource_story(snapshot_of(cib), "web").sections
+    assert why[0].startswith("node2 node3 may be serving")
 
 
 def test_who_is_cut_off_is_told_first_who_can_bring_a_vote_back() -> None:

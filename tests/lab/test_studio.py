@@ -63,6 +63,10 @@ def commit(studio: Terminal) -> None:
     studio.press("C-s")
     studio.until("What is different", "y Commit")
     studio.press("y")
+    # What the other one did may arrive only after the review was read: then it is asked once more.
+    again = "Somebody else has changed"
+    if wait_for("an answer", lambda: next((words for words in (again, "done") if words in studio.screen), "")) == again:
+        studio.press("y")
     studio.until("configuration", "done")
 
 

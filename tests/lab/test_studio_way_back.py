@@ -85,6 +85,6 @@ def test_who_comes_back_by_another_node_can_keep_the_change(hosts: list[Host]) -
     def notes() -> str:
         return nodes[0].run("attrd_updater", "-Q", "-A", "-n", "hashell-way-back").stdout
 
-    wait_for("the end of the way back", lambda: not re.search(r'value="\w', notes()))
+    wait_for("the end of the way back", lambda: ' stays"' in notes())
     assert 'id="away"' in nodes[0].run("cibadmin", "-Q", "-o", "constraints").stdout
     assert "hashell-way-back" not in nodes[0].run("cibadmin", "-Q").stdout

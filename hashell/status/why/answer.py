@@ -69,9 +69,11 @@ class Explanation:
     resource: str
     node: str = ""
     answers: tuple[Answer, ...] = field(default=())
+    unseen: tuple[str, ...] = ()  #: the nodes that may be serving, if these are the reasons of a part without quorum
 
     def as_json(self) -> dict[str, Any]:
-        return {"resource": self.resource, "node": self.node, "answers": [a.as_json() for a in self.answers]}
+        told = {"resource": self.resource, "node": self.node, "answers": [a.as_json() for a in self.answers]}
+        return {**told, "unseen": list(self.unseen)} if self.unseen else told
 
     def in_short(self) -> str:
         """One line: the first answer with its decisive cause, followed to its end."""
@@ -88,7 +90,7 @@ class Explanation:
 
         called: how a command of the shell is called where this is read.
         """
-        found: list[str] = []
+        found = [f"{' '.join(self.unseen)} may be serving: this is only how it looks from here."] if self.unseen else []
         for answer in self.answers:
             found.append(answer.text + (":" if answer.causes else "."))
             for cause in answer.causes:

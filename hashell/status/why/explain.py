@@ -9,6 +9,7 @@ from hashell.lightclass import replace
 from hashell.stack.pengine.kinds import Variant
 from hashell.stack.pengine.ledger import Kind
 from hashell.stack.pengine.queries import current_node
+from hashell.status.board.build import build_board
 from hashell.status.board.partial import is_partial
 from hashell.status.listing.resourceline import is_lost
 from hashell.status.why.answer import Answer, Cause, Explanation, follows, shortest_first
@@ -65,7 +66,8 @@ def explain_resource(
     else:
         for leaf in rsc.leaves():
             answers += answers_about(case, leaf, node)
-    return Explanation(resource=name, node=node_name, answers=tuple(answers))
+    unseen = () if case.ws.quorate else build_board(cib).unseen
+    return Explanation(resource=name, node=node_name, answers=tuple(answers), unseen=unseen)
 
 
 def answers_about(case: Case, rsc: Resource, node: Node | None) -> list[Answer]:

@@ -74,7 +74,7 @@ def resource_story(
     assert shot.cib is not None
     try:
         explanation = explain_resource(shot.cib, name, node)
-        story.add("Why", [*_only_here(shot), *_arrival(shot, name), *explanation.lines(called)])
+        story.add("Why", [*_arrival(shot, name), *explanation.lines(called)])
         story.help_with(*proposals(explanation, shot.board.places(name)))
         story.by_hand = by_hand(explanation)
     except HashellError as error:
@@ -102,12 +102,6 @@ def resource_story(
     when = max((f.when for f in failures), default=0)
     story.add("Log", logs((name.partition(":")[0],), float(when)))
     return story
-
-
-def _only_here(shot: Snapshot) -> list[str]:
-    """The reasons of a part without quorum are its own: what is stopped in it may run in the other one."""
-    unseen = shot.board.unseen
-    return [f"{' '.join(unseen)} may be serving: this is only how it looks from here"] if unseen else []
 
 
 def _arrival(shot: Snapshot, name: str) -> list[str]:

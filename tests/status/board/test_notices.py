@@ -16,6 +16,7 @@ from hashell.status.board.problems import Problem, problems_of
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.board.views import Board
 from hashell.status.live.events import Event, dated, events_between
+from hashell.status.why.explain import explain_resource
 from hashell.status.why.ofnode import explain_node
 from hashell.status.why.story import resource_story
 from hashell.tui.boardrows import Folds, board_columns, board_rows
@@ -221,6 +222,7 @@ def test_the_story_of_a_service_says_first_that_the_others_may_be_serving() -> N
     cib.set("have-quorum", "0")
     (_, why), *_ = resource_story(snapshot_of(cib), "web").sections
     assert why[0].startswith("node2 node3 may be serving")
+    assert explain_resource(cib, "web").lines()[0] == why[0]
 
 
 def test_who_is_cut_off_is_told_first_who_can_bring_a_vote_back() -> None:

@@ -267,7 +267,7 @@ def test_who_joined_while_a_removal_waited_hears_of_it_too(tmp_path: Path, monke
     hosts = [Disk(tmp_path, "node1"), Disk(tmp_path, "node2")]
     hosts[0].settings.corosync_conf.write_text(new_text("office", {**TWO, "node3": "192.0.2.13"}))
     told: list[list[str]] = []
-    monkeypatch.setattr(removing, "_check_reached", lambda _tell, _gone, left, **_: told.append([h.name for h in left]))
+    monkeypatch.setattr(removing, "_check_reached", lambda *given, **_: told.append([h.name for h in given[-1]]))
     monkeypatch.setattr(removing, "plan", lambda *_: Plan([], []))
     removing.remove(Told(), RUNNING, hosts, ["node2"], force=False)
     assert told == [["node1", "node3"]]

@@ -240,6 +240,10 @@ def join(tell: Tell, running: Running, options: Options, joining: Joining) -> Ex
     nodes = [here if name == here.name else Host(name, here.settings) for name in joining.text.names()]
     with locked(tell, nodes):
         now = replace(joining, text=_cluster_of(joining.contact, options.name), apart=False)
+        # The contact may have been named by an address.
+        called = now.contact.run("hostname -s; hostname").stdout.decode(errors="replace").split()
+        origin = next((name for name in now.text.names() if name in called), now.contact.name)
+        conffile.check_current(now.new_conf(), origin, now.others)
         return carry_out(plan(running, options, now), tell)
 
 

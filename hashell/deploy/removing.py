@@ -45,7 +45,7 @@ def check(gone: Sequence[Host], hosts: Sequence[Host], *, force: bool) -> None:
     if (len(gone) == len(hosts) or any(host.local for host in gone)) and not force:
         raise failed("this machine is among them", "remove it from another node, or use -F")
     # Its corosync.conf is of the past, and would take the place of that of the others.
-    if not any(host.local for host in gone) and (removed := removal(hosts)) is not None:
+    if not all(host.local for host in gone) and (removed := removal(hosts)) is not None:
         raise failed(removed.text(), removed.remedy())
 
 
@@ -65,7 +65,7 @@ def remove(tell: Tell, running: Running, hosts: Sequence[Host], names: Sequence[
 def _check_reached(
     tell: Tell, running: Running, gone: Sequence[Host], left: Sequence[Host], *, force: bool
 ) -> list[Host]:
-    """Those to be removed where hashell is not reached, which takes force. Raises HashellError."""
+    """Those to be removed where hashell is not reached, which takes force, or that have left. Raises HashellError."""
     for host in left:
         host.run("true")
     absent = []
@@ -86,7 +86,18 @@ def _check_reached(
                 "it must not start with them: delete /etc/corosync/corosync.conf on it",
             )
             absent.append(host)
-    return absent
+    return [host for host in gone if host in absent or _has_left(tell, running, host, left)]
+
+
+def _has_left(tell: Tell, running: Running, host: Host, left: Sequence[Host]) -> bool:
+    """Whether a machine is in a cluster of other nodes by now, which is not this one's to stop. Raises HashellError."""
+    own = conffile.cluster_of(host) if left and not host.local else None
+    if own is None or {*own.names()} & {each.name for each in left}:
+        return False
+    elsewhere_now = f"{host.name} is in cluster {own.cluster} of {' '.join(own.names())} by now"
+    _check_off(running, host.name, elsewhere_now)
+    note(tell, f"{elsewhere_now}: nothing is stopped or deleted there")
+    return True
 
 
 def _check_off(running: Running, name: str, trouble: str) -> None:
@@ -122,7 +133,7 @@ def _check_elsewhere(host: Host, left: CorosyncText) -> None:
 def plan(running: Running, gone: Sequence[Host], left: Sequence[Host], absent: Sequence[Host] = ()) -> Plan:
     """Stop the nodes and tell the others, which can be taken back; only then delete files, which cannot.
 
-    absent: those of the gone that are not reached. Raises HashellError.
+    absent: those of the gone on which nothing is done. Raises HashellError.
     """
     there = [host for host in gone if host not in absent]
     endings = [Step(f"delete the files of the cluster on {h.name}", partial(_delete_files, h)) for h in there]
@@ -140,7 +151,7 @@ def plan(running: Running, gone: Sequence[Host], left: Sequence[Host], absent: S
         new = checked(str(text), bundled=True)
         read = partial(conffile.reload, manager)
         steps += [
-            conffile.writing(new, manager, left),
+            conffile.writing(new, manager, left, [host.name for host in gone]),
             Step(f"have the ring of {manager.name} read it", lambda _: read(), read),
         ]
     for host in gone:

@@ -107,3 +107,5 @@ def test_a_machine_that_was_removed_removes_nobody_but_itself(monkeypatch: pytes
     removing.check(hosts[2:], hosts, force=True)
     with pytest.raises(HashellError, match="node3 was removed"):
         removing.check(hosts[:1], hosts, force=True)
+    with pytest.raises(HashellError, match="node3 was removed"):
+        removing.check(hosts[1:], hosts, force=True)

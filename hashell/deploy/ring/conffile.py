@@ -8,7 +8,7 @@ import shlex
 from collections.abc import Callable, Collection, Sequence
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, last_line
+from hashell.client.hosts import Host, at_once, last_line
 from hashell.client.source import is_running
 from hashell.deploy.events import Tell, warn
 from hashell.deploy.options import check_name
@@ -126,13 +126,41 @@ def _reload(running: Running) -> Step:
     return Step("have the ring read it", lambda _: running.reload_ring())
 
 
-def copying(text: str, own: Host, targets: Sequence[Host]) -> Plan:
-    """The file of a machine on others, on all of them or on none."""
-    return Plan(targets if len(targets) > 1 else [], [writing(text, own, targets)])
+def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Collection[str] = ()) -> None:
+    """Raise HashellError where the file of the node `origin` is of the past, by the files that it would replace.
+
+    leaving: nodes that it lacks on purpose.
+    """
+    names = CorosyncText(text).names()
+    others = [host for host in targets if host.name != origin and not host.settings.embedded]
+    for host, theirs in zip(others, at_once(others, cluster_of)):
+        if theirs is None:
+            continue
+        if origin in names and origin not in theirs.names():
+            raise failed(
+                f"{host.name} is in cluster {theirs.cluster} of {' '.join(theirs.names())}, without {origin}: "
+                f"it gets no files of {origin}",
+                f"if {origin} was removed, use a node of that cluster; if {host.name} has left: "
+                f"cluster remove {host.name}",
+            )
+        if lost := [name for name in theirs.names() if name not in (*names, *leaving)]:
+            raise failed(
+                f"corosync.conf of {origin} lacks {' '.join(lost)}, which {host.name} has in the cluster",
+                f"on {origin}: corosync pull {host.name}; or on {host.name}: cluster remove {' '.join(lost)}",
+            )
 
 
-def writing(text: str, own: Host, targets: Sequence[Host]) -> Step:
-    """The step that gives machines the file of one of them."""
+def copying(text: str, own: Host, targets: Sequence[Host], *, force: bool = False) -> Plan:
+    """The file of a machine on others, on all of them or on none. Raises HashellError."""
+    return Plan(targets if len(targets) > 1 else [], [writing(text, own, targets, force=force)])
+
+
+def writing(
+    text: str, own: Host, targets: Sequence[Host], leaving: Collection[str] = (), *, force: bool = False
+) -> Step:
+    """The step that gives machines the file of one of them. Raises HashellError for one of the past, unless forced."""
+    if not force:
+        check_current(text, own.name, targets, leaving)
 
     def do(_tell: Tell) -> None:
         for host in targets:

@@ -9,7 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, chosen_hosts
+from hashell.client.hosts import Host, chosen_hosts, own_of
+from hashell.deploy.ring.conffile import check_current
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.shell.session import Session
@@ -50,7 +51,12 @@ def copy(session: Session, words: list[str]) -> None:
         data, mode = path.read_bytes(), path.stat().st_mode & 0o777
     except OSError as error:
         raise failed(f"{path}: {error.strerror}") from None
-    for host in _others(session, words[1:], "copy to"):
+    others = _others(session, words[1:], "copy to")
+    ring = others[0].settings
+    if path.resolve() in (ring.corosync_conf.resolve(), ring.authkey.resolve()) and not session.options.force:
+        own = own_of(chosen_hosts(session.environ(), []))
+        check_current(own.conf(), own.name, others)
+    for host in others:
         host.write(path, data, mode)
         session.note(f"{path} copied to {host.name}")
 

@@ -106,7 +106,7 @@ def push(session: Session, words: list[str]) -> None:
     text = _usable(session, own, own)
     others = [host for host in chosen_hosts(session.environ(), words) if host.name != own.name]
     before = others[0].conf() if others else text
-    carry_out(conffile.copying(text, own, others), session.tell)
+    carry_out(conffile.copying(text, own, others, force=session.options.force), session.tell)
     for host in others:
         session.note(f"corosync.conf copied to {host.name}")
     session.note(conffile.next_step(text, before))
@@ -119,7 +119,7 @@ def pull(session: Session, words: list[str]) -> None:
     if other.name == own.name:
         raise failed(f"{own.name} is this node", "name another one")
     text, before = _usable(session, own, other), own.conf()
-    carry_out(conffile.copying(text, other, [own]), session.tell)
+    carry_out(conffile.copying(text, other, [own], force=True), session.tell)
     session.note(f"corosync.conf copied from {other.name}; {conffile.next_step(text, before)}")
 
 

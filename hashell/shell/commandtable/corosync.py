@@ -56,8 +56,10 @@ def corosync_level() -> Level:
         Command("edit", "ringconf:edit", "edit corosync.conf in your editor", (),
                 "edit\n\nIn a script, EDITOR names a program that edits by itself, such as 'sed -i s/A/B/'.",
                 example="edit", needs="terminal", crmsh="better: refuses what the ring would refuse"),
-        Command("push", "ringconf:push", "copy corosync.conf to other nodes", (_NODES,), "push [NODE…]",
-                example="push", needs="cluster", crmsh="same"),
+        Command("push", "ringconf:push", "copy corosync.conf to other nodes", (_NODES,),
+                "push [NODE…]\n\nRefused where a node's own file lacks this machine, or has a node that this file "
+                "lacks: this one is\nthen most likely of the past. `hashell -F corosync push` copies it all the same.",
+                example="push", needs="cluster", crmsh="better: refuses a file of the past"),
         Command("pull", "ringconf:pull", "take corosync.conf of another node", (Argument("NODE", "nodes"),),
                 "pull NODE", example="pull node2", needs="cluster", crmsh="same"),
         Command("diff", "ringconf:diff", "compare corosync.conf on all nodes", (

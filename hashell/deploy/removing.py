@@ -74,7 +74,7 @@ def _check_reached(
             if host.run(_BARE).stdout.strip() == b"yes":
                 raise failed(f"{host.name} has no hashell any more")
         except HashellError as error:
-            _check_off(running, host.name, error.diagnostics[0].text())
+            _check_off(running, left, host.name, error.diagnostics[0].text())
             if not force:
                 raise failed(
                     error.diagnostics[0].text(),
@@ -95,12 +95,12 @@ def _has_left(tell: Tell, running: Running, host: Host, left: Sequence[Host]) ->
     if own is None or {*own.names()} & {each.name for each in left}:
         return False
     elsewhere_now = f"{host.name} is in cluster {own.cluster} of {' '.join(own.names())} by now"
-    _check_off(running, host.name, elsewhere_now)
+    _check_off(running, left, host.name, elsewhere_now)
     note(tell, f"{elsewhere_now}: nothing is stopped or deleted there")
     return True
 
 
-def _check_off(running: Running, name: str, trouble: str) -> None:
+def _check_off(running: Running, left: Sequence[Host], name: str, trouble: str) -> None:
     """Raise HashellError for a node that nobody can stop from here, unless the cluster knows that it runs nothing.
 
     Once it is forgotten it is not fenced, and its services start elsewhere whether or not they still run there.
@@ -108,7 +108,14 @@ def _check_off(running: Running, name: str, trouble: str) -> None:
     try:
         state = running.node_state(name)
     except HashellError:
-        return  # no node runs here that could know
+        # This machine is stopped or only votes; the cluster may run on the others all the same.
+        for host in left:
+            if not host.local and elsewhere(host, "node show >/dev/null").returncode == 0:
+                raise failed(
+                    f"this machine does not know whether services still run on {name}: {trouble}",
+                    f"remove it on {host.name}, which does",
+                ) from None
+        return
     if state == "UNCLEAN":
         raise failed(
             f"{name} is lost and was not fenced: its services may still run there, and would be started elsewhere",

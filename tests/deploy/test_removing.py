@@ -100,6 +100,22 @@ def test_a_node_that_ssh_does_not_reach_stays_while_it_may_run_services(
         removing._check_reached(lambda _: None, _seeing(state), [Host("node3", NodeSettings())], [], force=force)
 
 
+def test_a_machine_that_only_votes_does_not_take_a_silent_node_for_stopped(monkeypatch: pytest.MonkeyPatch) -> None:
+    def run(host: Host, command: str, _data: bytes | None = None) -> subprocess.CompletedProcess[bytes]:
+        if host.name == "node2":
+            raise failed("node2 cannot be reached")
+        return subprocess.CompletedProcess(command, 0, b"", b"")
+
+    def node_state(_name: str) -> str:
+        raise failed("this machine only votes")
+
+    monkeypatch.setattr(Host, "run", run)
+    running = cast(Running, SimpleNamespace(node_state=node_state))
+    one, two, voter = (Host(f"node{number}", NodeSettings(), local=number == 3) for number in (1, 2, 3))
+    with pytest.raises(HashellError, match="does not know whether services still run on node2"):
+        removing._check_reached(lambda _: None, running, [two], [one, voter], force=True)
+
+
 def test_a_machine_that_was_removed_removes_nobody_but_itself(monkeypatch: pytest.MonkeyPatch) -> None:
     """The others would get its former corosync.conf."""
     monkeypatch.setattr(removing, "removal", lambda _: Warned(message="node3 was removed", hint="cluster stop"))

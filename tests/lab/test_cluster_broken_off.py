@@ -16,6 +16,7 @@ from tests.lab.peerlab import Host, wait_for
 
 pytestmark = pytest.mark.timeout(1200)
 CONF = "/etc/corosync/corosync.conf"
+KEY = "/etc/corosync/authkey"
 
 
 @pytest.fixture(scope="module")
@@ -87,3 +88,20 @@ def test_a_machine_with_another_corosync_conf_is_named(hosts: list[Host]) -> Non
     assert "corosync.conf on node2 is not the one of this machine" in said, said
     shell(hosts[0], "cluster", "rename", "shop")
     assert "the nodes have one corosync.conf" in hosts[0].run("hashell", "cluster", "health", timeout=100).stdout
+
+
+def test_a_machine_that_was_removed_while_it_was_off_gives_its_files_to_nobody(hosts: list[Host]) -> None:
+    shell(hosts[2], "cluster", "join", "-y", "-c", "node1")
+    former = hosts[2].read(CONF)
+    shell(hosts[0], "cluster", "remove", "-y", "node3")
+    hosts[2].write(CONF, former)
+    hosts[2].write(KEY, "a key of the past")
+    now = hosts[0].read(CONF)
+    for words in (f"cluster copy {KEY}", f"cluster copy {CONF}", "cluster remove -y node2"):
+        said = hosts[2].run("hashell", *words.split(), timeout=200)
+        assert said.returncode and "was removed" in said.stderr, said
+    hosts[2].place(KEY).write_bytes(hosts[0].place(KEY).read_bytes())
+    for words in ("corosync push", "cluster rename past"):
+        said = hosts[2].run("hashell", *words.split(), timeout=200)
+        assert said.returncode and "without node3" in said.stderr, said
+    assert hosts[0].read(CONF) == hosts[1].read(CONF) == now

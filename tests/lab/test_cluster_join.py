@@ -80,7 +80,7 @@ def test_joining_what_is_no_cluster(hosts: list[Host], words: tuple[str, ...], m
         (("-i", "eth7"), "interface eth7 has no address"),
         (("-N", "node9"), "node9 cannot be reached"),
         (("-s", "/dev/sdz"), "apt-get install sbd fence-agents-sbd"),
-        (("-S",), "sbd without a disk is not safe here yet"),
+        (("-S",), "without a disk no sbd is needed"),
         (("--qdevice-algo", "lms"), "without its server"),
         (("--qnetd-hostname", "node4", "--qdevice-algo", "best"), "is no algorithm"),
         (("--qnetd-hostname", "node4", "--qdevice-tls", "never"), "is no tls"),

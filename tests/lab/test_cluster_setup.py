@@ -76,6 +76,6 @@ def test_an_open_ring_is_made_on_demand_and_named(lab: None) -> None:
     result = made.run("hashell", "cluster", "init", "-y", "-t", "udpu", "-i", f"{NET}.2", timeout=300)
     assert result.returncode == 0 and "has no encryption" in result.stderr, result.stderr
     health = made.run("hashell", "cluster", "health").stdout
-    assert "PROBLEM the ring is OPEN" in health and "docs/RING.md" in health
+    assert "PROBLEM the ring is OPEN" in health and "help Encryption" in health
     refused = made.run("hashell", "corosync", "link", "add", f"node2={NET}.2")
     assert refused.returncode == 1 and "has one link" in refused.stderr

@@ -146,7 +146,8 @@ def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Coll
         if lost := [name for name in theirs.names() if name not in (*names, *leaving)]:
             raise failed(
                 f"corosync.conf of {origin} lacks {' '.join(lost)}, which {host.name} has in the cluster",
-                f"on {origin}: corosync pull {host.name}; or on {host.name}: cluster remove {' '.join(lost)}",
+                f"on {origin}: corosync pull {host.name}; or on {host.name}: cluster remove {' '.join(lost)}; "
+                "if it is meant so: hashell -F corosync push",
             )
 
 

@@ -37,8 +37,10 @@ print(input("and the terminal is back: "))
 
 #: A demo whose nodes are but words.
 RUNNING = """
-import asyncio, sys
+import asyncio, signal, sys
 from hashell import demo
+
+signal.signal(signal.SIGINT, signal.default_int_handler)
 
 async def run(self):
     print("it runs", flush=True)

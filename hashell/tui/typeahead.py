@@ -52,7 +52,10 @@ class TypeAhead(App[int]):
         self.notify(text, severity="error", timeout=20)
 
     async def on_event(self, event: events.Event) -> None:
-        if not isinstance(event, (events.Key, events.Paste)) or event.is_forwarded:
+        is_typed = isinstance(event, (events.Key, events.Paste))
+        if is_typed and not self.screen_stack:
+            return  # it was on its way when the monitor ended
+        if not is_typed or event.is_forwarded:
             await super().on_event(event)
         elif self.is_dealing:
             self._typed.append(event)

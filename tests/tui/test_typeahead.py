@@ -132,3 +132,9 @@ async def test_a_key_that_is_pressed_just_then_does_not_wipe_out_a_failure(monke
         await until(pilot, lambda: any("the cluster says no" in one.message for one in app._notifications))
         await press(pilot, "down")
         assert any("the cluster says no" in one.message for one in app._notifications)
+
+
+async def test_a_key_that_is_on_its_way_when_the_monitor_ends_is_no_error(tmp_path: Path) -> None:
+    async with monitor(cib_file(tmp_path)) as (app, _):
+        pass
+    await app.on_event(events.Key("down", None))

@@ -165,8 +165,8 @@ def _without_quorum(board: Board) -> Problem:
     if board.unseen:
         here = f"{meaning} here" if meaning else ""
         what = f"this half has no quorum{here}; {some(board.unseen)} may be serving: look there first"
-    members = (node for node in board.nodes if node.kind == "member")
-    if away := next((node for node in members if node.state == "offline" and not node.vanished), None):
+    members = (node for node in board.nodes if node.kind == "member" and node.name not in board.unseen)
+    if away := next((node for node in members if node.state == "offline"), None):
         return Problem(what, away.way_back(), "; {} brings a vote back", state=NO_QUORUM)
     if board.unseen:
         start = f", and `cluster start {board.unseen[0]}` starts one that is off"

@@ -284,8 +284,10 @@ class Board:
     def unseen(self) -> tuple[str, ...]:
         """The members that a part without quorum, or without a DC, does not reach: they may have both, and serve."""
         known = (self.have_quorum and self.dc) or self.partial or self.drawn
-        members = () if known else (n for n in self.nodes if n.kind == "member")
-        return tuple(n.name for n in members if n.state == "UNCLEAN" or n.vanished)
+        members = [] if known else [n for n in self.nodes if n.kind == "member"]
+        # A node of Pacemaker that is cut off and was not the DC has all others but that one down as stopped in order.
+        states = ("UNCLEAN", "offline") if any(n.vanished for n in members) else ("UNCLEAN",)
+        return tuple(n.name for n in members if n.state in states)
 
     def unknown(self) -> int:
         """How many may run on those."""

@@ -206,8 +206,10 @@ def test_who_is_cut_off_does_not_say_that_the_others_are_down() -> None:
     assert not [each.what for each in others if "promoted nowhere" in each.what or "cluster start" in each.remedy]
 
 
-def test_without_fencing_the_others_may_be_serving_as_well() -> None:
+@pytest.mark.parametrize("expected", ["member", "down"])
+def test_without_fencing_the_others_may_be_serving_as_well(expected: str) -> None:
     cib = dead(dead(cluster(web_on=3), "node2"), "node3")
+    cib.find("status/node_state[@uname='node3']").set("expected", expected)
     cib.set("have-quorum", "0")
     cib.find(".//nvpair[@name='stonith-enabled']").set("value", "false")
     board = seen(cib)

@@ -80,7 +80,7 @@ def _lay_code(source: Path, release: Release, libraries: Libraries, root: Path) 
 def _lay(origin: Path, target: Path, packages: Sequence[Package]) -> None:
     """A folder, or a file in which our programs are where the packages have them."""
     if origin.is_dir():
-        shutil.copytree(origin, target)
+        shutil.copytree(origin, target, ignore=shutil.ignore_patterns("__pycache__"))
         return
     text = origin.read_text(encoding="utf-8")
     for program, folder in (pair for package in packages for pair in package.programs.items()):

@@ -1,6 +1,7 @@
 """A busy, slow and lossy cluster in which nothing is broken: nobody may be fenced, and no service may move.
 
-`make noise` plays noise for HASHELL_MINUTES and adds what it has counted to the record of all portions.
+`make noise` plays noise for HASHELL_MINUTES, or until Ctrl-C, and adds what it has counted to the record of all
+portions. Where several labs run side by side, HASHELL_LABS says how many.
 """
 
 from __future__ import annotations
@@ -20,15 +21,17 @@ import pytest
 
 from tests.lab import record
 from tests.lab.pausing import paused, processes
-from tests.lab.peerlab import PEERLAB, PREFIX, Host
+from tests.lab.peerlab import HOME, PEERLAB, PREFIX, Host
 from tests.lab.test_speakers import TOKEN
-from tests.lab.visited import Ring, VisitedLab
+from tests.lab.visited import NOW_AND_THEN, Ring, VisitedLab
 
 MINUTES = float(os.environ.get("HASHELL_MINUTES", "1"))
 SEED = int(os.environ.get("HASHELL_SEED", "1"))
+LABS = int(os.environ.get("HASHELL_LABS", "1"))
 _LOST = 0.2  #: the part of all packets that a lossy host loses
 _SPELL = (3.0, 12.0)  #: seconds for which one noise lasts
 _SHORT = 0.4  #: of the token: a host that does not run for so long is no lost one
+_LOG = "/var/log/hashell/hashell.log"
 _LEFT = re.compile(r"A new membership .*Members left")
 #: Writes and waits until the disk has it, again and again. It ends by itself: to kill the program that has started it
 #: within the host does not end it.
@@ -74,45 +77,78 @@ def loss(host: Host, seconds: float, _chance: random.Random) -> None:
     subprocess.run([*inside, "-D", *rule], check=True)
 
 
+@contextlib.contextmanager
+def _punctual() -> Iterator[None]:
+    """On a busy machine a pause would end late, and the host be lost indeed."""
+    highest = os.sched_param(os.sched_get_priority_max(os.SCHED_RR))
+    os.sched_setscheduler(0, os.SCHED_RR, highest)
+    try:
+        yield
+    finally:
+        os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))
+
+
 def freezes(host: Host, seconds: float, chance: random.Random) -> None:
     """The host does not run now and then, each time for less than it takes to be given up; packets come late."""
     until = time.monotonic() + seconds
     while time.monotonic() < until:
-        with paused(processes(host)):
+        pids = processes(host)
+        with _punctual(), paused(pids):
             time.sleep(chance.uniform(0.0, _SHORT * TOKEN))
         time.sleep(chance.uniform(0.05, 1.0))
 
 
-NOISE: tuple[Callable[[Host, float, random.Random], None], ...] = (processors, disk, loss, freezes)
+#: Each with its weight. All labs of a machine suffer when one of them keeps its processors or its disk busy.
+NOISE: dict[Callable[[Host, float, random.Random], None], float] = {
+    processors: 1 / LABS,
+    disk: 1 / LABS,
+    loss: 1,
+    freezes: 1,
+}
 
 
 def rings_without(hosts: list[Host]) -> int:
     """How often a ring was formed that lacked somebody, as the logs have it."""
-    return sum(len(_LEFT.findall(host.read("/var/log/hashell/hashell.log"))) for host in hosts)
+    return sum(len(_LEFT.findall(host.read(_LOG))) for host in hosts)
+
+
+def _spell(lab: VisitedLab, chance: random.Random) -> Counter[str]:
+    """One noise on one host; what is to be counted of it."""
+    (noise,), host = chance.choices(list(NOISE), list(NOISE.values())), chance.choice(lab.hosts)
+    owner, asked = lab.active(), len(lab.power.asked)
+    noise(host, chance.uniform(*_SPELL), chance)
+    lab.wait_served()
+    fenced, moved = len(lab.power.asked) - asked, lab.active() is not owner
+    if fenced or moved:
+        print(
+            f"{time.strftime('%T')} {noise.__name__} on {host.name}: {fenced} fencings, served by {lab.active().name}",
+            flush=True,
+        )
+        _keep_logs(lab.hosts)
+    return Counter({noise.__name__: 1, "fencings": fenced, "moves": int(moved)})
+
+
+def _keep_logs(hosts: list[Host]) -> None:
+    """A host that is switched on again has lost its own."""
+    for host in hosts:
+        (HOME / f"noise-{time.strftime('%H%M%S')}-{host.name}.log").write_text(host.read(_LOG))
 
 
 @pytest.mark.timeout(0)
 @pytest.mark.skipif(not shutil.which("iptables"), reason="losing packets needs iptables")
 def test_noise_moves_nothing() -> None:
-    chance, counts = random.Random(SEED), Counter[str]()
-    with VisitedLab.up(Ring(token=round(TOKEN * 1000))) as lab:
+    chance, counts = random.Random(SEED), Counter[str](fencings=0, moves=0)
+    with VisitedLab.up(Ring(token=round(TOKEN * 1000)), visits=NOW_AND_THEN) as lab:
         lab.wait_idle()
         began, before = time.monotonic(), rings_without(lab.hosts)
-        while time.monotonic() < began + 60 * MINUTES:
-            noise, host, owner = chance.choice(NOISE), chance.choice(lab.hosts), lab.active()
-            asked = len(lab.power.asked)
-            noise(host, chance.uniform(*_SPELL), chance)
-            counts[noise.__name__] += 1
-            lab.wait_served()
-            fenced, moved = len(lab.power.asked) - asked, lab.active() is not owner
-            counts["fencings"] += fenced
-            counts["moves"] += moved
-            if fenced or moved:
-                print(f"{noise.__name__} on {host.name}: {fenced} fencings, served by {lab.active().name}", flush=True)
-                lab.restore()
-        hours = (time.monotonic() - began) / 3600
-        lost = rings_without(lab.hosts) - before
-    portion = {"hours": hours, "rings without somebody": lost, "fencings": 0, "moves": 0, **counts}
-    print("this portion:", portion)
-    print("all portions:", record.add("noise", portion))
+        try:
+            while time.monotonic() < began + 60 * MINUTES:
+                counts.update(spell := _spell(lab, chance))
+                if spell["fencings"] or spell["moves"]:
+                    lab.restore()
+        finally:
+            hours = (time.monotonic() - began) / 3600
+            portion = {"hours": hours, "rings without somebody": rings_without(lab.hosts) - before, **counts}
+            print("this portion:", portion)
+            print("all portions:", record.add("noise", portion))
     assert not counts["fencings"] and not counts["moves"], portion

@@ -36,7 +36,7 @@ async def test_a_running_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
         await operator.run("cluster wait_for_startup")
         app = Monitor([watched_source(source)])
         async with app.run_test(size=(120, 34)) as pilot:
-            await until(pilot, lambda: "(nodes)" in rows(app))
+            await until(pilot, lambda: "1/1 online" in shown(app))
             screen = await studio(app, pilot)
 
             async def draw(text: str) -> None:
@@ -97,7 +97,7 @@ async def test_a_draft_outlives_the_node_it_was_begun_on(tmp_path: Path, monkeyp
         await ClusterOperator(source).run("cluster wait_for_startup")
         app = Monitor([watched_source(source)])
         async with app.run_test(size=(120, 34)) as pilot:
-            await until(pilot, lambda: "(nodes)" in rows(app))
+            await until(pilot, lambda: "3/3 online" in shown(app))
             screen = await studio(app, pilot)
             await write(app, pilot, "primitive one ocf:pacemaker:Dummy op monitor interval=10s")
             await until(pilot, lambda: screen.editor is None and bool(screen.desk.picture.changed))
@@ -125,7 +125,7 @@ async def test_a_commit_is_finished_by_the_next_node(tmp_path: Path, monkeypatch
 
         app = Monitor([watched_source(source)])
         async with app.run_test(size=(120, 34)) as pilot:
-            await until(pilot, lambda: "(nodes)" in rows(app))
+            await until(pilot, lambda: "3/3 online" in shown(app))
             screen = await studio(app, pilot)
             await write(app, pilot, "primitive one ocf:pacemaker:Dummy op monitor interval=10s")
             await until(pilot, lambda: screen.editor is None and bool(screen.desk.picture.changed))

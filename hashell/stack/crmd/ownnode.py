@@ -59,7 +59,8 @@ class LocalExecutor(NodeExecutor):
         return True
 
     def _take_over(self, op: Operation) -> bool:
-        """The DC orders a start that is under way here, or was done by standing order: from now on that is the DC's.
+        """The DC orders a start that is under way here, was done by standing order, or has just ended for its
+        predecessor: from now on that is the DC's.
 
         It gets the result of the one start. A second one would take as long again, with all that waits for it.
         """
@@ -71,14 +72,21 @@ class LocalExecutor(NodeExecutor):
             self.ctx.log("info", f"{op.key} is under way already: the DC gets its result")
             self._taken_over[under_way[-1][0]] = op.transition_key
             return True
+        # Once it is monitored, the DC may know better than its last start whether it runs.
+        fresh = not under_way and not resource.recurring
+
+        def is_done(begun: Operation) -> bool:
+            unknown = by_standing_order(begun) or (fresh and not begun.failed and _of_two_controllers(begun, op))
+            return unknown and _same_start(begun, op)
+
         for done, _ in self._awaited.get(resource.agent, []):
-            if by_standing_order(done) and _same_start(done, op):
+            if is_done(done):
                 done.transition_key = op.transition_key
                 return True
         last = resource.last
-        if last is None or last.failed or not by_standing_order(last) or not _same_start(last, op):
+        if last is None or last.failed or not is_done(last):
             return False
-        self.ctx.log("info", f"{op.key} was done by standing order: the DC is told so")
+        self.ctx.log("info", f"{op.key} was done before the DC ordered it: it is told so")
         resource.last = replace(last, transition_key=op.transition_key)
         self._write(resource, resource.last, "controld_update_resource_history")
         return True
@@ -135,6 +143,11 @@ class LocalExecutor(NodeExecutor):
             resource.remember(done)  # at once, for a DC may be asking what runs here
         done.transition_key = self._taken_over.pop(token, done.transition_key)
         super()._finish(token, done)
+
+
+def _of_two_controllers(one: Operation, other: Operation) -> bool:
+    first, second = (TransitionKey.parse(op.transition_key) for op in (one, other))
+    return first is not None and second is not None and first.uuid != second.uuid
 
 
 def _same_start(begun: Operation, ordered: Operation) -> bool:

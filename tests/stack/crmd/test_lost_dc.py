@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 
@@ -17,22 +19,43 @@ class SlowStart(PerfectWorld):
         return 3.0 if probed else 0.02
 
 
-def test_a_start_under_way_is_not_repeated_elsewhere() -> None:
-    """Not even when the service would be placed elsewhere now."""
+def place(world: PerfectWorld, score: int) -> None:
+    world.configure(
+        "constraints", f'<constraints><rsc_location id="l" rsc="a" node="n2" score="{score}"/></constraints>'
+    )
+
+
+def starting() -> PerfectWorld:
+    """The DC n1 has just had the service started on n2."""
     world = SlowStart(3, {1: 2, 2: 1, 3: 0}, listed=True, scheduler=decide)
     world.start(*world.machines)
     world.run_until(world.settled, 60)
     world.configure(
         "crm_config", f'<crm_config><cluster_property_set id="o">{OPTIONS}</cluster_property_set></crm_config>'
     )
-    for score in (10, -10):
-        place = f'<constraints><rsc_location id="l" rsc="a" node="n2" score="{score}"/></constraints>'
-        if score > 0:
-            world.configure("resources", f"<resources>{SERVICE}</resources>")
-        world.configure("constraints", place)
-        world.run_until(lambda: "a_start_0" in world.hosts[2].operations, 10)
+    world.configure("resources", f"<resources>{SERVICE}</resources>")
+    place(world, 10)
+    world.run_until(lambda: "a_start_0" in world.hosts[2].operations, 10)
+    return world
+
+
+def test_a_start_under_way_is_not_repeated_elsewhere() -> None:
+    """Not even when the service would be placed elsewhere now."""
+    world = starting()
+    place(world, -10)
     world.crash(1)
     world.run(2)
     assert "a_start_0" not in world.hosts[3].operations, "it may still start on n2"
     world.run_until(lambda: world.holders("a") == [3], 30)
     assert world.hosts[2].operations.count("a_stop_0") == 1
+
+
+@pytest.mark.parametrize("left", range(1, 25))
+def test_a_start_that_ends_while_the_next_dc_decides_is_not_repeated(left: int) -> None:
+    """`left`: milliseconds that the start still takes when the DC is lost."""
+    world = starting()
+    world.run(3.0 - left / 1000 - 0.0005)
+    world.crash(1)
+    world.run(5)
+    assert world.settled() and world.holders("a") == [2]
+    assert world.hosts[2].operations.count("a_start_0") == 1

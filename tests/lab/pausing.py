@@ -16,6 +16,7 @@ from pathlib import Path
 from tests.lab.peerlab import PREFIX, Host, LabError
 
 RING = "hashelld-member"  #: the name of the ring daemon's process, as much as the kernel keeps of it
+SUPERVISOR = "hashelld"
 
 
 def processes(host: Host) -> list[int]:
@@ -27,11 +28,16 @@ def processes(host: Host) -> list[int]:
 
 
 def ring_daemon(host: Host) -> int:
+    return daemon(host, RING)
+
+
+def daemon(host: Host, name: str) -> int:
+    """The number of the process of that name. Raises LabError."""
     for pid in processes(host):
         with contextlib.suppress(OSError):
-            if Path(f"/proc/{pid}/comm").read_text().strip() == RING:
+            if Path(f"/proc/{pid}/comm").read_text().strip() == name:
                 return pid
-    raise LabError(f"{host.name} has no ring daemon")
+    raise LabError(f"{host.name} has no {name}")
 
 
 @contextlib.contextmanager

@@ -16,6 +16,7 @@ from collections.abc import Iterator
 import pytest
 
 from tests.lab import record
+from tests.lab.pausing import SUPERVISOR, daemon, paused
 from tests.lab.peerlab import wait_for
 from tests.lab.rounds import HOSTS, Rounds
 from tests.lab.speakers import ADDRESS6, ADDRESSES, Clash, changes, clashes, frames, hush, listening, speak, speeches
@@ -64,6 +65,17 @@ def test_two_speakers_are_seen_where_nothing_keeps_them_apart(cluster: VisitedLa
     wait_for("another speaker", lambda: len({host for _, host in frames()}) > 1, 30)
     time.sleep(0.5)
     assert clashes(speeches(frames()))
+
+
+def test_a_member_that_hears_of_its_fencing_is_silent_before_its_node_has_ended(cluster: VisitedLab) -> None:
+    """The device lies about a host that has a lease. Its supervisor, which would end the ring, does not get to it."""
+    victim = cluster.active()
+    other = next(host for host in cluster.hosts if host is not victim)
+    with paused([daemon(victim, SUPERVISOR)]):
+        other.run("stonith_admin", "--fence", victim.name, timeout=60, check=True)
+        wait_for("200 frames of another speaker", lambda: sum(host != victim.number for _, host in frames()) > 200, 60)
+        spoken = speeches(frames())
+    assert not clashes(spoken)
 
 
 @pytest.mark.timeout(0)

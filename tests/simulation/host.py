@@ -95,6 +95,7 @@ class ControllerHost:
         self._mark = 0
         self._call = 0
         self.wants_lease = False
+        self.fell_silent = False
         self.core = Controller(
             node_id,
             name,
@@ -180,6 +181,8 @@ class ControllerHost:
             self.world.remotes.do(self, effect)
         elif isinstance(effect, fx.WantLease):
             self.wants_lease = effect.wanted
+        elif isinstance(effect, fx.FallSilent):
+            self.fell_silent = True
 
     def _arm(self, effect: SetTimer) -> None:
         self._mark += 1

@@ -128,6 +128,7 @@ class ControllerDaemon(Daemon[Controller]):
             fx.OnRemote: self.remotes.do,
             **dict.fromkeys(to_attributes, self.attributes.do),
             fx.WantLease: lambda effect: self.leases.want(effect.wanted),
+            fx.FallSilent: lambda _effect: self.leases.fall_silent(),
         }
 
     def _news_of_remotes(self) -> News:

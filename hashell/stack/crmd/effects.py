@@ -142,6 +142,11 @@ class WantLease(Effect):
 
 
 @dataclass(frozen=True, slots=True)
+class FallSilent(Effect):
+    """Have the ring silence the floating addresses of this node: the others take it for fenced."""
+
+
+@dataclass(frozen=True, slots=True)
 class RequestFencing(Effect):
     """Have a node fenced; answered through `fencing_result(token, ok, has_device, now)`."""
 

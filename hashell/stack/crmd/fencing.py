@@ -16,7 +16,7 @@ from hashell.model.scores import INFINITY
 from hashell.model.values import integer
 from hashell.model.xmltext import literal
 from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.effects import AttrdPurge, AttrdUpdate, RequestFencing
+from hashell.stack.crmd.effects import AttrdPurge, AttrdUpdate, FallSilent, RequestFencing
 from hashell.stack.crmd.graph import Action, Completion
 from hashell.stack.crmd.nodestates import node_state
 from hashell.stack.crmd.peers import Peer
@@ -219,6 +219,7 @@ class Fencing:
             self.ctx.log("info", f"fencing ({action}) by {origin} was that of our former life")
             return
         self.ctx.log("critical", f"we were fenced ({action}) by {origin}")
+        self.ctx.emit(FallSilent())
         self.ctx.emit(Exit(101 if self.ctx.options.fence_reaction == "panic" else 100))
 
     def _is_back(self, target: str, since: float) -> bool:

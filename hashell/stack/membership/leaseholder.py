@@ -23,6 +23,7 @@ from hashell.stack.wire.corosync.cmap import CmapType
 TICK = 0.1
 WANTED = "lease.wanted"  #: key by which the cluster's manager asks for leases
 LISTED = "lease.addresses"  #: key with the floating addresses of a manager that does not tell when it starts them
+FENCED = "lease.fenced"  #: key by which the manager says that the others take this node for fenced
 _GOODBYE = 0.5  #: seconds that the others have to hear that nothing silences this node any more
 _FEWEST = 3
 _MOVING = 10.0  #: seconds after which an address that nobody has is not on its way to another node
@@ -71,7 +72,7 @@ class LeaseHolder:
         else:
             self._open(Filter.find)
         self.host.after_token = self.ring.after_packet
-        self.host.every_beat = self.ring.beat
+        self.host.every_beat = self._beat
         self.host.before_goodbye = self._release
         self._tick()
 
@@ -136,6 +137,13 @@ class LeaseHolder:
 
     def effect(self, effect: Effect) -> None:
         self.ring.effect(effect, steady_time())
+
+    def _beat(self) -> None:
+        node = self.host.node
+        if FENCED in node.cmap.values:
+            self.left_out()
+            self.host.perform(node.call(lambda: node.cmap.drop(FENCED)))
+        self.ring.beat()
 
     def _tick(self) -> None:
         self._timer = self.host.loop.call_later(TICK, self._tick)

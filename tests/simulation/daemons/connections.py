@@ -212,6 +212,9 @@ class LeaseLink:
     def want(self, wanted: bool) -> None:
         self._ask(lambda ring: ring.want_lease(wanted))
 
+    def fall_silent(self) -> None:
+        self._ask(lambda ring: ring.fall_silent())
+
     def again(self) -> None:
         self._ask(self._answer)
 

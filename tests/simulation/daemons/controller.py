@@ -56,6 +56,7 @@ class ControllerProcess(Process):
             ),
             fx.RequestFencing: self.fencer.fence,
             fx.WantLease: lambda asked: self.leases.want(asked.wanted),
+            fx.FallSilent: lambda _asked: self.leases.fall_silent(),
             fx.OpenIpc: nothing,
         }
         self._executor_calls: deque[Answered | None] = deque()

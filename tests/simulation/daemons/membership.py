@@ -72,6 +72,11 @@ class RingProcess(Process):
         """The controller says whether the cluster has a use for leases."""
         self._lease.wanted = wanted
 
+    def fall_silent(self) -> None:
+        """The controller has heard that its own node was fenced."""
+        if self._lease.wanted:
+            self.node.machine.filter.left_out()
+
     def refuse(self, reason: str) -> None:
         """This node is to have no lease, '' = it may have one."""
         self._lease.refusal = reason

@@ -483,7 +483,7 @@ def test_refused_and_fenced_nodes_stay_down() -> None:
     world = cluster(2, "a")
     host = world.hosts[1]
     host.do(lambda core: core.fencing_notice("n1", "reboot", "n2", True, world.now))
-    assert (host.alive, host.exit_code) == (False, 100)
+    assert (host.alive, host.exit_code, host.fell_silent) == (False, 100, True)
     other = PerfectWorld(2)
     other.start(1, 2)
     other.run(2)

@@ -53,6 +53,19 @@ async def test_the_ring_is_told_whether_leases_are_wanted(ring: FakeRing) -> Non
     await link.close()
 
 
+@pytest.mark.parametrize("wanted", [True, False])
+async def test_the_ring_hears_of_our_fencing_though_the_controller_ends_at_once(ring: FakeRing, wanted: bool) -> None:
+    """Without leases, as in maintenance, nobody would start an address again that has fallen silent."""
+    told: Told = []
+    link = LeaseConnection(ring.settings, lambda state, silent: told.append((state, silent)))
+    ring.put("runtime.lease.state", STRING, "held")
+    link.want(wanted)
+    await until(lambda: told)
+    link.fall_silent()
+    await link.close()
+    assert (b"lease.fenced" in ring.keys) == wanted
+
+
 async def test_nobody_is_silent_where_the_ring_knows_no_leases(ring: FakeRing) -> None:
     told: Told = []
     link = LeaseConnection(ring.settings, lambda state, silent: told.append((state, silent)))

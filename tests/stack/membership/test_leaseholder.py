@@ -11,7 +11,7 @@ import pytest
 from hashell.stack.effects import Effect
 from hashell.stack.lease.clocks import steady_time
 from hashell.stack.lease.filter import OPEN
-from hashell.stack.membership.leaseholder import WANTED, LeaseHolder, unsuited
+from hashell.stack.membership.leaseholder import FENCED, WANTED, LeaseHolder, unsuited
 from hashell.stack.membership.votequorum.arithmetic import DeviceConfig, VoteConfig
 from hashell.stack.wire.corosync.cmap import CmapType
 from tests.stack.membership.test_daemon import Lab, until
@@ -50,6 +50,12 @@ class Left:
     def started(self) -> list[str]:
         return ["10.0.0.5"]
 
+    def next_epoch(self) -> None:
+        self.epoch += 1
+
+    def stale(self) -> list[str]:
+        return self.started() if self.epoch else []
+
     def close(self) -> None: ...
 
 
@@ -61,6 +67,17 @@ async def test_addresses_that_an_ended_manager_left_fall_silent_before_the_goodb
     assert lab.hosts[1].before_goodbye is not None
     await lab.hosts[1].before_goodbye()
     assert left.deadline < time.clock_gettime_ns(time.CLOCK_BOOTTIME)
+    holder._filter = None
+
+
+async def test_addresses_fall_silent_when_the_manager_has_heard_of_its_own_fencing(lab: Lab) -> None:
+    await lab.ring(1)
+    holder = next(service for service in lab.hosts[1].services if isinstance(service, LeaseHolder))
+    holder._filter = left = Left()  # type: ignore[assignment]
+    cmap = lab.hosts[1].node.cmap
+    cmap.put_number(FENCED, CmapType.U8, 1)
+    await until(lambda: FENCED not in cmap.values)
+    assert left.epoch == 1, "once: what the cluster starts here later on may speak"
     holder._filter = None
 
 

@@ -18,6 +18,7 @@ log = logging.getLogger(__name__)
 
 #: Without it a ring gives no leases: whoever manages the cluster may know nothing of them.
 _WANTED = "lease.wanted"
+_FENCED = "lease.fenced"
 _STATE, _SILENT = "runtime.lease.state", "runtime.lease.silent."
 _CHANGES = TRACK_ADD | TRACK_MODIFY | TRACK_DELETE
 #: Seconds for one reading. Without an answer nobody is silent, and everything waits for the device.
@@ -39,6 +40,7 @@ class LeaseConnection:
         self._stale = self._reading = False
         self._next: asyncio.TimerHandle | None = None
         self._failed = False  #: the last time
+        self._silencing: asyncio.Task[None] | None = None
 
     def read(self, lost: Iterable[int]) -> None:
         """The members changed: `lost` are the nodes that are not among them."""
@@ -50,6 +52,19 @@ class LeaseConnection:
         if wanted != self._wanted:
             self._wanted, self._told = wanted, False
             self._again()
+
+    def fall_silent(self) -> None:
+        """The others take this node for fenced. It takes the node a while to end, and they do not wait for that."""
+        if self._cmap is not None and self._wanted and self._silencing is None:
+            self._silencing = self._tasks.start(self._tell_fenced(self._cmap))
+
+    @staticmethod
+    async def _tell_fenced(cmap: CmapClient) -> None:
+        try:
+            async with asyncio.timeout(_PATIENCE):
+                await cmap.set(_FENCED, CmapType.U8, 1)
+        except (*FAILURES, CorosyncError, CodecError) as error:
+            log.warning("this node's addresses speak until its ring has ended: %s", error or "no answer in time")
 
     def _changed(self, change: Notify) -> None:
         """A node that is not lost yet, as far as we know, is looked at when it is: that is a matter of milliseconds."""
@@ -111,5 +126,7 @@ class LeaseConnection:
     async def close(self) -> None:
         if self._next:
             self._next.cancel()
+        if self._silencing is not None:
+            await self._silencing
         await self._tasks.cancel()
         await self._disconnect()

@@ -18,6 +18,7 @@ from hashell.client.hosts import Host, last_line, other_host, own_of, this_host
 from hashell.deploy.events import Tell, note, warn
 from hashell.deploy.machines.addresses import is_own
 from hashell.deploy.plan import Plan, Step
+from hashell.deploy.ring.conffile import check_one_cluster
 from hashell.deploy.running import Running, configuration
 from hashell.grammar.check import property_value
 from hashell.lightclass import dataclass
@@ -127,9 +128,8 @@ def booth_of(first: str, address: str = "") -> Booth:
 
 
 def plan_site(running: Running, hosts: Sequence[Host], booth: Booth, address: str) -> Plan:
-    """The cluster of `hosts` as the site with that address. Raises HashellError for a machine that is not reached."""
-    for host in hosts:
-        host.run("true")
+    """The cluster of `hosts` as the site with that address. Raises HashellError as `check_one_cluster` does."""
+    check_one_cluster(hosts)
     statements = (
         f"primitive booth-ip IPaddr2 params ip={address} op monitor interval=10s\n"
         # While booth does not run, nobody here notices that a ticket has expired, and another site may have it.

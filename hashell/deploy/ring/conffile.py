@@ -8,7 +8,7 @@ import shlex
 from collections.abc import Callable, Collection, Sequence
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import Host, at_once, last_line
+from hashell.client.hosts import Host, at_once, last_line, own_of
 from hashell.client.source import is_running
 from hashell.deploy.events import Tell, warn
 from hashell.deploy.options import check_name
@@ -149,6 +149,12 @@ def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Coll
                 f"on {origin}: corosync pull {host.name}; or on {host.name}: cluster remove {' '.join(lost)}; "
                 "if it is meant so: hashell -F corosync push",
             )
+
+
+def check_one_cluster(hosts: Sequence[Host]) -> None:
+    """Raise HashellError unless all are reached, and the others agree with this machine on who is in their cluster."""
+    own = own_of(hosts)
+    check_current(own.conf(), own.name, hosts)
 
 
 def copying(text: str, own: Host, targets: Sequence[Host], *, force: bool = False) -> Plan:

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, all_hosts
 from hashell.deploy.plan import carry_out
+from hashell.deploy.ring.conffile import check_one_cluster
 from hashell.deploy.sbd import applying, fencing, machine, setup, state
 from hashell.deploy.sbd.settings import TIMEOUTS
 from hashell.deploy.sbd.setup import CRASHDUMP, WATCHDOG_DEVICE, Setup
@@ -42,8 +43,8 @@ def _hosts(session: Session, *, all_reached: bool = True) -> list[Host]:
     if hosts[0].settings.embedded:
         raise failed("embedded nodes are fenced without a disk", "make a cluster of machines: cluster init -s DEVICE")
     session.cluster()
-    for host in hosts if all_reached else ():
-        host.run("true")
+    if all_reached:
+        check_one_cluster(hosts)
     return sorted(hosts, key=lambda host: not host.local)
 
 

@@ -13,14 +13,14 @@ from typing import cast
 import pytest
 
 from hashell.client.hosts import Host
-from hashell.deploy import joining, removing
+from hashell.deploy import geo, joining, removing
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan
 from hashell.deploy.ring import conffile, quorumdevice
 from hashell.deploy.running import Running
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.shell.commands import hostfiles
+from hashell.shell.commands import hostfiles, sbd
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.newtext import new_text
 from hashell.stack.corosyncconf.text import CorosyncText
@@ -28,6 +28,7 @@ from hashell.stack.corosyncconf.text import CorosyncText
 RUNNING = cast(Running, SimpleNamespace(node_state=lambda _: "offline"))
 HOSTS = [Host(f"node{number}", NodeSettings(), local=number == 1) for number in (1, 2, 3)]
 OWN = HOSTS[0]
+SITES = "paris=192.0.2.10 rome=192.0.2.20"
 
 
 def conf(*numbers: int, cluster: str = "web") -> str:
@@ -63,6 +64,7 @@ WAYS: dict[str, Callable[[], Plan]] = {
     ),
     "device": lambda: quorumdevice.plan(HOSTS, quiet),
     "remove": lambda: removing.plan(RUNNING, HOSTS[2:], HOSTS[:2]),
+    "geo": lambda: geo.plan_site(RUNNING, HOSTS, geo.new_booth(geo.sites(SITES), ["t"], "192.0.2.30"), "192.0.2.10"),
 }
 
 
@@ -94,6 +96,15 @@ def test_nobody_joins_through_a_machine_that_was_removed(
     found = joining.Joining(Host("192.0.2.1", NodeSettings()), CorosyncText(files["node1"]), ["192.0.2.4"], None)
     with pytest.raises(HashellError, match="without node1"):
         joining.join(quiet, RUNNING, Options(force=True), found)
+
+
+def test_a_machine_that_was_removed_does_not_take_sbd_from_the_others(
+    files: dict[str, str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    files["node2"] = conf(2, 3)
+    monkeypatch.setattr(sbd, "all_hosts", lambda _: HOSTS)
+    with pytest.raises(HashellError, match="without node1"):
+        sbd.purge(cast(Session, SimpleNamespace(environ=dict, cluster=quiet)), [])
 
 
 def test_the_key_of_a_machine_that_was_removed_is_not_copied(

@@ -16,6 +16,10 @@ AVOIDED = "avoided"
 _SOFT = ("score", "tie", "stickiness", "target-role", "stop-all", Kind.CLONE_MAX, Kind.CAPACITY, AVOIDED)
 
 
+#: What a remedy that begins so is for, if not to lift its cause.
+_PURPOSES = {"resource move ": "to have it there", "corosync status": "to see who is heard"}
+
+
 @dataclass(frozen=True, kw_only=True)
 class Cause:
     """One reason in words. `id` is that of the CIB element, `remedy` the one command that lifts it ("" for none).
@@ -104,7 +108,7 @@ def _write(cause: Cause, indent: str, found: list[str], called: Callable[[str], 
     if cause.first:
         found.append(f"{indent}    first: {advised(cause.first, called)}")
     if cause.remedy:
-        purpose = "to have it there" if cause.remedy.startswith("resource move ") else "to lift it"
+        purpose = next((words for start, words in _PURPOSES.items() if cause.remedy.startswith(start)), "to lift it")
         found.append(f"{indent}    {purpose}: {called(cause.remedy)}")
     for deeper in cause.because:
         _write(deeper, indent + "    ", found, called)

@@ -46,14 +46,16 @@ def start_hindrances(case: Case, rsc: Resource, depth: int = 0) -> list[Cause]:
 
 
 def quorum_cause(case: Case, policy: str) -> Cause:
-    away = next((n for n in case.ws.nodes if not n.online and not n.is_pacemaker_remote()), None)
+    """A node that has vanished may be well and serve, with the quorum: the ring is to be looked at then."""
+    away = [n for n in case.ws.nodes if not n.online and not n.is_pacemaker_remote()]
+    stopped = next((n for n in away if not n.unclean), None)
     id = case.option("no-quorum-policy")
     said = "nothing is started" if policy == QuorumPolicy.FREEZE else "everything is stopped"
     return Cause(
         kind="quorum",
         id=id,
         text=f"there is no quorum, {said} (no-quorum-policy={policy})",
-        remedy=f"cluster start {away.name}" if away is not None else "",
+        remedy=f"cluster start {stopped.name}" if stopped is not None else "corosync status" if away else "",
     )
 
 

@@ -23,7 +23,6 @@ from hashell.grammar.checkrules import contradictions, without_effect
 from hashell.grammar.cib import object_id, property_value
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import AbsentAgent, CheckError, CheckWarning, UnknownNode, UnusableValue
-from hashell.grammar.schema_rules import schema_version
 from hashell.grammar.tree import keyword_of
 from hashell.grammar.valuetypes import META, OPERATION, attribute_faults, default_faults, parameter_faults
 from hashell.model import patterns
@@ -382,7 +381,7 @@ def _constraint(config: Configuration, element: Element) -> Iterator[Diagnostic]
         except patterns.PatternError as error:
             yield _error(element, f"'{pattern}' is not a valid regular expression ({error})")
     yield from unknown_nodes(config, element)
-    if schema_version(config) >= (3, 7):
+    if not config.has_legacy_roles:
         yield from _legacy_roles(element)
 
 

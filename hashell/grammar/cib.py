@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import copy
+import re
 from collections.abc import Collection, Iterator
 
 from lxml import etree
@@ -98,6 +99,17 @@ class Cib:
     @property
     def schema(self) -> str:
         return self.root.get("validate-with", "")
+
+    @property
+    def schema_version(self) -> tuple[int, int]:
+        """(major, minor) of validate-with; an unknown one counts as the newest."""
+        match = re.match(r"pacemaker-(\d+)\.(\d+)", self.schema)
+        return (int(match[1]), int(match[2])) if match else (4, 0)
+
+    @property
+    def has_legacy_roles(self) -> bool:
+        """Schemas before 3.7 have the roles Master and Slave only."""
+        return self.schema_version < (3, 7)
 
     def ids(self) -> IdStore:
         """Every id in use outside the node list and the status."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from functools import cache
 
 from lxml import etree
@@ -29,7 +28,7 @@ def statement_fault(statement: Statement, message: str, hint: str = "") -> Hashe
 def complete(config: Configuration, statement: Statement, element: Element, *, typed: bool) -> None:
     if element.get("provider") == "":
         element.set("provider", resolve_provider(config.agents, element.get("type", "")))
-    legacy = _knows_only_legacy_roles(config.schema)
+    legacy = config.has_legacy_roles
     if statement.words and (typed or legacy):
         _convert_roles(element, legacy)
     if not typed or not statement.words:
@@ -51,12 +50,6 @@ def complete(config: Configuration, statement: Statement, element: Element, *, t
 
 
 @cache
-def _knows_only_legacy_roles(schema: str) -> bool:
-    """Schemas before 3.7 have the roles Master and Slave only."""
-    match = re.match(r"pacemaker-(\d+)\.(\d+)", schema)
-    return match is not None and (int(match[1]), int(match[2])) < (3, 7)
-
-
 def _convert_roles(element: Element, legacy: bool) -> None:
     table = {v: k for k, v in _LEGACY_ROLES.items()} if legacy else _LEGACY_ROLES
     for inner in element.iter(etree.Element):

@@ -5,12 +5,11 @@ These faults cannot be forced: a cluster would not take such a CIB (docs/referen
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
 from lxml import etree
 
-from hashell.grammar.cib import Cib, object_id
+from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError
 from hashell.grammar.tree import keyword_of
@@ -26,16 +25,10 @@ _ROLE_NAMES = ("Stopped", "Started", "Promoted", "Unpromoted", "Master", "Slave"
 _DISCOVERY = ("always", "never", "exclusive")
 
 
-def schema_version(config: Cib) -> tuple[int, int]:
-    """(major, minor) of validate-with; an unknown one counts as the newest."""
-    match = re.match(r"pacemaker-(\d+)\.(\d+)", config.schema)
-    return (int(match[1]), int(match[2])) if match else (4, 0)
-
-
 def schema_faults(config: Configuration) -> list[Diagnostic]:
     """Everything the schema refuses, in document order."""
     found: list[Diagnostic] = list(_structure(config))
-    version = schema_version(config)
+    version = config.schema_version
     named: list[str] = []
     for element in config.objects():
         for message, hint in _object_faults(element, version):

@@ -9,7 +9,6 @@ from lxml import etree
 
 from hashell.grammar.cib import Cib, fault
 from hashell.grammar.edit.roles import whole_clone
-from hashell.grammar.schema_rules import schema_version
 from hashell.grammar.tree import RESOURCES, detach
 from hashell.model.durations import iso_seconds
 
@@ -36,15 +35,10 @@ def ban(cib: Cib, name: str, node: str, lifetime: str = "", *, as_primary: bool 
     if as_primary:
         # Where there is a rule, it is the role of the rule that counts.
         for element in location.iter("rsc_location", "rule"):
-            element.set("role", _promoted(cib))
+            element.set("role", "Master" if cib.has_legacy_roles else "Promoted")
     end = f"for {lifetime.upper()}, or " if lifetime else ""
     cib.note(f"{name} will not {'be promoted' if as_primary else 'run'} on {node} {end}until `resource clear {name}`")
     _note_whole_clone(cib, name)
-
-
-def _promoted(cib: Cib) -> str:
-    """The role as the schema of this CIB spells it."""
-    return "Promoted" if schema_version(cib) >= (3, 7) else "Master"
 
 
 def _note_whole_clone(cib: Cib, name: str) -> None:

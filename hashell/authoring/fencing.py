@@ -4,17 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.grammar.cib import Cib, object_id, property_pair, property_value
+from hashell.grammar.cib import Cib, object_id, property_pair
 from hashell.grammar.diagnostics import CheckWarning
-from hashell.grammar.fencedevices import configured_devices
-from hashell.model.values import is_true
+from hashell.grammar.fencedevices import configured_devices, is_fencing_on
 
 _HARM = "a node that is lost can hold its services for ever"
-
-
-def is_fencing_on(cib: Cib) -> bool:
-    """Whether lost nodes are to be fenced at all."""
-    return is_true(property_value(cib, "stonith-enabled") or "true")
 
 
 def lost_fencing(before: Cib, after: Cib) -> Iterator[CheckWarning]:

@@ -10,7 +10,7 @@ from hashell.grammar.agents import AgentInfo
 from hashell.grammar.cib import object_id, property_value
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError, CheckWarning
-from hashell.grammar.fencedevices import ConfiguredDevice, configured_devices
+from hashell.grammar.fencedevices import ConfiguredDevice, configured_devices, is_fencing_on
 from hashell.grammar.tree import keyword_of
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.selffencing import waiting_ms
@@ -92,7 +92,7 @@ def unknown_in_topology(config: Configuration, element: Element) -> Iterator[Dia
 
 def without_fencing(config: Configuration) -> Iterator[Diagnostic]:
     """Services that would not run, or that are to be protected, without any fencing."""
-    fencing = is_true(property_value(config, "stonith-enabled") or "true")
+    fencing = is_fencing_on(config)
     fenced = any(e.get("class") == "stonith" for e in config.objects() if e.tag == "primitive")
     if fencing and not fenced and not waiting_ms(config.configuration.iterfind("crm_config//nvpair")):
         yield CheckError(

@@ -1,13 +1,14 @@
-"""The fencing devices of a configuration, and which of them are stopped on purpose."""
+"""The fencing devices of a configuration, which of them are stopped on purpose, and whether fencing is on."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib import Cib, property_value
 from hashell.grammar.stopped import is_stopped
 from hashell.lightclass import dataclass
 from hashell.model.parameters import agent_element, parameters
+from hashell.model.values import is_true
 
 
 @dataclass(frozen=True)
@@ -16,6 +17,11 @@ class ConfiguredDevice:
     agent: str
     params: dict[str, str]
     stopped: bool  #: on purpose, so that it fences nobody
+
+
+def is_fencing_on(cib: Cib) -> bool:
+    """Whether lost nodes are to be fenced at all."""
+    return is_true(property_value(cib, "stonith-enabled") or "true")
 
 
 def configured_devices(cib: Cib) -> Iterator[ConfiguredDevice]:

@@ -14,7 +14,8 @@ from hashell.client.diagnostics import CommandFailed, Note, Warned
 from hashell.deploy.migration.facts import Facts
 from hashell.deploy.migration.stacks import HASHELL, Stack
 from hashell.deploy.ring.check import checked, doubts
-from hashell.grammar.cib import Cib, object_id, property_value
+from hashell.grammar.cib import Cib, object_id
+from hashell.grammar.fencedevices import is_fencing_on
 from hashell.model.clusteroptions import NEWER_NAMES, PROPERTIES, SET_BY_CLUSTER
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.featureset import kept_feature_set
@@ -109,7 +110,7 @@ def of_quorum(conf: str) -> Iterator[Diagnostic]:
 
 def of_configuration(cib: Cib) -> Iterator[Diagnostic]:
     """Fencing, and what the restart of a node ends."""
-    if not is_true(property_value(cib, "stonith-enabled") or "true"):
+    if not is_fencing_on(cib):
         yield Warned(
             message="fencing is disabled: a node that is lost meanwhile can hold its services for ever",
             hint="help Fencing",

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from hashell.grammar.cib import Cib, object_id, property_value
+from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.edit.nodetraces import fenced_nodes
+from hashell.grammar.fencedevices import is_fencing_on
 from hashell.lightclass import dataclass
-from hashell.model.values import is_true
 
 
 @dataclass(frozen=True)
@@ -19,7 +19,7 @@ class Fenced:
 
 def of_node(config: Cib, name: str) -> Fenced:
     devices = [one for one in config.objects() if one.tag == "primitive" and one.get("class") == "stonith"]
-    if not is_true(property_value(config, "stonith-enabled") or "true"):
+    if not is_fencing_on(config):
         return Fenced(
             f"fencing is disabled: if {name} is lost, its services may run twice or not at all",
             sure=False,

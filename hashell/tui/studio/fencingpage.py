@@ -12,9 +12,9 @@ from textual.containers import Vertical
 from textual.message import Message
 from textual.widgets import Static
 
-from hashell.authoring.fencing import is_fencing_on
 from hashell.client.fencetest import FenceTest
 from hashell.grammar.cib import Cib
+from hashell.grammar.fencedevices import is_fencing_on
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
 from hashell.status.fencedevices import FenceDevice, NodeFencing, fencing_of_nodes, monitored, waiting_for_a_device

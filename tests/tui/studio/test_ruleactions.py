@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from hashell.authoring.agents import ClusterAgents
-from hashell.authoring.fencing import is_fencing_on
+from hashell.grammar.fencedevices import is_fencing_on
 from hashell.tui.grid import Grid
 from hashell.tui.studio.formview import FormView
 from hashell.tui.studio.graphview import GraphCanvas

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import failed
@@ -83,12 +83,16 @@ def is_done(action: Action, board: Board) -> bool:
         case "promote":
             return any(places.values())
         case "demote":
-            return not any(places.values())
+            return not any(places.values()) and not _is_demoting(board, places)
         case "ban":
             return action.argument not in places
         case "standby" if action.argument == "on":
-            return not any(node.name == action.subject and node.running for node in board.nodes)
+            return not board.on(action.subject)
     return False
+
+
+def _is_demoting(board: Board, nodes: Collection[str]) -> bool:
+    return any(view.role == "Demoting" and node in nodes for view in board.resources for node in view.nodes)
 
 
 def shortfall(action: Action, cib: _Element) -> str:

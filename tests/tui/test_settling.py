@@ -122,3 +122,25 @@ _PENDING = (
     '<lrm_rsc_op id="web_last_0" operation="stop" operation_key="web_stop_0" transition-key="1:1:0:x" '
     'transition-magic="-1:193;1:1:0:x" call-id="-1" rc-code="193" op-status="-1" interval="0"/>'
 )
+
+
+@pytest.mark.parametrize(
+    ("action", "task"),
+    [
+        (Action("stop", "web"), "stop"),
+        (Action("ban", "web", "n1"), "stop"),
+        (Action("standby", "n1", "on"), "stop"),
+        (Action("standby", "n1", "on"), "migrate_to"),
+        (Action("demote", "web"), "demote"),
+    ],
+    ids=str,
+)
+@pytest.mark.parametrize("whole", [primitive("web"), f'<clone id="webs">{primitive("web")}</clone>', ""], ids=len)
+def test_what_is_under_way_is_not_done(action: Action, task: str, whole: str) -> None:
+    """Its entry has taken the place of the start, which was all that told of the resource."""
+    root = etree.fromstring(cib(whole, states=state(1, ran("web", task, rc=193)) + state(2)))
+    (operation,) = root.iterfind("status//lrm_rsc_op")
+    operation.attrib.update({"op-status": "-1", "transition-magic": f"-1:193;{operation.get('transition-key')}"})
+    board = build_board(root)
+    assert not is_done(action, board)
+    assert board.places("web") == {"n1": False} and [node.running for node in board.nodes] == [1, 0]

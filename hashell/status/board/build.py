@@ -51,6 +51,9 @@ if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
     from hashell.status.ring.lease import LeaseView
 
+#: What is done only to a resource that runs, and leaves it on its node until it has ended.
+_LEAVING = ("stop", "demote", "migrate_to")
+
 
 def read_status(cib: etree._Element, now: float, silent: Collection[int] = ()) -> WorkingSet:
     """A working set with configuration and status unpacked; `cib` itself is left alone.
@@ -157,11 +160,7 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Bo
         version=CibVersion.of(cib),
         last_change=cib.get("cib-last-written") or "",
         changed_by=cib.get("update-user") or "",
-        nodes=tuple(
-            sorted(
-                (_node(working_set, node, dc) for node in working_set.nodes), key=lambda node: _KINDS.index(node.kind)
-            )
-        ),
+        nodes=_nodes(working_set, dc),
         resources=tuple(
             replace(view, rests=rests.get(view.key, ""), demoted=view.key in unled, ended=ends.get(view.id, 0))
             if view.key in rests or view.key in unled
@@ -225,7 +224,13 @@ def node_state(node: Node) -> str:
     return "standby" if node.standby or node.fail_standby else "online"
 
 
-def _node(working_set: WorkingSet, node: Node, dc: Node | None) -> NodeView:
+def _nodes(working_set: WorkingSet, dc: Node | None) -> tuple[NodeView, ...]:
+    leaving = [node for top in working_set.resources for leaf in top.leaves() if (node := _being_left(leaf))]
+    views = (_node(working_set, node, dc, leaving.count(node)) for node in working_set.nodes)
+    return tuple(sorted(views, key=lambda node: _KINDS.index(node.kind)))
+
+
+def _node(working_set: WorkingSet, node: Node, dc: Node | None, leaving: int) -> NodeView:
     kind = "guest" if node.is_guest() else "remote" if node.is_pacemaker_remote() else "member"
     connection = node.remote
     launcher = connection.launcher if connection is not None else None
@@ -237,7 +242,7 @@ def _node(working_set: WorkingSet, node: Node, dc: Node | None) -> NodeView:
         node_state(node),
         dc=node is dc,
         kind=kind,
-        running=len(node.running_rsc),
+        running=len(node.running_rsc) + leaving,
         within=launcher.id if launcher is not None else "",
         left=connection is not None and parse_role(connection.meta.get("target-role")) == Role.STOPPED,
         lost=_is_lost(node),
@@ -253,7 +258,7 @@ def _node(working_set: WorkingSet, node: Node, dc: Node | None) -> NodeView:
 
 
 def _resource(rsc: Resource, depth: int, idle: Collection[str]) -> Iterator[ResourceView]:
-    if rsc.removed and not rsc.active_nodes and not rsc.children:
+    if rsc.removed and not _holders(rsc) and not rsc.children:
         return
     yield _view(rsc, depth, any(part.id in idle for part in rsc.walk()))
     for child in rsc.children:
@@ -304,7 +309,20 @@ def _unusable(ws: WorkingSet) -> dict[str, str]:
 
 
 def _active_anywhere(rsc: Resource) -> bool:
-    return any(leaf.active_nodes for leaf in rsc.leaves())
+    return any(map(_holders, rsc.leaves()))
+
+
+def _holders(leaf: Resource) -> list[Node]:
+    node = _being_left(leaf)
+    return leaf.active_nodes if node is None else [*leaf.active_nodes, node]
+
+
+def _being_left(leaf: Resource) -> Node | None:
+    """The node that still has it, though the policy engine does not find it active there: in the history, an operation
+    that is under way takes the place of the start."""
+    node = leaf.pending_node
+    is_hidden = node is not None and node.online and node not in leaf.active_nodes
+    return node if is_hidden and leaf.pending_action in _LEAVING else None
 
 
 def _view(rsc: Resource, depth: int, idle: bool) -> ResourceView:
@@ -312,7 +330,7 @@ def _view(rsc: Resource, depth: int, idle: bool) -> ResourceView:
     nodes: dict[str, None] = {}
     left: dict[str, None] = {}
     for leaf in leaves:
-        here = [node.name for node in leaf.active_nodes if node.online]
+        here = [node.name for node in _holders(leaf) if node.online]
         before = [node.name for node in leaf.active_nodes if not node.online]
         nodes |= dict.fromkeys(here or before)
         left |= dict.fromkeys(before if here else ())
@@ -334,7 +352,7 @@ def _view(rsc: Resource, depth: int, idle: bool) -> ResourceView:
         blocked=any(leaf.blocked for leaf in leaves),
         orphan=rsc.removed,
         pending=_pending(rsc),
-        lost=bool(nodes) and all(is_lost(leaf) for leaf in leaves if leaf.active_nodes),
+        lost=bool(nodes) and all(is_lost(leaf) for leaf in leaves if _holders(leaf)),
         idle=idle,
         unled=is_unled(rsc),
         ticket=next(filter(None, map(missing_ticket, leaves)), ""),

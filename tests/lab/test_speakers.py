@@ -16,7 +16,7 @@ from collections.abc import Iterator
 import pytest
 
 from tests.lab import record
-from tests.lab.pausing import SUPERVISOR, daemon, paused
+from tests.lab.pausing import SUPERVISOR, daemon, paused, ring_daemon
 from tests.lab.peerlab import wait_for
 from tests.lab.rounds import HOSTS, Rounds
 from tests.lab.speakers import ADDRESS6, ADDRESSES, Clash, changes, clashes, frames, hush, listening, speak, speeches
@@ -68,14 +68,26 @@ def test_two_speakers_are_seen_where_nothing_keeps_them_apart(cluster: VisitedLa
 
 
 def test_a_member_that_hears_of_its_fencing_is_silent_before_its_node_has_ended(cluster: VisitedLab) -> None:
-    """The device lies about a host that has a lease. Its supervisor, which would end the ring, does not get to it."""
+    """The device lies about a host that has a lease. Its supervisor, which would end the ring, does not get to it.
+
+    Another speaker is not waited for: the DC may start nothing for as long as that host is in the ring.
+    """
     victim = cluster.active()
     other = next(host for host in cluster.hosts if host is not victim)
+
+    def heard() -> int:
+        return sum(host == victim.number for address in ADDRESSES for _, host in frames(address))
+
+    def is_silent() -> bool:
+        before = heard()
+        time.sleep(2)
+        return heard() == before
+
+    wait_for("its frames", heard, 60)
     with paused([daemon(victim, SUPERVISOR)]):
         other.run("stonith_admin", "--fence", victim.name, timeout=60, check=True)
-        wait_for("200 frames of another speaker", lambda: sum(host != victim.number for _, host in frames()) > 200, 60)
-        spoken = speeches(frames())
-    assert not clashes(spoken)
+        wait_for("its silence", is_silent, 60)
+        assert ring_daemon(victim)
 
 
 @pytest.mark.timeout(0)

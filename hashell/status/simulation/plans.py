@@ -18,6 +18,7 @@ from hashell.stack.pengine.changes import ResourceChange, resource_changes
 from hashell.stack.pengine.graph.dot import build_dot
 from hashell.stack.pengine.unpack.upgrade import upgrade
 from hashell.status.fencedevices import waiting_for_a_device
+from hashell.status.overwritten import recall_starts
 from hashell.status.simulation.summary import CANNOT, NodeAction, node_actions
 from hashell.status.times import host_now
 
@@ -121,6 +122,7 @@ def decision_of(
     newest = copy.deepcopy(cib)
     if silent is not None:
         Questions().prepare(newest, silent)
+        recall_starts(newest, ("demote",))  # a DC decides when it has ended: a stop leaves nothing to plan for
     upgrade(newest)
     return schedule(newest, now=host_now(), output_scores=scores, show_utilization=utilization)
 

@@ -113,7 +113,8 @@ def _state(case: Case, rsc: Resource) -> Answer:
         for_now = bool(rsc.remote_reconnect_ms) and any(cause.kind == Kind.ON_FAIL_STOP for cause in causes)
         text = f"{name} is stopped {'for now' if for_now else 'and stays stopped'}"
         if current is not None:
-            text = f"{name} on {current.name} is to be stopped"
+            stopping = rsc.pending_action == "stop" and begun(case, rsc)
+            text = stopping or f"{name} on {current.name} is to be stopped"
         return Answer(question="stopped", text=text + _stuck(rsc), causes=tuple(causes))
     blocked = start_hindrances(case, rsc)
     if blocked and (current is None or current is not target or not _stays(rsc)):
@@ -167,6 +168,8 @@ def _staying(case: Case, rsc: Resource, node: Node) -> Answer:
             causes = [Cause(kind="failed", text=describe_last(case, rsc, node)), *causes]
         return Answer(question="changes", text=f"{name} {word} on {node.name}", causes=tuple(shortest_first(causes)))
     if under_way := begun(case, rsc):
+        if rsc.pending_action == "stop":
+            under_way += f"; then it {'is started again' if rsc.pending_node is node else f'runs on {node.name}'}"
         return Answer(question="starts", text=under_way, causes=tuple(_keeping(case, rsc, node)))
     return Answer(
         question="here",

@@ -16,15 +16,15 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
     from hashell.status.why.case import Case
 
-_VERBS = {"start": "is being started", "promote": "is being promoted", "demote": "is being demoted"}
+_DONE = {"start": "started", "stop": "stopped", "promote": "promoted", "demote": "demoted"}
 
 
 def begun(case: Case, rsc: Resource) -> str:
     """`web is being started on node3 since 12:30:00, which may take 20 s`; "" where nothing is under way."""
     node, task = rsc.pending_node, rsc.pending_action or ""
-    if node is None or not node.online or task not in _VERBS:
+    if node is None or not node.online or task not in _DONE:
         return ""
-    said = f"{rsc.display_id()} {_VERBS[task]} on {node.name}"
+    said = f"{rsc.display_id()} is being {_DONE[task]} on {node.name}"
     operation = _pending(case, rsc, node, task)
     since = integer_of(operation, "last-rc-change") if operation is not None else 0
     if not since:

@@ -75,6 +75,12 @@ def ran(rsc: str, task: str = "start", rc: int = 0, more: str = "") -> str:
     return f'<lrm_resource id="{rsc}" class="ocf" provider="pacemaker" type="Dummy">{first}{more}</lrm_resource>'
 
 
+def under_way(rsc: str, task: str) -> str:
+    """The history of a resource with which something is being done: that is all it tells."""
+    ended, begun = 'call-id="1" rc-code="0" op-status="0"', 'call-id="-1" rc-code="193" op-status="-1"'
+    return ran(rsc, task).replace(ended, begun).replace('magic="0:0;', 'magic="-1:193;')
+
+
 def state(node: int, *history: str, online: bool = True, attrs: dict[str, str] | None = None) -> str:
     """A node that is a member, or was lost without a word."""
     words = ("true", "online", "member") if online else ("false", "offline", "down")

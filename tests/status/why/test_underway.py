@@ -6,10 +6,12 @@ from lxml import etree
 
 from hashell.model.dates import from_epoch
 from hashell.status.board.snapshot import snapshot_of
+from hashell.status.simulation.plans import plan_of
 from hashell.status.times import clock
 from hashell.status.why.explain import explain_resource
+from hashell.status.why.ofnode import explain_node
 from hashell.status.why.story import resource_story
-from tests.stack.pengine.cibs import cib, primitive, ran, state
+from tests.stack.pengine.cibs import cib, primitive, ran, state, under_way
 from tests.status.board.test_wanted import without
 from tests.status.clusters import _op, cluster
 
@@ -32,6 +34,23 @@ def test_a_start_that_is_under_way_is_told_with_its_beginning_and_its_end() -> N
     operation.attrib.update(started | {"transition-magic": f"-1:193;{operation.get('transition-key')}"})
     said = f"www is being started on n1 since {clock(NOW - 9, NOW)}, which may take 40 s"
     assert first(root, "www").startswith(said)
+
+
+def test_what_is_being_stopped_is_not_said_to_be_stopped() -> None:
+    states = state(1, under_way("www", "stop")) + state(2)
+    root = etree.fromstring(cib(primitive("www", target_role="Stopped"), states=states))
+    assert first(root, "www").startswith("www is being stopped on n1")
+    assert explain_node(root, "n1").answers[0].text == "n1 is online and runs www"
+    said = first(etree.fromstring(cib(primitive("www"), states=states)), "www")
+    assert said.startswith("www is being stopped on n1") and "; then it is started again" in said
+
+
+def test_what_is_being_demoted_is_not_said_to_be_started() -> None:
+    meta = '<meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/></meta_attributes>'
+    clone = f'<clone id="dbs">{meta}{primitive("db")}</clone>'
+    root = etree.fromstring(cib(clone, states=state(1, under_way("db", "demote")) + state(2, ran("db"))))
+    assert first(root, "dbs").startswith("db is being demoted on n1")
+    assert not plan_of(root).changes
 
 
 def test_what_is_probed_is_not_said_to_be_stopped() -> None:

@@ -55,7 +55,8 @@ async def settle(cluster: Cluster, action: Action, tell: Tell) -> None:
 
     def is_over(cib: _Element) -> bool:
         board = build_board(cib)
-        return is_done(action, board) and all(board.places(name) == places for name, places in awaited.items())
+        arrived = all(board.places(name) == places and not board.is_busy(name) for name, places in awaited.items())
+        return is_done(action, board) and arrived
 
     if not await at_rest(cluster, tell, is_over):
         raise failed(f"{action} is not done after {SECONDS:.0f} s", "the cluster goes on with it")

@@ -16,7 +16,7 @@ from hashell.tui import settling
 from hashell.tui.action import Action
 from hashell.tui.consequences import after_action
 from hashell.tui.settling import is_done, settle, shortfall
-from tests.stack.pengine.cibs import cib, primitive, ran, state
+from tests.stack.pengine.cibs import cib, primitive, ran, state, under_way
 from tests.status.why.situations import failcount, failed
 from tests.tui.test_sources import FrozenFencer
 
@@ -116,6 +116,17 @@ async def test_it_is_not_done_before_what_it_stops_and_moves_is_there(monkeypatc
     slow = Slow(begun, begun, *[web_down] * 5, all_down)
     await settle(slow, Action("stop", "web"), lambda doing: None)
     assert not build_board(await slow.cib()).places("db")
+
+
+async def test_it_is_not_done_while_what_it_moves_is_being_started(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(settling, "LOOK_SECONDS", 0.0)
+    begun, starting, there = (
+        cib(primitive("web"), states=state(1, ran("web", old), attrs={"standby": "on"}) + state(2, new))
+        for old, new in (("start", ""), ("stop", under_way("web", "start")), ("stop", ran("web")))
+    )
+    slow = Slow(begun, begun, *[starting] * 5, there)
+    await settle(slow, Action("standby", "n1", "on"), lambda doing: None)
+    assert [view.role for view in build_board(await slow.cib()).resources] == ["Started"]
 
 
 _PENDING = (

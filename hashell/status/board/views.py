@@ -336,6 +336,11 @@ class Board:
         inside = [view for view in self.resources if view.id.partition(":")[0] in names]
         return any(view.coming == "start" or view.role in _UNDER_WAY for view in inside)
 
+    def is_busy(self, name: str) -> bool:
+        """Whether an operation is under way that changes the state of a resource, or of something in it."""
+        names = {part for whole in self.resources if whole.id == name for part in self.parts(whole)}
+        return any(view.role in _UNDER_WAY for view in self.resources if view.id.partition(":")[0] in names)
+
     def primaries(self, name: str) -> list[str]:
         """The nodes on which a resource is promoted. Where it has some, these are what a move is about."""
         return [node for node, promoted in self.places(name).items() if promoted]

@@ -21,7 +21,7 @@ _PENDING = f"lrm/lrm_resources/lrm_resource/lrm_rsc_op[@op-status='{int(ExecStat
 
 def recall_starts(cib: _Element, tasks: Collection[str]) -> None:
     """Put a start before each operation of these kinds that is under way. It is the oldest record: all others count."""
-    for state in filter(is_member, cib.iterfind("status/node_state")):
+    for state in filter(is_member, cib.iterfind("status/node_state")) if tasks else ():
         for pending in [each for each in state.iterfind(_PENDING) if each.get("operation") in tasks]:
             name = next(pending.iterancestors()).get("id")
             start = deepcopy(pending)

@@ -149,9 +149,6 @@ _PENDING = (
 @pytest.mark.parametrize("whole", [primitive("web"), f'<clone id="webs">{primitive("web")}</clone>', ""], ids=len)
 def test_what_is_under_way_is_not_done(action: Action, task: str, whole: str) -> None:
     """Its entry has taken the place of the start, which was all that told of the resource."""
-    root = etree.fromstring(cib(whole, states=state(1, ran("web", task, rc=193)) + state(2)))
-    (operation,) = root.iterfind("status//lrm_rsc_op")
-    operation.attrib.update({"op-status": "-1", "transition-magic": f"-1:193;{operation.get('transition-key')}"})
-    board = build_board(root)
+    board = build_board(etree.fromstring(cib(whole, states=state(1, under_way("web", task)) + state(2))))
     assert not is_done(action, board)
     assert board.places("web") == {"n1": False} and [node.running for node in board.nodes] == [1, 0]

@@ -46,25 +46,26 @@ from hashell.status.board.wanted import idle_parts, is_unled, missing_ticket, wi
 from hashell.status.fencedevices import fencers_of, waiting_for_a_device
 from hashell.status.listing.resourceline import failed_probe, is_lost, pending_word, shown_role
 from hashell.status.nodehealth import health_of, takes_nothing
+from hashell.status.overwritten import recall_starts
 
 if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
     from hashell.status.ring.lease import LeaseView
 
-#: What is done only to a resource that runs, and leaves it on its node until it has ended.
-_LEAVING = ("stop", "demote", "migrate_to")
 
-
-def read_status(cib: etree._Element, now: float, silent: Collection[int] = ()) -> WorkingSet:
+def read_status(
+    cib: etree._Element, now: float, silent: Collection[int] = (), recalled: Collection[str] = ()
+) -> WorkingSet:
     """A working set with configuration and status unpacked; `cib` itself is left alone.
 
     now: epoch seconds, the effective date of rules and failure timeouts. silent: ids of lost nodes that are known to be
-    silent; what runs elsewhere by now is not listed there.
+    silent; what runs elsewhere by now is not listed there. recalled: the operations of `recall_starts`.
     """
     upgraded = copy.deepcopy(cib)
     for history in Questions().taken_over(upgraded) if silent else ():
         if integer_of(next(history.iterancestors("node_state")), "id") in silent:
             next(history.iterancestors()).remove(history)
+    recall_starts(upgraded, recalled)
     upgrade(upgraded)
     working_set = new_working_set(upgraded, now=from_epoch(int(now), time.localtime(now).tm_gmtoff))
     unpack_cluster(working_set)
@@ -94,8 +95,9 @@ def connecting(working_set: WorkingSet, node: Node) -> tuple[str, int]:
 
 
 def read_whole(cib: etree._Element, now: float) -> WorkingSet:
-    """`read_status`, and what lost tickets do to nodes and resources, of which crm_mon's lists do not always tell."""
-    working_set = read_status(cib, now)
+    """`read_status`, and what crm_mon's lists do not always tell: what lost tickets do to nodes and resources, and
+    where those are that are being stopped."""
+    working_set = read_status(cib, now, recalled=("stop", "demote", "migrate_to"))
     for constraint in working_set.cib.iterfind("configuration/constraints/rsc_ticket") if working_set.accepted else ():
         unpack_ticket(working_set, constraint)
     return working_set
@@ -160,7 +162,11 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Bo
         version=CibVersion.of(cib),
         last_change=cib.get("cib-last-written") or "",
         changed_by=cib.get("update-user") or "",
-        nodes=_nodes(working_set, dc),
+        nodes=tuple(
+            sorted(
+                (_node(working_set, node, dc) for node in working_set.nodes), key=lambda node: _KINDS.index(node.kind)
+            )
+        ),
         resources=tuple(
             replace(view, rests=rests.get(view.key, ""), demoted=view.key in unled, ended=ends.get(view.id, 0))
             if view.key in rests or view.key in unled
@@ -224,13 +230,7 @@ def node_state(node: Node) -> str:
     return "standby" if node.standby or node.fail_standby else "online"
 
 
-def _nodes(working_set: WorkingSet, dc: Node | None) -> tuple[NodeView, ...]:
-    leaving = [node for top in working_set.resources for leaf in top.leaves() if (node := _being_left(leaf))]
-    views = (_node(working_set, node, dc, leaving.count(node)) for node in working_set.nodes)
-    return tuple(sorted(views, key=lambda node: _KINDS.index(node.kind)))
-
-
-def _node(working_set: WorkingSet, node: Node, dc: Node | None, leaving: int) -> NodeView:
+def _node(working_set: WorkingSet, node: Node, dc: Node | None) -> NodeView:
     kind = "guest" if node.is_guest() else "remote" if node.is_pacemaker_remote() else "member"
     connection = node.remote
     launcher = connection.launcher if connection is not None else None
@@ -242,7 +242,7 @@ def _node(working_set: WorkingSet, node: Node, dc: Node | None, leaving: int) ->
         node_state(node),
         dc=node is dc,
         kind=kind,
-        running=len(node.running_rsc) + leaving,
+        running=len(node.running_rsc),
         within=launcher.id if launcher is not None else "",
         left=connection is not None and parse_role(connection.meta.get("target-role")) == Role.STOPPED,
         lost=_is_lost(node),
@@ -258,7 +258,7 @@ def _node(working_set: WorkingSet, node: Node, dc: Node | None, leaving: int) ->
 
 
 def _resource(rsc: Resource, depth: int, idle: Collection[str]) -> Iterator[ResourceView]:
-    if rsc.removed and not _holders(rsc) and not rsc.children:
+    if rsc.removed and not rsc.active_nodes and not rsc.children:
         return
     yield _view(rsc, depth, any(part.id in idle for part in rsc.walk()))
     for child in rsc.children:
@@ -309,20 +309,7 @@ def _unusable(ws: WorkingSet) -> dict[str, str]:
 
 
 def _active_anywhere(rsc: Resource) -> bool:
-    return any(map(_holders, rsc.leaves()))
-
-
-def _holders(leaf: Resource) -> list[Node]:
-    node = _being_left(leaf)
-    return leaf.active_nodes if node is None else [*leaf.active_nodes, node]
-
-
-def _being_left(leaf: Resource) -> Node | None:
-    """The node that still has it, though the policy engine does not find it active there: in the history, an operation
-    that is under way takes the place of the start."""
-    node = leaf.pending_node
-    is_hidden = node is not None and node.online and node not in leaf.active_nodes
-    return node if is_hidden and leaf.pending_action in _LEAVING else None
+    return any(leaf.active_nodes for leaf in rsc.leaves())
 
 
 def _view(rsc: Resource, depth: int, idle: bool) -> ResourceView:
@@ -330,7 +317,7 @@ def _view(rsc: Resource, depth: int, idle: bool) -> ResourceView:
     nodes: dict[str, None] = {}
     left: dict[str, None] = {}
     for leaf in leaves:
-        here = [node.name for node in _holders(leaf) if node.online]
+        here = [node.name for node in leaf.active_nodes if node.online]
         before = [node.name for node in leaf.active_nodes if not node.online]
         nodes |= dict.fromkeys(here or before)
         left |= dict.fromkeys(before if here else ())
@@ -352,7 +339,7 @@ def _view(rsc: Resource, depth: int, idle: bool) -> ResourceView:
         blocked=any(leaf.blocked for leaf in leaves),
         orphan=rsc.removed,
         pending=_pending(rsc),
-        lost=bool(nodes) and all(is_lost(leaf) for leaf in leaves if _holders(leaf)),
+        lost=bool(nodes) and all(is_lost(leaf) for leaf in leaves if leaf.active_nodes),
         idle=idle,
         unled=is_unled(rsc),
         ticket=next(filter(None, map(missing_ticket, leaves)), ""),

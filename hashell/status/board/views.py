@@ -329,17 +329,17 @@ class Board:
 
     def is_moving(self, held: HeldView) -> bool:
         """Whether the cluster is at it to bring a resource to where a constraint draws it."""
-        whole = next((view for view in self.resources if view.id == held.resource), None)
-        if held.banned or whole is None:
+        if held.banned:
             return False
-        names = self.parts(whole)
-        inside = [view for view in self.resources if view.id.partition(":")[0] in names]
-        return any(view.coming == "start" or view.role in _UNDER_WAY for view in inside)
+        return self.is_busy(held.resource) or any(view.coming == "start" for view in self._inside(held.resource))
 
     def is_busy(self, name: str) -> bool:
         """Whether an operation is under way that changes the state of a resource, or of something in it."""
+        return any(view.role in _UNDER_WAY for view in self._inside(name))
+
+    def _inside(self, name: str) -> list[ResourceView]:
         names = {part for whole in self.resources if whole.id == name for part in self.parts(whole)}
-        return any(view.role in _UNDER_WAY for view in self.resources if view.id.partition(":")[0] in names)
+        return [view for view in self.resources if view.id.partition(":")[0] in names]
 
     def primaries(self, name: str) -> list[str]:
         """The nodes on which a resource is promoted. Where it has some, these are what a move is about."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import time
 import unicodedata
 from collections.abc import AsyncIterator, Callable
 from typing import Any
@@ -27,6 +28,7 @@ from hashell.tui.app import Monitor
 from hashell.tui.settling import Tell
 from hashell.tui.sources import Watched
 from hashell.tui.typeahead import TypeAhead
+from tests.patience import DEADLINE
 from tests.status.clusters import cluster
 
 #: When the looks are taken, epoch seconds.
@@ -144,14 +146,17 @@ class Stage:
 
 
 async def until(pilot: Pilot[Any], condition: Callable[[], bool]) -> None:
-    """Let the monitor go on until something holds. What takes long is asked for less often."""
-    pause = 0.005
-    for _ in range(2000):
-        if condition():
-            return
+    """Let the monitor go on until something holds. What takes long is asked for less often.
+
+    It is asked only when the monitor is at rest: what was set going together with it has happened then, too.
+    """
+    pause, end = 0.005, time.monotonic() + DEADLINE
+    while time.monotonic() < end:
         await drawn(pilot)
         if pilot.app._exception is not None:
             raise pilot.app._exception
+        if condition():
+            return
         await asyncio.sleep(pause)
         pause = min(1.2 * pause, 0.05)
     raise AssertionError("the monitor did not get there")

@@ -21,6 +21,7 @@ from hashell.tui.prose import Prose
 from hashell.tui.sources import watched_word
 from hashell.tui.start import build
 from hashell.tui.storyview import StoryView
+from tests.patience import DEADLINE
 from tests.status.clusters import cluster
 from tests.tui.stage import Stage, header, press, rows, text_of, until
 
@@ -54,7 +55,8 @@ async def test_a_lost_connection_is_said_at_once_and_its_return_too() -> None:
         assert len(stage.sources) == 2
 
 
-async def test_a_frozen_daemon_is_stale_until_it_answers() -> None:
+async def test_a_frozen_daemon_is_stale_until_it_answers(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hashell.tui.feed.SILENCE_SECONDS", DEADLINE)
     stage = Stage()
     async with stage.open() as (app, pilot):
         stage.frozen = True

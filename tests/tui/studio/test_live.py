@@ -71,7 +71,8 @@ async def test_a_running_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
             assert "one" in await operator.run("configure show"), "only that change is taken back"
             await press(pilot, "escape")
 
-            monkeypatch.setattr(wayback, "KEEP_SECONDS", 60.0)
+            monkeypatch.setattr(wayback, "KEEP_SECONDS", DEADLINE)
+            monkeypatch.setattr("hashell.client.confirming._SECONDS", DEADLINE)
             await draw("primitive three ocf:pacemaker:Dummy op monitor interval=10s")
             await until(pilot, lambda: "Still there?" in said(app.screen, "review-keys"))
             again = Monitor([watched_source(source)])

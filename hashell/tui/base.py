@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from rich.style import Style
+from textual.css.query import NoMatches
 from textual.notifications import SeverityLevel
 from textual.widgets import TabbedContent
+from textual.worker import WorkerFailed
 
 from hashell.status.board.views import NodeView, ResourceView
 from hashell.tui.feed import Feed
@@ -36,6 +38,12 @@ class MonitorBase(TypeAhead):
     def called(self, command: str) -> str:
         """What stands for a command of the shell in what is shown: a key, where keys change something."""
         return key_for(command, is_listed=self.tab == "problems") if self.can_change else f"`{command}`"
+
+    def _handle_exception(self, error: Exception) -> None:
+        """Textual takes away the parts of a view before it ends its work, which may look for one just then."""
+        missed = error.error if isinstance(error, WorkerFailed) and isinstance(error.error, NoMatches) else None
+        if missed is None or not any(one.error is missed and not one.node.is_running for one in self.workers):
+            super()._handle_exception(error)
 
     def draw(self) -> None:
         raise NotImplementedError

@@ -10,7 +10,6 @@ from collections.abc import Callable
 from textual.app import ComposeResult
 from textual.binding import Binding
 from textual.containers import Vertical, VerticalScroll
-from textual.css.query import NoMatches
 from textual.screen import ModalScreen
 from textual.widgets import Label, OptionList
 from textual.widgets.option_list import Option
@@ -73,7 +72,7 @@ class StoryView(ModalScreen[str]):
             await self._changed.wait()
             self._changed.clear()
             began = time.process_time()
-            with contextlib.suppress(HashellError, NoMatches):  # what was told last stays, or is being closed
+            with contextlib.suppress(HashellError):  # what was told last stays
                 story = await asyncio.to_thread(anew())
                 if story != self.story:
                     self.story = story

@@ -9,7 +9,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from textual.widgets import OptionList
+from textual.app import ComposeResult
+from textual.screen import Screen
+from textual.widgets import Label, OptionList
+from textual.worker import WorkerFailed
 
 from hashell.client.source import FileSource
 from hashell.model.xmltext import pretty
@@ -267,3 +270,35 @@ async def test_slow_computations_do_not_block_the_screen(monkeypatch: pytest.Mon
         assert "computing" in header(app)
         gate.set()
         await until(pilot, lambda: "computing" not in header(app))
+
+
+class Busy(Screen[None]):
+    """Its work looks for one of its parts all the time."""
+
+    def __init__(self, wanted: str) -> None:
+        super().__init__()
+        self._wanted = wanted
+
+    def compose(self) -> ComposeResult:
+        yield Label(id="part")
+
+    def on_mount(self) -> None:
+        self.run_worker(self._look())
+
+    async def _look(self) -> None:
+        while self.query_one(self._wanted):
+            await asyncio.sleep(0)
+
+
+async def test_a_view_may_be_closed_while_its_work_goes_on() -> None:
+    async with Stage().open() as (app, pilot):
+        await app.push_screen(Busy("#part"))
+        await app.pop_screen()
+        await until(pilot, lambda: len(app.screen_stack) == 1)
+
+
+async def test_work_that_misses_a_part_of_an_open_view_is_a_defect() -> None:
+    with pytest.raises(WorkerFailed):
+        async with Stage().open() as (app, pilot):
+            app.push_screen(Busy("#other"))
+            await until(pilot, lambda: False)

@@ -93,7 +93,7 @@ async def test_problems_are_counted_and_not_cut() -> None:
 
 async def test_what_a_dead_node_had_is_lost() -> None:
     async with Stage(dead(cluster(), "node2")).open() as (app, _pilot):
-        (line,) = [line for line in lines(app) if line.startswith("   db ")]
+        line = next(line for line in lines(app) if line.startswith("   db "))  # the pane below may tell of it, too
         assert "lost" in line and "run" not in line
 
 

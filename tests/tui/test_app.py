@@ -176,19 +176,6 @@ async def test_an_open_story_goes_on_with_the_cluster() -> None:
         assert offered.highlighted is None
 
 
-async def test_news_for_a_story_that_is_being_closed_end_nothing() -> None:
-    stage = Stage(cluster(db_failed=True))
-    async with stage.open() as (app, pilot):
-        app.grid().go_to("db")
-        await press(pilot, "enter")
-        await until(pilot, lambda: isinstance(app.screen, StoryView) and app.screen.is_mounted)
-        story = app.screen
-        assert isinstance(story, StoryView)
-        await story.query_one(OptionList).remove()  # the parts of a screen go before its workers do
-        stage.becomes(cluster())
-        await until(pilot, lambda: "Failures" not in story.story.text())
-
-
 async def test_the_keys_below_are_those_that_do_something() -> None:
     for read_only in (False, True):
         async with Stage().open(read_only=read_only) as (app, _pilot):

@@ -35,8 +35,8 @@ async def ready(pilot: Pilot[int]) -> None:
 
 def tells(app: Monitor, name: str) -> bool:
     """Whether the pane below the table, where there is room for it, has the story of what is under the cursor."""
-    text = str(app.query_one("#beside-story", Lines).render())
-    return not app.query_one(Beside).display or text.startswith(name)
+    pane, text = app.query_one(Beside), str(app.query_one("#beside-story", Lines).render())
+    return not pane.display or (pane._since is None and text.startswith(name))
 
 
 @pytest.mark.parametrize(("size", "theme"), [((80, 24), "night"), ((200, 60), "safe")])
@@ -64,7 +64,7 @@ def test_constraints(snap_compare: Compare) -> None:
     async def open_graph(pilot: Pilot[int]) -> None:
         await ready(pilot)
         await pilot.press("7")
-        await pilot.pause()
+        await ready(pilot)
 
     assert snap_compare(Monitor([Stage().watched]), terminal_size=(100, 24), run_before=open_graph)
 

@@ -178,8 +178,7 @@ async def test_a_cluster_that_is_too_busy_to_answer_is_asked_until_it_is_at_rest
     goes_on = asyncio.Event()
 
     async def settled(*_: object) -> list[str]:
-        if not goes_on.is_set():
-            await asyncio.Event().wait()
+        await goes_on.wait()
         return []
 
     monkeypatch.setattr(review, "settled", settled)

@@ -12,4 +12,5 @@ import pytest
 def seldom_drawn() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("textual.screen.UPDATE_PERIOD", 1.0)
+        patch.setattr("textual.constants.TEXTUAL_ANIMATIONS", "none")  # what glides would pass under a click
         yield

@@ -78,11 +78,12 @@ async def test_a_problem_has_its_line_and_leaves_nothing_behind() -> None:
 async def test_the_pane_follows_the_cluster_where_its_row_stays_the_same() -> None:
     stage = Stage(cluster(lost=3))
     async with stage.open((120, 40)) as (app, pilot):
-        await press(pilot, "4")
-        told = app.query_one("#beside-story")
-        await until(pilot, lambda: "offline" in str(told.render()))
+        app.grid().go_to("ip", "node3")
+        told, row = app.query_one("#beside-story"), rows(app)["ip"]
+        await until(pilot, lambda: str(told.render()).startswith("ip") and "offline" in str(told.render()))
         stage.becomes(cluster())
-        await until(pilot, lambda: told.render() and "offline" not in str(told.render()))
+        await until(pilot, lambda: str(told.render()).startswith("ip") and "offline" not in str(told.render()))
+        assert rows(app)["ip"] == row
 
 
 async def test_a_story_that_is_older_than_the_table_says_so(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -13,7 +13,7 @@ from hashell.tui.studio.formview import FieldInput, Fold, FormView
 from hashell.tui.studio.review import Review
 from hashell.tui.studio.ruleview import RuleView
 from hashell.tui.studio.textview import TextView
-from tests.tui.stage import header, press, until
+from tests.tui.stage import drawn, header, press, until
 from tests.tui.studio.desk import cib_file, monitor, said, shown, studio, write
 
 
@@ -33,6 +33,7 @@ async def test_no_key_reaches_the_object_behind_it(tmp_path: Path, key: str, kin
             screen.query(Fold).first().focus()
         await press(pilot, "delete", "d", "a", "0", "q", "R", "ctrl+z", "ctrl+y", "delete")
         await pilot.click(screen.outline, offset=(6, 4))
+        await drawn(pilot)
         await press(pilot, "delete", "d")
         for _ in range(12):
             await press(pilot, "tab", "delete")

@@ -133,7 +133,7 @@ async def test_choices_are_listed_by_space_and_by_the_mouse() -> None:
         await press(pilot, "space", *"fre", "enter")
         assert app.view.values["no-quorum-policy"] == "freeze"
         await pilot.click(app.row("maintenance-mode").query_one(".choose"))
-        assert isinstance(app.screen, PickList)
+        await until(pilot, lambda: isinstance(app.screen, PickList))
         await press(pilot, "enter")
         assert app.view.values["maintenance-mode"] == "true"
 
@@ -195,11 +195,12 @@ async def test_what_is_folded_away_opens_by_key_and_mouse() -> None:
     async with stage(form_of(config, DESK, "vip")) as (app, pilot):
         fold = next(fold for fold in app.query(Fold) if fold.section.title == "operations")
         fold.focus()
+        await drawn(pilot)
         await press(pilot, "enter", *["backspace"] * 3, *"30s")
         assert app.field == "op monitor.interval" and app.view.values[app.field] == "30s"
         assert "nobody notices a failure" in str(app.query_one("#form-text", Static).render())
         await pilot.click(next(iter(app.query(Fold))))
-        assert not any(fold.section.title == "more" for fold in app.query(Fold))
+        await until(pilot, lambda: not any(fold.section.title == "more" for fold in app.query(Fold)))
         await press(pilot, "escape")
         assert app.last(Editor.Left) is not None
 

@@ -9,7 +9,7 @@ BUILDS := $(VENV)/.builds
 # Tests start Python hundreds of times: without bytecode on the disk half of the time would go into compiling.
 PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest
 
-.PHONY: demo test check pages site wheel packages film fuzz lab lab-smoke soak speakers noise bench conformance simulation simulation-noise simulation-portion simulation-ring planted \
+.PHONY: demo test stalls check pages site wheel packages film fuzz lab lab-smoke soak speakers noise bench conformance simulation simulation-noise simulation-portion simulation-ring planted \
     setup clean help
 
 setup: $(STAMP)
@@ -62,6 +62,10 @@ film: setup
 test: setup $(if $(CI),,pages)
 	$(PYTEST) -q -n 4 --dist loadfile --no-loadscope-reorder --ignore=tests/lab --ignore=tests/benchmarks
 
+# Tests with stalls and late threads: what fails once in a hundred runs fails here. Others: HASHELL_PARTS=tests/client
+stalls: setup
+	$(PYTEST) -q -p tests.stalls -n $${HASHELL_JOBS:-8} $(or $(HASHELL_PARTS),tests/tui)
+
 check: setup
 	$(BIN)/ruff format --check hashell tests tools docs
 	$(BIN)/ruff check hashell tests tools docs
@@ -109,7 +113,8 @@ soak: setup
 
 # Trouble of every kind for the host that has the floating address, and a listener that hears whether two ever speak for
 # it; and noise in which nothing is broken. Both add what they count to a record that is committed, as hours add up over
-# many machines; labs may run side by side. Some kinds only, in turn: HASHELL_KINDS="lost lost cut" make speakers
+# many machines; labs may run side by side (HASHELL_LABS says how many).
+# Some kinds only, in turn: HASHELL_KINDS="lost lost cut" make speakers
 speakers noise: export HASHELL_RECORDS ?= tests/lab/records
 speakers: setup
 	HASHELL_ROUNDS=$${HASHELL_ROUNDS:-50} HASHELL_SEED=$${HASHELL_SEED:-$$(date +%s)} \

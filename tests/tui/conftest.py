@@ -7,10 +7,13 @@ from collections.abc import Iterator
 
 import pytest
 
+from tests.patience import DEADLINE
+
 
 @pytest.fixture(scope="package", autouse=True)
 def seldom_drawn() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("textual.screen.UPDATE_PERIOD", 1.0)
         patch.setattr("textual.constants.TEXTUAL_ANIMATIONS", "none")  # what glides would pass under a click
+        patch.setattr("textual.app.App.NOTIFICATION_TIMEOUT", DEADLINE)
         yield

@@ -204,7 +204,7 @@ def _call(session: Session, command: Command, words: list[Word], given: list[str
         raise HashellError(WrongArguments(command=where, usage=command.usage(), given=len(given)))
     if command.statement and words[0].text.lower() not in command.aliases:
         words = [words[0].named(command.name), *words[1:]]  # an abbreviation of it was accepted
-    handler = command.load()
+    handler, began = command.load(), time.time()
     own = session.output.form == "text" or command.forms or command.statement or command.handler.startswith("programs:")
     if own:
         result = handler(session, words) if command.statement else handler(session, given)
@@ -219,7 +219,7 @@ def _call(session: Session, command: Command, words: list[Word], given: list[str
     if command.changes and session.options.wait:
         from hashell.shell.waiting import wait_for_transition
 
-        return wait_for_transition(session)
+        return wait_for_transition(session, since=began)
     return ExitCode.OK
 
 

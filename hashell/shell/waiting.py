@@ -29,14 +29,15 @@ _STATES = {
 }
 
 
-def wait_for_transition(session: Session, seconds: float = DEFAULT_SECONDS) -> ExitCode:
+def wait_for_transition(session: Session, seconds: float = DEFAULT_SECONDS, since: float | None = None) -> ExitCode:
     """Wait until the DC has nothing left to do. With a CIB file there is nothing to wait for.
 
+    since: when the change was begun, in epoch seconds: a cluster may answer it before the waiting begins.
     Raises HashellError when something has failed meanwhile and is down: whoever waits wants to know that it runs.
     """
     if session.is_file:
         return ExitCode.OK
-    before = _board(session)
+    since, before = time.time() if since is None else since, _board(session)
     session.note(f"waiting for the cluster to settle, at most {seconds:.0f} s")
     seen: list[str] = []
 
@@ -49,7 +50,7 @@ def wait_for_transition(session: Session, seconds: float = DEFAULT_SECONDS) -> E
     if session.run(session.cluster().wait_idle(seconds, on_wait)):
         session.note("the cluster has settled")
         after = _board(session)
-        _refuse_losses(session, before, after)
+        _refuse_losses(session, before, after, since)
         _refuse_new_failures(before, after)
         return ExitCode.OK
     session.tell(Warned(message=f"the cluster was still busy after {seconds:.0f} s", hint="`status` shows with what"))
@@ -63,14 +64,16 @@ def _board(session: Session) -> Board | None:
     return None
 
 
-def _refuse_losses(session: Session, before: Board | None, after: Board | None) -> None:
+def _refuse_losses(session: Session, before: Board | None, after: Board | None, since: float) -> None:
     """What was stopped is down when its node was fenced for it, too.
 
     Where nothing had failed before, the fencing has other causes, such as a node that does not come.
     """
     if before is None or after is None:
         return
-    known = {(event.target, event.state, event.when) for event in before.fencing}
+    struck = {node for (node, _), (when, _) in session.cluster().failures.items() if when >= since}
+    old = [one for one in before.fencing if one.target not in struck or (one.state != "pending" and one.moment < since)]
+    known = {(event.target, event.state, event.when) for event in old}
     new = [event for event in after.fencing if (event.target, event.state, event.when) not in known]
     told = session.run(FencingReasons(session.cluster()).told(new)) if new else ()
     blamed = [event for event in told if event.reason]

@@ -74,3 +74,15 @@ def test_a_node_that_was_fenced_for_what_was_asked_is_no_success() -> None:
     shot.failures = {("node2", "db"): (now, etree.fromstring(stop))}
     with pytest.raises(HashellError, match="stop of db failed on node2 .*, and node2 was fenced for that"):
         wait_for_transition(shot)
+
+
+@pytest.mark.parametrize(("state", "ended"), [("pending", 0), ("success", 1_700_000_102)])
+def test_so_it_is_when_the_cluster_was_quicker_than_the_shell(state: str, ended: int) -> None:
+    fenced = FencingEvent("node2", "reboot", state, "node1", "node1", "crmd", ended)
+    board = replace(snapshot_of(cluster(), when=1_700_000_100.0).board, fencing=(fenced,))
+    stop = '<lrm_rsc_op operation="stop" operation_key="db_stop_0" rc-code="1" op-status="0"/>'
+    session: Any = Session(*[board] * 4)
+    session.failures = {("node2", "db"): (1_700_000_101.0, etree.fromstring(stop))}
+    with pytest.raises(HashellError, match="stop of db failed on node2 .* fenced for that"):
+        wait_for_transition(session, since=1_700_000_100.0)
+    assert wait_for_transition(session, since=1_700_000_110.0) == ExitCode.OK, "that was the command before"

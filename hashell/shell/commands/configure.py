@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+import time
 from collections.abc import Callable
 from contextlib import suppress
 
@@ -298,7 +299,7 @@ def leave(session: Session) -> bool:
         session.note("nothing was committed: the last word was `commit --plan`; a `commit` after it makes the change")
         session.drop_workspace()
         return True
-    disturbing = False
+    disturbing, began = False, time.time()
     if not session.interactive:
         with suppress(HashellError):  # the commit meets the same, and says it
             disturbing = disturbs(session)
@@ -313,7 +314,7 @@ def leave(session: Session) -> bool:
     if session.options.wait:
         from hashell.shell.waiting import wait_for_transition
 
-        wait_for_transition(session)
+        wait_for_transition(session, since=began)
     return True
 
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from functools import cache
-
 from lxml import etree
 
 from hashell.grammar.agents import resolve_provider
@@ -49,7 +47,6 @@ def complete(config: Configuration, statement: Statement, element: Element, *, t
                 )
 
 
-@cache
 def _convert_roles(element: Element, legacy: bool) -> None:
     table = {v: k for k, v in _LEGACY_ROLES.items()} if legacy else _LEGACY_ROLES
     for inner in element.iter(etree.Element):

@@ -51,6 +51,8 @@ def attributes_differ(cluster: Cluster) -> str:
             return (
                 f"{here[0].name} and {name} differ in the attributes {sorted(set(table.items()) ^ set(first.items()))}"
             )
+    if gone := sorted(host for name, host in first if name == MARK and host not in managers):
+        return f"the attributes of {gone}, which is down, are not forgotten"
     written = {
         (MARK, state.get("uname", "")): pair.get("value", "")
         for state in here[0].processes["cib"].core.document.iterfind("status/node_state")

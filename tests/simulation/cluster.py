@@ -200,11 +200,15 @@ class Cluster:
 
     def configure(self, node_id: int, section: str, text: str, options: int = CallOption.CAN_CREATE) -> User:
         """A user changes the configuration through one node."""
+        command = messages.command("cib_modify", section=section, data=etree.fromstring(text), options=options)
+        return self.ask_cib(node_id, command)
+
+    def ask_cib(self, node_id: int, command: etree._Element) -> User:
+        """A user sends this to the CIB manager of one node."""
         manager, user = self.nodes[node_id].processes.get("cib"), User()
         if manager is not None and manager.ready:
             manager.clients["user"] = user
             manager.core.client_opened("user")
-            command = messages.command("cib_modify", section=section, data=etree.fromstring(text), options=options)
             manager.hear("user", lambda: manager.perform(manager.core.client_request("user", 0, command, 0.0)))
         return user
 

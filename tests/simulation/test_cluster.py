@@ -13,7 +13,11 @@ import time
 import pytest
 
 from hashell.model.agentcodes import ExecStatus
+from hashell.model.document import CallOption
 from hashell.ra.agent import AgentId, AgentJob, FenceResult
+from hashell.stack.attrd.resuming import values_path
+from hashell.stack.wire.cib import messages
+from tests.simulation.agreement import attributes_differ
 from tests.simulation.breeding import Herd, failures
 from tests.simulation.cluster import Violation
 from tests.simulation.cluster_scenario import KINDS, ClusterScenario, run_seed
@@ -82,6 +86,19 @@ def test_peace_waits_for_a_node_that_is_sent_to_standby_late(calm: ClusterScenar
     cluster.judge.touch(3)
     calm.peace()
     assert not cluster.in_standby()
+
+
+@pytest.mark.parametrize("number", [1, 2, 3])
+def test_attributes_of_a_node_that_is_there_come_back_after_a_late_deletion(calm: ClusterScenario, number: int) -> None:
+    """A deletion for a lost node can wait in a frozen CIB manager until that node is back. One of them is the writer."""
+    cluster, node = calm.cluster, calm.cluster.nodes[number]
+    cluster.set_attribute(node, node)
+    calm.net.run(1.0)
+    deletion = messages.command("cib_delete", section=values_path(node.name), options=CallOption.XPATH)
+    cluster.ask_cib(number % 3 + 1, deletion)
+    assert calm.net.run_until(lambda: bool(attributes_differ(cluster)), 1.0)
+    calm.net.run(1.0)
+    assert not attributes_differ(cluster)
 
 
 def test_a_lost_address_speaks_elsewhere_long_before_the_device_has_answered() -> None:

@@ -8,6 +8,8 @@ Rules of the house (docs/reference/daemons.md 4):
 - A node is right about itself: who tells us another value for our own node is told ours.
 - The writer sends all values when a node joins. When it is lost the others elect a new one, which sends all
   values to all and writes them all. The values of a node that leaves are forgotten.
+- A deletion that was meant for a lost node may reach the CIB when the node is back. Its controller sees that and asks
+  for a `refresh` with the node's name.
 - A list of values is old when it arrives: updates may stand between its making and its delivery. Its sender therefore
   notes what changed meanwhile and, seeing its own list come back, sends those values after it.
 
@@ -74,7 +76,6 @@ class AttrdCore:
             "query": self._client_query,
             "clear-failure": lambda ack, element: [ack, self._send(element)],
             "peer-remove": self._client_remove,
-            "refresh": lambda ack, _element: [ack, *self._write_all()],
         }
 
     def know(self, known: Mapping[str, str]) -> None:
@@ -94,11 +95,20 @@ class AttrdCore:
     def client_request(self, client_id: str, request_id: int, element: etree._Element, now: float) -> list[Effect]:
         """One request of a local client; the element becomes ours."""
         task = element.get("task", "")
+        if task == "refresh":
+            return [AckClient(client_id, request_id, ExitCode.INDETERMINATE), *self._refresh(element, now)]
         handler = self._handlers.get(task)
         if handler is None:
             text = f"refused a request with the unknown task {quoted(task)}"
             return [LogLine("warning", text), AckClient(client_id, request_id, ExitCode.INVALID_PARAM)]
         return handler(AckClient(client_id, request_id, ExitCode.INDETERMINATE), element)
+
+    def _refresh(self, element: etree._Element, now: float) -> list[Effect]:
+        """Peers have no message for "write again", but whoever wins an election does: the original, too."""
+        wiped = element.get("attr_host") == self.node and self.table.stays(self.node)
+        if wiped and self.election.state not in (ElectionState.WON, ElectionState.IN_PROGRESS):
+            return self._start_election(now)
+        return self._write_all()
 
     def _client_query(self, ack: AckClient, element: etree._Element) -> list[Effect]:
         host = element.get("attr_host")
@@ -314,19 +324,10 @@ class AttrdCore:
                 continue
             effects += self._apply(child, element, now)
         if element.get("attr_writer") == _WRITER:
-            unseen = self._not_in(mentioned)
+            unseen = messages.sync_response_without(list(self.table), mentioned)
             if len(unseen):
                 effects.append(self._send_list(unseen))
         return effects
-
-    def _not_in(self, mentioned: dict[tuple[str, str], None]) -> etree._Element:
-        """A sync-response with the values the writer does not know."""
-        response = etree.Element("attrd_peer_sync", task="sync-response")
-        for attribute in self.table:
-            for key, value in attribute.values.items():
-                if (attribute.name, key) not in mentioned and value.text is not None:
-                    response.append(messages.entry(attribute, value))
-        return response
 
     def _note_change(self, attribute: Attribute, host: str) -> None:
         if self._lists_under_way:

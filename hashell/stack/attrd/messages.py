@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
+
 from lxml import etree
 
 from hashell.stack.attrd.attributes import Attribute, Value
@@ -43,6 +45,16 @@ def sync_response(attributes: list[Attribute]) -> etree._Element:
     for attribute in attributes:
         for value in attribute.values.values():
             element.append(entry(attribute, value))
+    return element
+
+
+def sync_response_without(attributes: list[Attribute], known: Container[tuple[str, str]]) -> etree._Element:
+    """The values that are set and not `known`, which has names of attributes with those of nodes in lower case."""
+    element = etree.Element("attrd_peer_sync", task="sync-response")
+    for attribute in attributes:
+        for host, value in attribute.values.items():
+            if (attribute.name, host) not in known and value.text is not None:
+                element.append(entry(attribute, value))
     return element
 
 

@@ -118,6 +118,13 @@ def forgotten(diff: etree._Element, node_ids: Collection[str]) -> bool:
     return any(path in _ENTRIES for path in removed) or any(entry[1] in node_ids for entry in found)
 
 
+def wipes_attributes(diff: etree._Element, node_id: str) -> bool:
+    """True when the transient attributes of a node were removed as a whole."""
+    state = f"/cib/status/node_state[@id='{node_id}']"
+    wholes = ("/cib/status", state, f"{state}/transient_attributes[@id='{node_id}']")
+    return any(c.get("operation") == "delete" and c.get("path") in wholes for c in diff.iterchildren("change"))
+
+
 def touches_history(diff: etree._Element, node_id: str) -> bool:
     """True when a change lies in what a node has done, and not merely in its attributes."""
     for change in diff.iterchildren("change"):

@@ -32,7 +32,7 @@ from hashell.model.featureset import TRANSACTIONS, knows, told_by
 from hashell.model.operation import Operation
 from hashell.model.values import integer_of
 from hashell.ra.agent import AgentId
-from hashell.stack.crmd.aborts import findings, forgotten, touches, touches_history
+from hashell.stack.crmd.aborts import findings, forgotten, touches, touches_history, wipes_attributes
 from hashell.stack.crmd.clearance import HELD, MUTED
 from hashell.stack.crmd.clearance import TIMER as CLEARANCE_TIMER
 from hashell.stack.crmd.context import CIB_TIMER, CibCallback
@@ -181,7 +181,9 @@ class Controller(StateMachine):
             busy = bool(self.te.graph.pending())
             self.results.take(findings(diff, self._expected_down, busy=busy))
         renewed = notification.get("cib_op") in ("cib_replace", "cib_erase")
-        if renewed and touches(diff, "status"):
+        if wipes_attributes(diff, str(self.ctx.node_id)) and not self.ctx.shutting_down:
+            self.ctx.emit(AttrdRefresh(self.ctx.name))
+        elif renewed and touches(diff, "status"):
             self.ctx.emit(AttrdRefresh())
         if self.ctx.is_dc and (renewed and self._status_replaced(notification, diff) or self._forgot_members(diff)):
             self.ctx.log("notice", "nodes or their states were replaced by somebody else: joining anew")

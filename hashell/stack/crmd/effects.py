@@ -186,7 +186,12 @@ class AttrdPurge(Effect):
 
 @dataclass(frozen=True, slots=True)
 class AttrdRefresh(Effect):
-    """Have the attribute manager write all that it knows into the CIB again, if it is the one that writes."""
+    """Have the attribute manager write all that it knows into the CIB again, if it is the one that writes.
+
+    With `host`, which is this node, it has the writer do so wherever that is.
+    """
+
+    host: str | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -88,7 +88,7 @@ def _attribute_request(asked: Effect) -> etree._Element:
     if isinstance(asked, fx.AttrdPurge):
         return attrd_messages.request("peer-remove", "crmd", reap="true", attr_host=asked.host)
     if isinstance(asked, fx.AttrdRefresh):
-        return attrd_messages.request("refresh", "crmd")
+        return attrd_messages.request("refresh", "crmd", attr_host=asked.host)
     assert isinstance(asked, fx.AttrdUpdate)
     element = attrd_messages.request("update", "crmd")
     for name, value in asked.values:

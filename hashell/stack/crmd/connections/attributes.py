@@ -72,7 +72,7 @@ class AttributesConnection:
         elif isinstance(effect, fx.AttrdPurge):
             await self._client.remove_node(effect.host)
         elif isinstance(effect, fx.AttrdRefresh):
-            await self._client.refresh()
+            await self._client.refresh(effect.host)
         elif len(effect.values) == 1:
             await self._client.update(*effect.values[0], effect.host, remote=effect.remote)
         else:

@@ -147,9 +147,9 @@ class AttrdClient:
         """Forget all values of a node that is gone."""
         await self._acknowledged(request("peer-remove", self.name, reap="true", attr_host=node))
 
-    async def refresh(self) -> None:
-        """Have all attributes written into the CIB again."""
-        await self._acknowledged(request("refresh", self.name))
+    async def refresh(self, node: str | None = None) -> None:
+        """Have all attributes written into the CIB again; with the name of this node, also if another one writes."""
+        await self._acknowledged(request("refresh", self.name, attr_host=node))
 
     async def _acknowledged(self, element: etree._Element) -> None:
         answer = await self._request(element)

@@ -12,6 +12,7 @@ from hashell.stack.membership.effects import SendPacket
 from hashell.stack.membership.totem.config import TotemConfig
 from hashell.stack.membership.totem.packets import MCAST
 from hashell.stack.membership.transport.knet.core import KnetCore
+from hashell.stack.membership.transport.knet.frames import DATA
 from hashell.stack.membership.transport.knet.link import Link
 from hashell.stack.membership.votequorum.arithmetic import VoteConfig
 from tests.simulation.knet import config
@@ -26,6 +27,7 @@ class KnetNetwork(RingNetwork):
     def __init__(self, seed: int, token_ms: int, links: int = 1) -> None:
         super().__init__(seed, _MEMBERS, partial(_ring, token_ms))
         self.cut: set[int] = set()  #: the numbers of the links on which nothing arrives
+        self.pings_only: set[int] = set()  #: and of those which look well, but swallow the data
         self.cores = {n: self._core(n, links, max(token_ms / 2, LEAST_PONG) / 1000) for n in _MEMBERS}
         for n, core in self.cores.items():
             self.at(self.random.random() * core.step, partial(self._tick, n))
@@ -74,7 +76,8 @@ class KnetNetwork(RingNetwork):
         def arrive() -> None:
             self.cores[link.node].received(link.number, packet, (link.config.local, link.config.port), self.now)
 
-        if link.number not in self.cut and not self._lost(source, link.node):
+        swallowed = link.number in self.cut or (link.number in self.pings_only and packet[1] == DATA)
+        if not swallowed and not self._lost(source, link.node):
             self._later(link.node, self.random.uniform(*self.delay), arrive)
         return True
 

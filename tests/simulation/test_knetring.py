@@ -73,6 +73,27 @@ def test_a_link_that_fails_again_just_after_it_came_back_breaks_no_ring(token_ms
     assert network.downs == 30 and not said(network, "forming new")
 
 
+def test_a_link_that_comes_and_goes_is_left_for_the_other_one_until_it_is_well(token_ms: int) -> None:
+    network = calm(token_ms, links=2)
+    peer, used = network.cores[1].peers[2], []
+    for _ in range(60):
+        network.cut.add(0)
+        network.run(0.4 * token_ms / 1000)
+        network.cut.clear()
+        network.run(0.05 * token_ms / 1000)
+        used += [link.number for link in peer.active]
+    assert not said(network, "Token has not been received")
+    assert used[10:] == [1] * 50
+    assert network.run_until(lambda: [link.number for link in peer.active] == [0], 15)
+
+
+def test_a_token_gets_round_though_the_best_link_carries_nothing_but_pings(token_ms: int) -> None:
+    network = calm(token_ms, links=2)
+    network.pings_only.add(0)
+    network.run(3 * token_ms / 1000)
+    assert not said(network, "forming new")
+
+
 def test_pings_that_are_repeated_do_not_make_a_link_look_worse(token_ms: int) -> None:
     network = calm(token_ms)
     network.run(30)

@@ -8,6 +8,9 @@ over each in turn (rr), in fragments that fit the smallest path MTU of the links
 
 A link that is down carries nothing, and a ring that has no other one breaks. The timeout has room for two pings only,
 which any lossy network loses now and then. So a ping that gets no answer is sent again at once, several times.
+A link that comes and goes answers often enough to stay up, and swallows the token. So one that falls behind another is
+shunned for a while: it stays up, and carries data only where nothing else does. Until its pings show that, what is
+sent to one node a second time, which is a token that did not arrive, goes over all links that are up.
 
     link     pong (3rd)     no pong for the timeout      data, after a first pong
     down     up, find MTU   -                            up at once
@@ -56,7 +59,7 @@ def crypto_of(config: KnetConfig) -> Crypto | None:
 class Peer:
     """Another node."""
 
-    __slots__ = ("node", "links", "sources", "window", "active", "turn")
+    __slots__ = ("node", "links", "sources", "window", "active", "turn", "last")
 
     def __init__(self, node: int) -> None:
         self.node = node
@@ -65,6 +68,7 @@ class Peer:
         self.window = Window()
         self.active: list[Link] = []  #: links that carry data now; empty = unreachable
         self.turn = 0
+        self.last = b""  #: what was last sent to this node alone
 
     def has_spare(self, link: Link) -> bool:
         """Whether another link than this one is up."""
@@ -137,13 +141,16 @@ class KnetCore:
         peers = [p for p in self.peers.values() if p.active] if dest == 0 else self._only(dest)
         if not peers:
             return
+        again = bool(dest) and data == peers[0].last
+        if dest:
+            peers[0].last = data
         model, body = self.compressor.compress(data)
         self.seq = seq = self.seq % 0xFFFF + 1
         size = self.data_mtu
         bcast = int(dest == 0)
         if len(body) <= size:
             head = DATA_FIELDS.pack(VERSION, DATA, self.me, seq, model, bcast, 1, 0, 0)
-            self._emit(peers, self._sealed(head + body))
+            self._emit(peers, self._sealed(head + body), again)
         else:
             count = -(-len(body) // size)
             if count > MAX_FRAGMENTS:
@@ -151,7 +158,7 @@ class KnetCore:
                 return
             for number in range(count):
                 head = DATA_FIELDS.pack(VERSION, DATA, self.me, seq, model, bcast, count, number + 1, 0)
-                self._emit(peers, self._sealed(head + body[number * size : (number + 1) * size]))
+                self._emit(peers, self._sealed(head + body[number * size : (number + 1) * size]), again)
         self._since_resync += 1
         if self._since_resync >= RESYNC:
             self._since_resync = 0
@@ -168,9 +175,11 @@ class KnetCore:
         active = self.keys.active
         return active.seal(clear, self._salt()) if active else clear
 
-    def _emit(self, peers: list[Peer], packet: bytes) -> None:
+    def _emit(self, peers: list[Peer], packet: bytes, over_all: bool) -> None:
         for peer in peers:
-            if self.config.policy == ROUND_ROBIN:
+            if over_all:
+                links = [link for link in peer.links.values() if link.connected]
+            elif self.config.policy == ROUND_ROBIN:
                 peer.turn = (peer.turn + 1) % len(peer.active)
                 links = [peer.active[peer.turn]]
             else:
@@ -292,6 +301,9 @@ class KnetCore:
             peer = self.peers[link.node]
             if link.is_silent(now, peer.has_spare(link)):  # that has to take over before the token counts as lost
                 self._down(peer, link)
+            elif link.shun_if_behind(peer.links.values(), now):
+                self._log("info", f"link: host: {peer.node} link: {link.number} loses packets")
+                self._choose(peer)
             elif link.is_overdue(now):
                 self._ping(link, now, repeated=True)
         return bool(owing)
@@ -305,6 +317,8 @@ class KnetCore:
             self._down(peer, link)
             return
         link.ease(now)
+        if link.forgive(now):
+            self._choose(peer)
         path = link.path
         if path.searching:
             if path.probe and now - path.sent_at > max(2 * TICK, 4 * link.counters.latency):
@@ -339,6 +353,8 @@ class KnetCore:
         """Which links carry data from now on."""
         before = peer.active
         up = [link for _, link in sorted(peer.links.items()) if link.connected]
+        if self.config.policy in (PASSIVE, ROUND_ROBIN):
+            up = [link for link in up if link.shunned_until is None] or up
         if self.config.policy == PASSIVE and up:
             up = [max(up, key=lambda link: link.config.priority)]
         peer.active = up

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import struct
 from collections import deque
+from collections.abc import Iterable
 
 from hashell.stack.membership.transport.knet.config import LinkConfig
 from hashell.stack.membership.transport.knet.mtu import PathMtu
@@ -15,6 +16,7 @@ _EASE = 0.2  #: seconds; libknet is seen to be at its configured timeout two sec
 _HISTORY = 100
 _SETTLED = 1.0
 TRIES = 10  #: pings in a row without an answer before a link is down
+_SHUNNED = 10.0  #: seconds for which a link that fell behind another one has to do well, before it gets data again
 
 
 def time_bytes(now: float) -> bytes:
@@ -43,6 +45,7 @@ class Link:
         "asked_at",
         "backoff",
         "backoff_at",
+        "shunned_until",
         "path",
         "counters",
         "_history",
@@ -63,6 +66,7 @@ class Link:
         self.asked_at = 0.0  #: when the first of them was sent
         self.backoff = _BACKOFF
         self.backoff_at = 0.0
+        self.shunned_until: float | None = None
         self.path = PathMtu(6 if ":" in target[0] else 4, fixed=mtu)
         self.counters = LinkCounters()
         self._history: deque[list[float]] = deque(maxlen=_HISTORY)
@@ -82,6 +86,20 @@ class Link:
         One that has just come up gets more time, but not while a `spare` one could carry what it swallows."""
         timeout = self._timeout(1) if spare else self.pong_timeout
         return now - self.last_pong > timeout and self.unanswered >= TRIES
+
+    def shun_if_behind(self, others: Iterable[Link], now: float) -> bool:
+        """True when it is shunned from now on, for owing many answers that another link to the same node has given."""
+        if self.unanswered < TRIES // 2 or not any(o.connected and o.last_pong > self.asked_at for o in others):
+            return False
+        before, self.shunned_until = self.shunned_until, now + _SHUNNED
+        return before is None
+
+    def forgive(self, now: float) -> bool:
+        """True when it is no longer shunned from now on."""
+        if self.shunned_until is None or now < self.shunned_until:
+            return False
+        self.shunned_until = None
+        return True
 
     def is_overdue(self, now: float) -> bool:
         """Whether a pong should have come by now, and it is worth asking again."""
@@ -131,6 +149,8 @@ class Link:
         self.counters.ups += 1
         self.last_pong = self.backoff_at = now
         self.unanswered = 0
+        if self.shunned_until is not None:
+            self.shunned_until = now + _SHUNNED
 
     def down(self) -> None:
         self.connected = False

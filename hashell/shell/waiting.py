@@ -6,8 +6,10 @@ import time
 from contextlib import suppress
 
 from hashell.client.diagnostics import Warned, failed
+from hashell.lightclass import replace
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.model.ids import base_name
 from hashell.shell.session import Session
 from hashell.status.board.problems import problems_of
 from hashell.status.board.views import Board
@@ -29,7 +31,7 @@ _STATES = {
 }
 
 
-def wait_for_transition(session: Session, seconds: float = DEFAULT_SECONDS, since: float | None = None) -> ExitCode:
+def wait_for_transition(session: Session, since: float, seconds: float = DEFAULT_SECONDS) -> ExitCode:
     """Wait until the DC has nothing left to do. With a CIB file there is nothing to wait for.
 
     since: when the change was begun, in epoch seconds: a cluster may answer it before the waiting begins.
@@ -37,7 +39,7 @@ def wait_for_transition(session: Session, seconds: float = DEFAULT_SECONDS, sinc
     """
     if session.is_file:
         return ExitCode.OK
-    since, before = time.time() if since is None else since, _board(session)
+    before = _board(session)
     session.note(f"waiting for the cluster to settle, at most {seconds:.0f} s")
     seen: list[str] = []
 
@@ -50,8 +52,10 @@ def wait_for_transition(session: Session, seconds: float = DEFAULT_SECONDS, sinc
     if session.run(session.cluster().wait_idle(seconds, on_wait)):
         session.note("the cluster has settled")
         after = _board(session)
-        _refuse_losses(session, before, after, since)
-        _refuse_new_failures(before, after)
+        if before is not None and after is not None:
+            before = _as_it_was(session, before, since)
+            _refuse_losses(session, before, after)
+            _refuse_new_failures(before, after)
         return ExitCode.OK
     session.tell(Warned(message=f"the cluster was still busy after {seconds:.0f} s", hint="`status` shows with what"))
     return ExitCode.TIMEOUT
@@ -64,16 +68,25 @@ def _board(session: Session) -> Board | None:
     return None
 
 
-def _refuse_losses(session: Session, before: Board | None, after: Board | None, since: float) -> None:
+def _as_it_was(session: Session, board: Board, since: float) -> Board:
+    """Without what has failed since then, and without the fencing that has followed."""
+    struck = {
+        (node, base_name(name)) for (node, name), (when, _) in session.cluster().failures.items() if when >= since
+    }
+    nodes = {node for node, _ in struck}
+    fencing = [
+        one for one in board.fencing if one.target not in nodes or (one.state != "pending" and one.moment < since)
+    ]
+    failures = [one for one in board.failures if (one.node, base_name(one.resource)) not in struck]
+    return replace(board, fencing=tuple(fencing), failures=tuple(failures))
+
+
+def _refuse_losses(session: Session, before: Board, after: Board) -> None:
     """What was stopped is down when its node was fenced for it, too.
 
     Where nothing had failed before, the fencing has other causes, such as a node that does not come.
     """
-    if before is None or after is None:
-        return
-    struck = {node for (node, _), (when, _) in session.cluster().failures.items() if when >= since}
-    old = [one for one in before.fencing if one.target not in struck or (one.state != "pending" and one.moment < since)]
-    known = {(event.target, event.state, event.when) for event in old}
+    known = {(event.target, event.state, event.when) for event in before.fencing}
     new = [event for event in after.fencing if (event.target, event.state, event.when) not in known]
     told = session.run(FencingReasons(session.cluster()).told(new)) if new else ()
     blamed = [event for event in told if event.reason]
@@ -81,8 +94,8 @@ def _refuse_losses(session: Session, before: Board | None, after: Board | None, 
         raise HashellError(*found)
 
 
-def _refuse_new_failures(before: Board | None, after: Board | None) -> None:
-    if before is None or after is None or not {*after.failures} - {*before.failures}:
+def _refuse_new_failures(before: Board, after: Board) -> None:
+    if not {*after.failures} - {*before.failures}:
         return  # what is down for want of a node, or on purpose, is as it was asked for
     known = {problem.what for problem in problems_of(before)}
     new = [problem for problem in problems_of(after) if problem.down and problem.what not in known]
@@ -92,7 +105,7 @@ def _refuse_new_failures(before: Board | None, after: Board | None) -> None:
 
 def wait_for_startup(session: Session, seconds: float) -> ExitCode:
     """Wait until the cluster answers, then until it has nothing left to do. Raises HashellError."""
-    deadline = time.monotonic() + seconds
+    began, deadline = time.time(), time.monotonic() + seconds
     while True:
         try:
             session.cluster()
@@ -101,4 +114,4 @@ def wait_for_startup(session: Session, seconds: float) -> ExitCode:
                 raise
             time.sleep(_POLL_SECONDS)
         else:
-            return wait_for_transition(session, max(1.0, deadline - time.monotonic()))
+            return wait_for_transition(session, began, max(1.0, deadline - time.monotonic()))

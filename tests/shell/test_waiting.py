@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -19,6 +18,8 @@ from hashell.status.board.snapshot import snapshot_of
 from hashell.status.board.views import Board
 from tests.status.board.test_wanted import without
 from tests.status.clusters import cluster
+
+NOW = 1_700_000_100.0
 
 
 class Session:
@@ -57,23 +58,27 @@ def test_a_service_that_has_failed_meanwhile_is_no_success() -> None:
     failed = replace(failed, failures=snapshot_of(cluster(db_failed=True), when=1_700_000_100.0).board.failures)
     for after, code in ((down, ExitCode.OK), (fine, ExitCode.OK)):
         on_purpose: Any = Session(fine, after)
-        assert wait_for_transition(on_purpose) == code
+        assert wait_for_transition(on_purpose, NOW) == code
     in_vain: Any = Session(fine, failed)
     with pytest.raises(HashellError, match="does not run|do not run"):
-        wait_for_transition(in_vain)
+        wait_for_transition(in_vain, NOW)
+    quick: Any = Session(*[failed] * 4)
+    quick.failures = {(one.node, one.resource): (NOW + 1, None) for one in failed.failures}
+    with pytest.raises(HashellError, match="db does not run"):
+        wait_for_transition(quick, NOW)
+    assert wait_for_transition(quick, NOW + 2) == ExitCode.OK, "that was the command before"
 
 
 def test_a_node_that_was_fenced_for_what_was_asked_is_no_success() -> None:
     fine = snapshot_of(cluster(), when=1_700_000_100.0).board
-    now = time.time()
-    after = replace(fine, fencing=(FencingEvent("node2", "reboot", "success", "node1", "node1", "crmd", int(now)),))
+    after = replace(fine, fencing=(FencingEvent("node2", "reboot", "success", "node1", "node1", "crmd", int(NOW)),))
     anyhow: Any = Session(fine, after)
-    assert wait_for_transition(anyhow) == ExitCode.OK, "nothing had failed there"
+    assert wait_for_transition(anyhow, NOW) == ExitCode.OK, "nothing had failed there"
     shot: Any = Session(fine, after)
     stop = '<lrm_rsc_op operation="stop" operation_key="db_stop_0" rc-code="1" op-status="0"/>'
-    shot.failures = {("node2", "db"): (now, etree.fromstring(stop))}
+    shot.failures = {("node2", "db"): (NOW, etree.fromstring(stop))}
     with pytest.raises(HashellError, match="stop of db failed on node2 .*, and node2 was fenced for that"):
-        wait_for_transition(shot)
+        wait_for_transition(shot, NOW)
 
 
 @pytest.mark.parametrize(("state", "ended"), [("pending", 0), ("success", 1_700_000_102)])

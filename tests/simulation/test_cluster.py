@@ -90,7 +90,7 @@ def test_peace_waits_for_a_node_that_is_sent_to_standby_late(calm: ClusterScenar
 
 @pytest.mark.parametrize("number", [1, 2, 3])
 def test_attributes_of_a_node_that_is_there_come_back_after_a_late_deletion(calm: ClusterScenario, number: int) -> None:
-    """A deletion for a lost node can wait in a frozen CIB manager until that node is back. One of them is the writer."""
+    """A deletion for a lost node can wait in a frozen CIB manager until it is back. One of the three is the writer."""
     cluster, node = calm.cluster, calm.cluster.nodes[number]
     cluster.set_attribute(node, node)
     calm.net.run(1.0)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -114,7 +115,7 @@ def start(session: Session, words: list[str]) -> ExitCode:
     cluster = embedded(session, count, remotes) if wanted else None
     if cluster is None:
         return _on_machines(session, "start", names)
-    names = _named(names)
+    names, began = _named(names), time.time()
     for name in names:
         session.run(cluster.start_node(name))
         session.note(f"{name} is started")
@@ -124,7 +125,7 @@ def start(session: Session, words: list[str]) -> ExitCode:
         session.run(cluster.start())
         session.run(_serving(cluster))
         _tell_started(session, cluster)
-    return wait_for_transition(session) if session.options.wait else ExitCode.OK
+    return wait_for_transition(session, began) if session.options.wait else ExitCode.OK
 
 
 def forget_changes(node: NodeSettings) -> None:

@@ -8,6 +8,7 @@ target roles of before.
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable
 
 from hashell.client.diagnostics import failed
@@ -104,10 +105,11 @@ def _origins(session: Session, name: str) -> tuple[list[str], bool]:
 
 def _carry_out(session: Session, name: str, move: Move) -> None:
     """Move something that runs. Whoever interrupts it no longer waits, and the cluster goes on."""
+    began = time.time()
     try:
         session.run(move.begin())
         session.note(f"moving {name} {move.goal}")
-        code = wait_for_transition(session, SECONDS)
+        code = wait_for_transition(session, began, SECONDS)
         told = session.run(move.end(settled=code is ExitCode.OK))
     except HashellError:
         with uninterrupted():
@@ -169,9 +171,10 @@ def restart(session: Session, words: list[str]) -> ExitCode | None:
         _restore(cib, before)
         _start(cib, idle)
 
+    began = time.time()
     with uninterrupted():
         _quietly(session, work)
-    code = wait_for_transition(session, SECONDS)
+    code = wait_for_transition(session, began, SECONDS)
     tell_moved(session, places)
     return code
 
@@ -189,9 +192,10 @@ def _stop_and_wait(session: Session, before: dict[str, dict[str, str]], places: 
     for name in before:
         stops = ", and with it all services on that node" if session.cib().remote_node(name) else ""
         session.note(f"ordering {name} to stop{stops}")
+    began = time.time()
     with all_or_nothing(session.tell, lambda: _quietly(session, lambda cib: _restore(cib, before))):
         _quietly(session, lambda cib: _stop(cib, list(before)))
-        code = wait_for_transition(session, SECONDS)
+        code = wait_for_transition(session, began, SECONDS)
         left = [f"{name} on {' '.join(nodes)}" for name in before if (nodes := _left(session, name, places[name]))]
     if code is not ExitCode.OK or left:
         _quietly(session, lambda cib: _restore(cib, before))

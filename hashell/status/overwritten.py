@@ -1,4 +1,4 @@
-"""The start of a resource, whose record a stop or a demotion takes over as soon as it begins.
+"""The start of a resource, whose record a stop, a demotion or a migration takes over as soon as it begins.
 
 Unless a monitor tells of the resource, the policy engine takes it for stopped meanwhile. No DC asks it then, as it
 waits for the operation. People do.
@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
 _PENDING = f"lrm/lrm_resources/lrm_resource/lrm_rsc_op[@op-status='{int(ExecStatus.PENDING)}']"
+#: The operations during which a resource is still on its node.
+LEAVING = ("stop", "demote", "migrate_to")
 
 
 def recall_starts(cib: _Element, tasks: Collection[str]) -> None:

@@ -46,7 +46,7 @@ from hashell.status.board.wanted import idle_parts, is_unled, missing_ticket, wi
 from hashell.status.fencedevices import fencers_of, waiting_for_a_device
 from hashell.status.listing.resourceline import failed_probe, is_lost, pending_word, shown_role
 from hashell.status.nodehealth import health_of, takes_nothing
-from hashell.status.overwritten import recall_starts
+from hashell.status.overwritten import LEAVING, recall_starts
 
 if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
@@ -97,7 +97,7 @@ def connecting(working_set: WorkingSet, node: Node) -> tuple[str, int]:
 def read_whole(cib: etree._Element, now: float) -> WorkingSet:
     """`read_status`, and what crm_mon's lists do not always tell: what lost tickets do to nodes and resources, and
     where those are that are being stopped."""
-    working_set = read_status(cib, now, recalled=("stop", "demote", "migrate_to"))
+    working_set = read_status(cib, now, recalled=LEAVING)
     for constraint in working_set.cib.iterfind("configuration/constraints/rsc_ticket") if working_set.accepted else ():
         unpack_ticket(working_set, constraint)
     return working_set

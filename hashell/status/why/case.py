@@ -19,7 +19,7 @@ from hashell.stack.pengine.ledger import Entry, Kind, Ledger, Loss
 from hashell.stack.pengine.unpack import effective_now
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.unpack.upgrade import upgrade
-from hashell.status.overwritten import recall_starts
+from hashell.status.overwritten import LEAVING, recall_starts
 from hashell.status.times import host_now
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ class Case(ABC):
         self.original = cib
         #: What runs elsewhere though the node that had it is not fenced yet.
         self.taken_over = {resource for _, resource in Questions().prepare(tree, silent)}
-        recall_starts(tree, ("stop", "demote"))
+        recall_starts(tree, LEAVING)
         upgrade(tree)
         self.ws = new_working_set(tree, now=now or effective_now(tree, host_now()))
         self.ledger = self.ws.ledger = Ledger()

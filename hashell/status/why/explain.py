@@ -22,7 +22,7 @@ from hashell.status.why.placing import candidates, here_causes, leave_causes, no
 from hashell.status.why.roles import role_answer
 from hashell.status.why.rules import expired
 from hashell.status.why.stopped import stopped_causes, unmanaged_causes
-from hashell.status.why.underway import begun, probed
+from hashell.status.why.underway import MIGRATING, begun, probed
 from hashell.status.why.waiting import pending_inputs, restart_causes, start_hindrances
 
 if TYPE_CHECKING:
@@ -100,6 +100,8 @@ def _state(case: Case, rsc: Resource) -> Answer:
     name = rsc.display_id()
     current = current_node(rsc)
     target = rsc.assigned_node.node if rsc.assigned_node is not None else None
+    if rsc.pending_action in MIGRATING and (said := begun(case, rsc)):
+        return Answer(question="moves", text=said)  # the engine takes half a migration for a failed one
     if not rsc.managed:
         places = ", ".join(node.name for node in rsc.active_nodes)
         was = f"ran on {places} before its maintenance" if rsc.maintenance else f"runs on {places}"

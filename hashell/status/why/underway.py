@@ -17,21 +17,29 @@ if TYPE_CHECKING:
     from hashell.status.why.case import Case
 
 _DONE = {"start": "started", "stop": "stopped", "promote": "promoted", "demote": "demoted"}
+MIGRATING = ("migrate_to", "migrate_from")
 
 
 def begun(case: Case, rsc: Resource) -> str:
     """`web is being started on node3 since 12:30:00, which may take 20 s`; "" where nothing is under way."""
     node, task = rsc.pending_node, rsc.pending_action or ""
-    if node is None or not node.online or task not in _DONE:
+    if node is None or not node.online or task not in (*_DONE, *MIGRATING):
         return ""
-    said = f"{rsc.display_id()} is being {_DONE[task]} on {node.name}"
     operation = _pending(case, rsc, node, task)
+    deed = f"{_DONE[task]} on {node.name}" if task in _DONE else f"migrated{_way(operation)}"
+    said = f"{rsc.display_id()} is being {deed}"
     since = integer_of(operation, "last-rc-change") if operation is not None else 0
     if not since:
         return said
     timeouts = configured_timeouts(case.ws.cib)
     most = timeouts.get((base_name(rsc.xml_id()), task, 0)) or timeouts["", "", 0]
     return f"{said} since {clock(since, case.ws.now.epoch())}, which may take {most // 1000} s"
+
+
+def _way(migration: _Element | None) -> str:
+    if migration is None or not migration.get("migrate_target"):
+        return ""
+    return f" from {migration.get('migrate_source')} to {migration.get('migrate_target')}"
 
 
 def probed(case: Case, rsc: Resource) -> str:

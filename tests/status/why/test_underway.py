@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from lxml import etree
 
 from hashell.model.dates import from_epoch
@@ -51,6 +52,21 @@ def test_what_is_being_demoted_is_not_said_to_be_started() -> None:
     root = etree.fromstring(cib(clone, states=state(1, under_way("db", "demote")) + state(2, ran("db"))))
     assert first(root, "dbs").startswith("db is being demoted on n1")
     assert not plan_of(root).changes
+
+
+@pytest.mark.parametrize(
+    "states",
+    [
+        state(1, under_way("vm", "migrate_to")) + state(2),
+        state(1, ran("vm", "migrate_to")) + state(2, under_way("vm", "migrate_from")),
+    ],
+    ids=["to", "from"],
+)
+def test_what_migrates_is_said_neither_to_be_stopped_nor_to_stay(states: str) -> None:
+    root = etree.fromstring(cib(primitive("vm", allow_migrate="true"), states=states))
+    for operation in root.iter("lrm_rsc_op"):
+        operation.attrib.update({"migrate_source": "n1", "migrate_target": "n2"})
+    assert first(root, "vm").startswith("vm is being migrated from n1 to n2")
 
 
 def test_what_is_probed_is_not_said_to_be_stopped() -> None:

@@ -9,7 +9,7 @@ from functools import partial
 from hashell.stack.corosyncconf.timing import LEAST_PONG
 from hashell.stack.membership.core import RingConfig
 from hashell.stack.membership.effects import SendPacket
-from hashell.stack.membership.totem.config import TotemConfig
+from hashell.stack.membership.totem.config import NET_MTU_OVERHEAD, TotemConfig
 from hashell.stack.membership.totem.packets import MCAST
 from hashell.stack.membership.transport.knet.core import KnetCore
 from hashell.stack.membership.transport.knet.frames import DATA
@@ -19,6 +19,7 @@ from tests.simulation.knet import config
 from tests.simulation.network import RingNetwork
 
 _MEMBERS = (1, 2, 3)
+_DATAGRAM = 1472  #: bytes, on Ethernet
 
 
 class KnetNetwork(RingNetwork):
@@ -76,6 +77,8 @@ class KnetNetwork(RingNetwork):
         def arrive() -> None:
             self.cores[link.node].received(link.number, packet, (link.config.local, link.config.port), self.now)
 
+        if len(packet) > _DATAGRAM:
+            return False
         swallowed = link.number in self.cut or (link.number in self.pings_only and packet[1] == DATA)
         if not swallowed and not self._lost(source, link.node):
             self._later(link.node, self.random.uniform(*self.delay), arrive)
@@ -87,4 +90,5 @@ class KnetNetwork(RingNetwork):
 
 def _ring(token_ms: int, node: int) -> RingConfig:
     votes = VoteConfig(node, expected=len(_MEMBERS), node_count=len(_MEMBERS))
-    return RingConfig(TotemConfig.derive(node, _MEMBERS, token_ms, 0), votes)
+    totem = replace(TotemConfig.derive(node, _MEMBERS, token_ms, 0), net_mtu=65536 - NET_MTU_OVERHEAD)
+    return RingConfig(totem, votes)

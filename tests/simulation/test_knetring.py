@@ -10,6 +10,7 @@ import os
 import pytest
 
 from hashell.stack.corosyncconf.timing import CALM, SAFE
+from hashell.stack.membership.effects import DeliverCpg
 from tests.simulation.knetring import KnetNetwork
 from tests.simulation.network import converged
 
@@ -42,6 +43,18 @@ def test_nobody_is_left_out_when_a_fifth_of_all_packets_is_lost(token_ms: int) -
     network.run(SECONDS)
     assert not said(network, "left:")
     assert network.downs <= SECONDS / 100
+
+
+def test_a_long_message_gets_through_such_a_network(token_ms: int) -> None:
+    network, got = calm(token_ms), []
+    network.on_effect = lambda node, effect: got.append(node) if isinstance(effect, DeliverCpg) else None
+    for n in network.members:
+        network.do(n, lambda node: node.cpg_join(1, b"cib", 100, network.now))
+    network.run(1)
+    network.loss = 0.2
+    network.do(1, lambda node: node.cpg_mcast(1, bytes(200_000), network.now))
+    assert network.run_until(lambda: len(got) == 3, 10)
+    assert not said(network, "left:")
 
 
 def test_a_node_that_stalls_keeps_its_links_and_its_ring(token_ms: int) -> None:

@@ -247,7 +247,7 @@ class RingNode:
 
     def room(self) -> bool:
         """May clients send? False while too much waits for the ring."""
-        queued = len(self.totem.new_queue) * self.config.totem.net_mtu
+        queued = len(self.totem.new_queue) * self.packer.net_mtu
         return queued + self.packer.waiting_bytes + self._held_bytes < QUEUE_BYTES - MAX_MESSAGE
 
     def check_invariants(self) -> None:

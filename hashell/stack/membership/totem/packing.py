@@ -19,6 +19,9 @@ from typing import NamedTuple
 HEAD = struct.Struct("<hhBBH")
 MAX_MESSAGE = 1 << 20
 QUEUE_BYTES = 4 << 20
+#: Four datagrams on Ethernet. knet would take 64 kB and cut them into 47, of which all must arrive in one go: where a
+#: fifth of the packets is lost they never do, nothing after them is delivered, and a node that is well is left out.
+_LARGEST_FRAME = 5400
 
 GROUP_SERVICES = b"a"
 GROUP_SYNC = b"sync"
@@ -158,7 +161,7 @@ class Packer:
     """The two streams of one node: the messages that wait for the token, and the assembly buffers per sender."""
 
     def __init__(self, net_mtu: int) -> None:
-        self.net_mtu = net_mtu
+        self.net_mtu = min(net_mtu, _LARGEST_FRAME)
         self.synchronising = True
         self._waiting: dict[bool, list[bytes]] = {True: [], False: []}
         self._assembly: dict[bool, dict[int, Assembly]] = {True: {}, False: {}}

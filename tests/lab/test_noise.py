@@ -29,6 +29,7 @@ MINUTES = float(os.environ.get("HASHELL_MINUTES", "1"))
 SEED = int(os.environ.get("HASHELL_SEED", "1"))
 LABS = int(os.environ.get("HASHELL_LABS", "1"))
 _LOST = 0.2  #: the part of all packets that a lossy host loses
+_LONG = 30_000  #: characters, as a larger change of the configuration has
 _SPELL = (3.0, 12.0)  #: seconds for which one noise lasts
 _SHORT = 0.4  #: of the token: a host that does not run for so long is no lost one
 _LOG = "/var/log/hashell/hashell.log"
@@ -68,11 +69,12 @@ def disk(host: Host, seconds: float, _chance: random.Random) -> None:
         time.sleep(seconds)
 
 
-def loss(host: Host, seconds: float, _chance: random.Random) -> None:
-    """A part of the host's packets gets lost on the way out."""
+def loss(host: Host, seconds: float, chance: random.Random) -> None:
+    """A part of the host's packets gets lost on the way out, while it has something long to tell the others."""
     inside = ["ip", "netns", "exec", f"{PREFIX}{host.number}", "iptables", "-w"]
     rule = ["OUTPUT", "-o", "eth0", "-m", "statistic", "--mode", "random", "--probability", str(_LOST), "-j", "DROP"]
     subprocess.run([*inside, "-A", *rule], check=True)
+    host.run("attrd_updater", "--private", "-n", "noise", "-U", chance.randbytes(_LONG // 2).hex(), check=True)
     time.sleep(seconds)
     subprocess.run([*inside, "-D", *rule], check=True)
 

@@ -64,9 +64,8 @@ def test_one_ring_in_any_order_of_start(ours: str, order: tuple[int, ...], conf:
 def test_messages_under_loss() -> None:
     """Pass: with a fifth of all packets of one real and one own node lost messages go on arriving, and what any two
     clients got came in one order, nothing twice. (The token is lost now and then, also between original nodes alone:
-    a message of one part of a ring that has come apart is not for the others. And with the usual netmtu, an original
-    sends frames that never arrive whole.)"""
-    ring = up("rro", RingConf(3, "knet", crypto=True, token=3000, totem=("netmtu: 5400",)))
+    a message of one part of a ring that has come apart is not for the others.)"""
+    ring = up("rro", RingConf(3, "knet", crypto=True, token=3000))
     ring.whole()
     ring[2].lose(20)
     ring[3].lose(20)

@@ -314,7 +314,9 @@ def _visitor(notes: Path, every: float, patience: float) -> Iterator[None]:
     """A machine of its own on the hosts' network, from which somebody visits the address."""
     space, card = f"{PREFIX}{_VISITOR}", f"{PREFIX}v{_VISITOR}"
     notes.write_text("")
-    subprocess.run(["ip", "netns", "del", space], capture_output=True, check=False)  # a run that was killed leaves it
+    # A run that was killed leaves them, and the card outlives its machine for a moment.
+    for words in (f"link del {card}", f"netns del {space}"):
+        subprocess.run(["ip", *words.split()], capture_output=True, check=False)
     for words in (
         f"netns add {space}",
         f"link add {card} type veth peer name eth0 netns {space}",

@@ -1,4 +1,4 @@
-"""A busy, slow and lossy cluster in which nothing is broken: nobody may be fenced, and no service may move.
+"""A busy, slow and lossy cluster in which nothing is broken: nobody is left out or fenced, no service moves.
 
 `make noise` plays noise for HASHELL_MINUTES, or until Ctrl-C, and adds what it has counted to the record of all
 portions. Where several labs run side by side, HASHELL_LABS says how many.
@@ -153,4 +153,4 @@ def test_noise_moves_nothing() -> None:
             portion = {"hours": hours, "rings without somebody": rings_without(lab.hosts) - before, **counts}
             print("this portion:", portion)
             print("all portions:", record.add("noise", portion))
-    assert not counts["fencings"] and not counts["moves"], portion
+    assert not counts["fencings"] and not counts["moves"] and not portion["rings without somebody"], portion

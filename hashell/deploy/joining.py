@@ -203,6 +203,7 @@ def plan(running: Running, options: Options, joining: Joining) -> Plan:
     old = not ran and settings.cib_dir.exists() and any(settings.cib_dir.iterdir())
     kept = ", and keep the old one beside it" if settings.corosync_conf.exists() else ""
     told = "" if joining.was_in else f"write {settings.corosync_conf} on {names}, and have the ring read it"
+    role = ", only to vote" if joining.voter else ""
     before_sbd = sbdmachine.files_of(here) if joining.disks is not None else None
     steps = [
         Step(
@@ -221,7 +222,7 @@ def plan(running: Running, options: Options, joining: Joining) -> Plan:
     return Plan(
         [here, *others],
         steps,
-        f"{here.name} ({' '.join(joining.addresses)}) into cluster {joining.text.cluster} of {names}:",
+        f"{here.name} ({' '.join(joining.addresses)}) into cluster {joining.text.cluster} of {names}{role}:",
         [
             *([Step(ways, lambda tell: _open_ways(tell, joining))] if joining.apart else []),
             Step("", lambda tell: prepare(tell, here)),

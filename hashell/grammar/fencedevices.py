@@ -7,8 +7,13 @@ from collections.abc import Iterator
 from hashell.grammar.cib import Cib, property_value
 from hashell.grammar.stopped import is_stopped
 from hashell.lightclass import dataclass
+from hashell.model.durations import milliseconds
 from hashell.model.parameters import agent_element, parameters
 from hashell.model.values import is_true
+
+_DELAYS = ("pcmk_delay_base", "pcmk_delay_max", "delay")
+#: With these no node switches another one off.
+_NO_SWITCH = ("fence_watchdog", "fence_lease", "fence_kdump", "fence_scsi", "fence_mpath")
 
 
 @dataclass(frozen=True)
@@ -22,6 +27,22 @@ class ConfiguredDevice:
 def is_fencing_on(cib: Cib) -> bool:
     """Whether lost nodes are to be fenced at all."""
     return is_true(property_value(cib, "stonith-enabled") or "true")
+
+
+#: What is said where `fence_at_once`, and what helps.
+RACE = (
+    "no fencing device has a delay: two nodes that lose each other may switch each other off",
+    "`resource param DEVICE set pcmk_delay_base 10s` lets the node survive that DEVICE is for",
+)
+
+
+def fence_at_once(cib: Cib) -> bool:
+    """Whether devices are at work of which none waits: two nodes that lose each other then switch each other off."""
+    devices = [device for device in configured_devices(cib) if not device.stopped and device.agent not in _NO_SWITCH]
+    delays = [device.params.get(name, "") for device in devices for name in _DELAYS]
+    delays.append(property_value(cib, "priority-fencing-delay") or "")
+    seconds = (part.rpartition(":")[2] for delay in delays for part in delay.replace(";", " ").split())
+    return is_fencing_on(cib) and bool(devices) and not any(map(milliseconds, seconds))
 
 
 def configured_devices(cib: Cib) -> Iterator[ConfiguredDevice]:

@@ -147,4 +147,5 @@ def _said(text: str) -> str:
     look at its usage, with which Debian's agents end whatever has happened."""
     lines = [_LOG_PREFIX.sub("", line.strip()) for line in text.splitlines() if line.strip()]
     lines = [line for line in lines if line and not line.startswith(_USAGE)] or lines
-    return lines[-1][:128] if lines else ""
+    line = lines[-1] if lines else ""
+    return line if len(line) <= 128 else f"{line[:55]} ... {line[-68:]}"  # the cause of the cause comes last

@@ -22,6 +22,7 @@ STAMP = "2026-11-27 22:06:13,279 ERROR: "
         (f"{STAMP}Failed: Timed out waiting to power OFF\n\n\n", "Failed: Timed out waiting to power OFF"),
         ("plain words\nthe last of them\n", "the last of them"),
         (f"{STAMP}Please use '-h' for usage\n", "Please use '-h' for usage"),
+        ("a" * 55 + "b" * 99 + "c" * 52 + "No route to host\n", "a" * 55 + " ... " + "c" * 52 + "No route to host"),
         ("", "Fence agent exited with an error"),
     ],
 )

@@ -34,6 +34,19 @@ def test_a_node_without_a_device_is_a_problem_though_others_have_one(hashell: Ha
         assert ("ok      each node has a fencing device" in told) == good, told
 
 
+def test_two_nodes_without_a_delay_are_told_of_their_race(hashell: Hashell, monkeypatch: pytest.MonkeyPatch) -> None:
+    device = "property stonith-enabled=true\nprimitive power stonith:fence_embedded params pcmk_delay_base={}\n"
+    for two_node, delay, told in (
+        ("1", "0s", True),
+        ("", "0s", False),
+        ("1", "node1:0s", True),
+        ("1", "node1:5s", False),
+    ):
+        monkeypatch.setattr("hashell.shell.commands.corosync.ring_values", lambda *_, value=two_node: [value])
+        assert hashell("-F", "configure", "load", "update", "-", stdin=device.format(delay)).code == 0
+        assert bool(health._race(Session())) == told
+
+
 def test_nothing_is_called_good_of_a_machine_that_does_not_answer(
     hashell: Hashell, monkeypatch: pytest.MonkeyPatch
 ) -> None:

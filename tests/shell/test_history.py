@@ -107,6 +107,26 @@ def test_a_loss_is_found_by_its_node(hashell: Hashell, stored: str) -> None:
     assert '"steps"' in look(hashell, stored, "failover --output-as=json")[1]
 
 
+def test_a_loss_stays_as_it_was_when_a_fencing_device_is_deleted(hashell: Hashell, stored: str) -> None:
+    said = "2026-03-01 10:00:00,900 node1 membership[3] NOTICE: {}\n"
+    with Path(stored, "node1", "hashell.log").open("a") as log:
+        log.write(said.format("A new membership (1.8) was formed. Members left: 2"))
+        log.write(said.format("Failed to receive the leave message. failed: 2"))
+    then = Path(stored, "node1", "pengine", "pe-input-2.bz2")
+    later, text = then.with_name("pe-input-3.bz2"), bz2.decompress(then.read_bytes())
+    later.write_bytes(bz2.compress(text.replace(P.encode(), b"")))
+    then.write_bytes(bz2.compress(text.replace(P.encode(), b'<primitive id="p" class="stonith" type="fence_x"/>')))
+    for path, when in ((then, TEN + 1), (later, TEN + 60)):
+        os.utime(path, (when, when))
+    assert "nothing was started elsewhere" in look(hashell, stored, "failover")[1]
+
+
+def test_what_holds_for_a_session_is_said_to_end_with_a_single_command(hashell: Hashell, stored: str) -> None:
+    for words in (("limit", "2026-03-01 10:00"), ("detail", "1"), ("exclude", "x"), ("source", stored)):
+        assert "forgotten with the command" in hashell("-H", stored, "history", *words).out
+    assert "forgotten" not in look(hashell, stored, "detail 1")[1]
+
+
 def test_configurations_are_shown_and_compared(hashell: Hashell, stored: str) -> None:
     assert "primitive p ocf:pacemaker:Dummy" in look(hashell, stored, "show 2")[1]
     assert "+primitive p ocf:pacemaker:Dummy" in look(hashell, stored, "diff -1 2")[1]

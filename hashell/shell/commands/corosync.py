@@ -75,6 +75,13 @@ def ring_values(session: Session, keys: tuple[str, ...]) -> list[str] | None:
     return [str(found.get(key) or "") for key in keys]
 
 
+def may_race(session: Session) -> bool:
+    """Whether each of two nodes has quorum alone, and would fence the other one at once. Raises HashellError."""
+    from hashell.grammar.fencedevices import fence_at_once
+
+    return fence_at_once(session.cib()) and ring_values(session, ("quorum.two_node",)) == ["1"]
+
+
 def ring_addresses(session: Session) -> dict[str, Sequence[str]]:
     """The addresses of each node of the node list, by link. Raises HashellError."""
     from hashell.status.ring.services import node_list

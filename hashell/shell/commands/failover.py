@@ -7,8 +7,8 @@ from hashell.model.nodekinds import remote_nodes
 from hashell.shell.commands.answerform import form_in
 from hashell.shell.commands.history import period, records
 from hashell.shell.session import Session
-from hashell.status.history.losses import Names, losses
-from hashell.status.history.records import read_input
+from hashell.status.history.losses import Loss, Names, losses
+from hashell.status.history.records import Records, read_input
 from hashell.status.history.timeline import drawn
 
 
@@ -20,20 +20,31 @@ def failover(session: Session, words: list[str]) -> None:
     last = read_input(inputs[-1].path) if inputs else None
     names = Names.of(last) if last is not None else Names()
     configuration = last.find("configuration") if last is not None else None
+    name = wanted[0] if wanted else ""
+    if configuration is not None and name in {node.name for node in remote_nodes(configuration)}:
+        raise failed(f"{name} is no member, and losses are told of members", f"history node {name}")
+    loss, resources = _chosen(found, names, name)
+    if then := next((one for one in inputs if one.when >= loss.when), None):
+        as_it_was = names.beside(Names.of(read_input(then.path)))
+        if as_it_was != names:
+            loss, resources = _chosen(found, as_it_was, name)
+    session.out(drawn(loss, form, resources))
+
+
+def _chosen(found: Records, names: Names, name: str) -> tuple[Loss, frozenset[str]]:
+    """The loss that is asked for, with the primitives that `name` stands for. Raises HashellError."""
     known = losses(found.lines(), names)
     resources: frozenset[str] = frozenset()
-    if not wanted:
+    if not name:
         loss, missing = next(known, None), "no node was lost"
-    elif configuration is not None and wanted[0] in {node.name for node in remote_nodes(configuration)}:
-        raise failed(f"{wanted[0]} is no member, and losses are told of members", f"history node {wanted[0]}")
-    elif wanted[0] in (*names.nodes.values(), *found.nodes()):
-        loss, missing = next((loss for loss in known if wanted[0] in loss.nodes), None), f"{wanted[0]} was not lost"
+    elif name in (*names.nodes.values(), *found.nodes()):
+        loss, missing = next((loss for loss in known if name in loss.nodes), None), f"{name} was not lost"
     else:
-        resources = names.resources(wanted[0])
+        resources = names.resources(name)
         loss = next((loss for loss in known if loss.taken_over(resources)), None)
-        unheard = [name for name in names.nodes.values() if name not in found.nodes()]
+        unheard = [node for node in names.nodes.values() if node not in found.nodes()]
         known_of = f", as far as is known without the logs of {', '.join(unheard)}," if unheard else ""
-        missing = f"{wanted[0]} was not started elsewhere for a lost node{known_of}"
+        missing = f"{name} was not started elsewhere for a lost node{known_of}"
     if loss is None:
-        raise failed(f"{missing} {period(found)}", "`history limit` widens the period")
-    session.out(drawn(loss, form, resources))
+        raise failed(f"{missing} {period(found)}", found.more())
+    return loss, resources

@@ -15,6 +15,7 @@ from hashell.client.diagnostics import failed
 from hashell.client.hosts import all_hosts, last_line, own_cluster
 from hashell.client.voter import node_to_ask
 from hashell.deploy.ring.former import removal_here
+from hashell.grammar.fencedevices import RACE
 from hashell.lightclass import dataclass, replace
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError, Severity
@@ -107,7 +108,19 @@ def findings(session: Session) -> list[Finding]:
             [] if kind == "resource" and unwatched else [Finding(well)]
         )
     checks += [Finding(notice.text, None) for notice in notices_of(board)]
-    return checks + ([] if session.is_file else [*_ring(session), *_lease(session), *_machines(session, board)])
+    return checks + (
+        [] if session.is_file else [*_race(session), *_ring(session), *_lease(session), *_machines(session, board)]
+    )
+
+
+def _race(session: Session) -> list[Finding]:
+    """A note only: a device may wait by means of its own."""
+    from hashell.shell.commands.corosync import may_race
+
+    with contextlib.suppress(HashellError):  # not everybody may ask the ring
+        if may_race(session):
+            return [Finding("; ".join(RACE), None)]
+    return []
 
 
 def _machines(session: Session, board: Board) -> list[Finding]:

@@ -89,12 +89,20 @@ def tell_gaps(session: Session, answers: list[Answer]) -> None:
             session.tell(Warned(message=f"{answer.node}: only the last 64 MiB of {path}"))
 
 
+def tell_forgotten(session: Session) -> None:
+    """Source, period and the like hold for one session of the shell, and a single command is a whole one."""
+    if session.one_line:
+        session.note("this is forgotten with the command; to go on with it, type it at the prompt of: hashell history")
+
+
 def source(session: Session, words: list[str]) -> None:
     if words:
         live = words[0] == "live"
         session.history = of_cluster(session) if live else stored_records(Path(words[0]).expanduser())
     found = records(session)
     session.out(f"{found.source}: {len(found.inputs())} transitions of {', '.join(found.nodes()) or 'no node'}")
+    if words:
+        tell_forgotten(session)
 
 
 def limit(session: Session, words: list[str]) -> None:
@@ -109,6 +117,8 @@ def limit(session: Session, words: list[str]) -> None:
     found = records(session)
     found.start, found.end = start, end
     session.note(period(found))
+    if words:
+        tell_forgotten(session)
 
 
 def period(found: Records) -> str:
@@ -151,6 +161,7 @@ def exclude(session: Session, words: list[str]) -> None:
     elif words:
         _pattern(words[0])
         found.exclude.append(words[0])
+        tell_forgotten(session)
     session.out("\n".join(found.exclude) or "nothing is left out")
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
-from hashell.shell.commands.history import of_cluster, records
+from hashell.shell.commands.history import of_cluster, records, tell_forgotten
 from hashell.shell.preferences import preferences_file
 from hashell.shell.session import Session
 from hashell.status.history.liverecords import LiveRecords
@@ -56,6 +56,7 @@ def session(session_: Session, words: list[str]) -> None:
         _save(session_, found, _needed(name))
     elif verb == "load":
         session_.history = _load(_path(_needed(name)))
+        tell_forgotten(session_)
     elif verb == "delete":
         shutil.rmtree(_path(_needed(name)))
         session_.note(f"session {name} deleted")
@@ -159,6 +160,7 @@ def detail(session_: Session, words: list[str]) -> None:
     if words[0] not in ("0", "1"):
         raise failed(f"'{words[0]}' is not a level of detail", "0 or 1")
     records(session_).detail = int(words[0])
+    tell_forgotten(session_)
 
 
 def wdiff(session_: Session, words: list[str]) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from contextlib import suppress
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.hosts import Host, all_hosts, chosen_hosts, this_host, this_machine
@@ -15,6 +16,7 @@ from hashell.deploy.plan import carry_out
 from hashell.deploy.ring import conffile, quorumdevice
 from hashell.deploy.sbd import setup as sbdsetup
 from hashell.grammar.edit.nodetraces import only_about
+from hashell.grammar.fencedevices import RACE
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
@@ -127,6 +129,9 @@ def join(session: Session, words: list[str]) -> ExitCode:
     running = SessionCluster(session)
     found = joining.look(session.tell, options)
     if found.is_done(running):
+        if options.voter and this_machine() not in found.text.voters():
+            hint = f"`cluster remove {this_machine()}` on another node, then join it again"
+            raise failed(f"{this_machine()} is a full node of cluster {found.text.cluster}, and no mere voter", hint)
         session.note(f"{this_machine()} is a node of cluster {found.text.cluster} already")
         return ExitCode.OK if found.voter else joining.settle(session.tell, running)
     if not options.quiet:
@@ -185,6 +190,9 @@ def remove(session: Session, words: list[str]) -> ExitCode:
         goes = f"{also_lost(session, names)}{_deleted_with(session, names)}"
         session.confirm(f"This takes {', '.join(names)} out of the cluster{goes}. Do it")
     removing.remove(session.tell, running, hosts, names, force=force)
+    with suppress(HashellError):  # this machine may be the one that has gone
+        if corosync.may_race(session):
+            session.tell(Warned(message=RACE[0], hint=RACE[1]))
     return ExitCode.OK
 
 

@@ -24,7 +24,7 @@ def peinputs(session: Session, words: list[str]) -> None:
     numbers = [word for word in words if word.strip("v")]
     chosen = [one for word in numbers for one in found.several(word)] if numbers else found.inputs()
     if not chosen:
-        raise failed(f"no transitions in {found.source}", f"the period is {period(found)}: history limit")
+        raise failed(f"no transitions in {found.source} {period(found)}", found.more())
     if len(numbers) == len(words):
         for one in chosen:
             session.out(str(one.path))

@@ -36,7 +36,7 @@ def unsuited(votes: VoteConfig | None, nodes: int) -> str:
     if votes is None:
         return "the ring has no quorum provider"
     if nodes < _FEWEST:
-        return f"a lease needs {_FEWEST} nodes"
+        return f"a lease needs {_FEWEST} nodes, and `cluster join --voter` makes any small machine the third"
     for name in ("two_node", "auto_tie_breaker", "last_man_standing", "allow_downscale"):
         if getattr(votes, name):
             return f"with {name}, half of the nodes or fewer may have quorum"

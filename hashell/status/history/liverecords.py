@@ -28,7 +28,7 @@ def hosts_with_records(source: Source, environ: Mapping[str, str]) -> list[Host]
     if not isinstance(source, LiveSource):
         raise failed(
             "the past of a cluster is in its nodes' files, and this is a CIB file",
-            "unset CIB_file, or name a report: history source FILE",
+            "unset CIB_file, or name a report: hashell -H FILE history",
         )
     if source.settings.embedded:
         return [Host(s.name, s, local=True) for s in embedded_nodes(embedded_dir(environ))]

@@ -43,6 +43,8 @@ class Event(StrEnum):
     FAILED = "failed"
     CONDEMNED = "fencing-asked"
     FENCED = "fenced"
+    NOT_FENCED = "fencing-failed"
+    CONFIRMED = "confirmed-off"
     BACK = "back"
 
 
@@ -118,6 +120,10 @@ class Names:
         copied = frozenset(e.get("id", "") for top in tops if top.tag != "group" for e in top.iter("primitive"))
         return cls(nodes, frozenset(each.get("id", "") for each in devices), members, copied)
 
+    def beside(self, former: Names) -> Names:
+        """With the nodes and devices of an earlier configuration, which may be gone by now."""
+        return Names({**self.nodes, **former.nodes}, self.devices | former.devices, self.members, self.copied)
+
     def resources(self, name: str) -> frozenset[str]:
         """The primitives that a name stands for: itself, or what is in a group or clone."""
         return self.members.get(name, frozenset((name,)))
@@ -159,12 +165,15 @@ _OF_NODES = (
     (Event.CONDEMNED, re.compile(r"equesting fencing \(\w+\) (?:of|targeting) (?:node )?(?P<about>\S+)")),
     (Event.FENCED, re.compile(r"\b(?:reboot|off) of (?P<about>\S+) by (?P<by>\S+) for \S+ succeeded")),
     (Event.FENCED, re.compile(r"'(?:reboot|off)' targeting (?P<about>\S+) by (?P<by>\S+) for .*: (?:OK|ok)\b")),
+    (Event.CONFIRMED, re.compile(r"\b(?:of|targeting) (?P<about>\S+) by a human for .*(?: succeeded|: (?:OK|ok)\b)")),
+    (Event.NOT_FENCED, re.compile(r"\b(?:reboot|off) of (?P<about>\S+)(?: by (?P<by>\S+))? for \S+ failed")),
+    (Event.NOT_FENCED, re.compile(r"'(?:reboot|off)' targeting (?P<about>\S+) .*\bfor \S+@\S+: (?!OK|ok)")),
 )
 #: By a device, or as somebody says.
 _DOWN = re.compile(r"\b(?:reboot|off)'? (?:of|targeting) (?P<about>\S+) by .+ for .*(?: succeeded|: (?:OK|ok)\b)")
 _MOVED = re.compile(r"result of (\S+)_(start|stop)_0 on |Result of (start|stop) operation for (\S+) on ")
 #: All nodes log it, and the first one counts.
-_ONCE = (Event.SILENT, Event.TOLD, Event.BACK, Event.NO_QUORUM, Event.FENCED)
+_ONCE = (Event.SILENT, Event.TOLD, Event.BACK, Event.NO_QUORUM, Event.FENCED, Event.NOT_FENCED, Event.CONFIRMED)
 
 
 @dataclass
@@ -266,6 +275,7 @@ def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
     rest = _rest(moments, rings[-1], names)
     begin = _doubt(moments, rings[0])[0]
     steps: list[Step] = []
+    so_far: set[str] = set()
     for ring, end in zip(rings, [*(ring.when for ring in rings[1:]), math.inf]):
         about = JOINT.join(names.of_ids(ring.ids))
         last, missed = _doubt(moments, ring)
@@ -273,7 +283,8 @@ def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
         steps += [Step(when - begin, RING, event, about) for when, event in (*formed, (ring.when, Event.FORMED))]
         heard = [(when, line) for when, line in moments if ring.when <= when < min(end, gone.get(line.node, math.inf))]
         told = [(when, line) for when, line in heard if when <= rest or _BACK.search(line.text)]
-        steps += _steps(told, begin, {name for name in gone if gone[name] <= ring.when}, names)
+        so_far.update(names.of_ids(ring.ids))
+        steps += _steps(told, begin, so_far, names)
     for node, lost in gone.items():
         steps += _came_back(lines, moments, (node, lost, rest), begin, steps, names)
     steps.sort(key=lambda step: step.after)
@@ -331,6 +342,8 @@ def _steps(moments: list[tuple[float, LogLine]], begin: float, lost: set[str], n
         if step.event is not Event.TOLD or (Event.SILENT, "") not in seen:
             yield step
         seen |= {(step.event, step.about), (step.event, "")}
+        if step.event is Event.CONDEMNED:
+            seen.discard((Event.NOT_FENCED, step.about))
 
 
 def _of_members(lines: list[LogLine], rings: list[_Ring]) -> list[tuple[float, LogLine]]:

@@ -81,6 +81,12 @@ class Records:
         """The saved inputs alone."""
         return replace(self, places=[(node, folders, []) for node, folders, _ in self.places], _read={})
 
+    def more(self) -> str:
+        """What to type when these do not have what is looked for."""
+        if self.start or self.end != float("inf"):
+            return "`history limit` widens the period"
+        return "`history info` shows of which nodes something is known"
+
     def inputs(self) -> list[PeInput]:
         """Saved inputs in order of time; each once, though several nodes have been DC."""
         found: dict[tuple[str, str], PeInput] = {}
@@ -116,7 +122,7 @@ class Records:
         if word in ("", "0") or re.fullmatch(r"-\d+", word):
             back = 1 + int(word[1:] or 0)
             if back > len(inputs):
-                raise failed(f"there are only {len(inputs)} transitions in {self.source}", "history limit widens it")
+                raise failed(f"there are only {len(inputs)} transitions in {self.source}", self.more())
             return inputs[-back]
         chosen = [i for i in inputs if word in (str(i.number), i.name, i.path.name)]
         if not chosen and "/" in word:

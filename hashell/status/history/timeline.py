@@ -25,8 +25,10 @@ _TEXTS = {
     Event.STARTED: "{about} {be} up",
     Event.PROMOTED: "{about} {be} promoted",
     Event.FAILED: "{about} does not start",
-    Event.CONDEMNED: "has {about} fenced",
+    Event.CONDEMNED: "asks to fence {about}",
     Event.FENCED: "{about} {be} fenced",
+    Event.NOT_FENCED: "{about} could not be fenced",
+    Event.CONFIRMED: "somebody confirms that {about} is off",
     Event.BACK: "{about} {be} back",
 }
 

@@ -79,6 +79,9 @@ def propose(view: RingView) -> Proposal:
         token = view.configured_token
     demands.sort(key=lambda demand: (-demand.usual, -demand.worst))
     reasons = (*(demand.text for demand in demands), _basis(view))
+    if wanted > raised:
+        single = f"the worst single event below needs {kept:.1f} s, and it is not lowered beyond that"
+        reasons = (single + (": ask again an hour after it" if view.minutes else ""), *reasons)
     return Proposal(round(token * 1000), retransmits, round((token + extra) * 1000), current, reasons, flatten)
 
 

@@ -123,6 +123,37 @@ def test_a_node_that_was_cut_off_did_not_lose_the_others() -> None:
     assert [loss.nodes for loss in losses(lines(OURS + later), NAMES)] == [("node1",), ("node2",)]
 
 
+def test_a_node_that_is_lost_twice_has_its_first_silence_and_its_return() -> None:
+    """Its cable was out for a moment, and then it was fenced."""
+    twice = """\
+2026-12-23 17:45:16,500 node1 membership[9] NOTICE: A new membership (1.cc) was formed. Members joined: 2
+2026-12-23 17:45:24,400 node1 membership[9] NOTICE: A new membership (1.cd) was formed. Members left: 2
+2026-12-23 17:45:24,401 node1 membership[9] NOTICE: Failed to receive the leave message. failed: 2
+2026-12-23 17:45:24,420 node1 membership[9] NOTICE: Lost nodes are silent, their leases are over: 2
+"""
+    wanted = (Event.SILENT, Event.ORDERED, Event.BACK)
+    events = [step.event for step in only(lines(OURS + twice)).steps if step.event in wanted]
+    assert events == [*wanted, Event.SILENT, Event.BACK]
+
+
+def test_fencing_that_fails_is_told_and_so_is_the_word_of_a_person() -> None:
+    failing = """\
+2026-12-23 17:45:18,000 node1 stonithd[3] ERROR: reboot of node2 by node3 for crmd.5@node1 failed (No route to host)
+2026-12-23 17:45:18,001 node3 stonithd[3] ERROR: reboot of node2 by node3 for crmd.5@node1 failed (No route to host)
+2026-12-23 17:45:19,000 node1 crmd[5] NOTICE: requesting fencing (reboot) of node2
+2026-12-23 17:45:21,000 node1 stonithd[3] ERROR: reboot of node2 for crmd.5@node1 failed (timeout)
+"""
+    text = OURS.replace("reboot of node2 by node1 for crmd.5@node1 s", "off of node2 by a human for hashell@node1 s")
+    told = [line.partition(" s  ")[2] for line in drawn(only(lines(text + failing)), "text").splitlines()[-6:-1]]
+    assert told == [
+        "node1  asks to fence node2",
+        "node3  node2 could not be fenced",
+        "node1  asks to fence node2",
+        "node1  node2 could not be fenced",
+        "node1  somebody confirms that node2 is off",
+    ]
+
+
 def test_of_an_unknown_node_the_number_is_told() -> None:
     (loss,) = losses(lines(OURS), Names())
     assert loss.nodes == ("node 2",)

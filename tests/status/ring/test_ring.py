@@ -112,6 +112,8 @@ def test_a_single_event_raises_no_token_and_keeps_it_from_falling() -> None:
         assert not propose(seen(FLAT, **stats)).changes
         assert not propose(seen({**FLAT, "totem.token": 1000}, **stats)).changes
     assert propose(seen({**FLAT, "totem.token": 1000}, **late(5, 5))).token == 300
+    kept = propose(seen({**FLAT, "totem.token": 1000}, **once)).reasons[0]
+    assert kept.startswith("the worst single event below needs 1.6 s") and kept.endswith("an hour after it")
 
 
 def test_what_happens_in_most_minutes_asks_for_a_longer_token() -> None:

@@ -92,6 +92,11 @@ class NodeSettings:
         return (*own, self.ocf_root / "resource.d")
 
     @property
+    def address_dir(self) -> Path:
+        """Has a note for each floating address that is started."""
+        return self.run_dir / "addresses"
+
+    @property
     def cib_dir(self) -> Path:
         return self.state_dir / "cib"
 

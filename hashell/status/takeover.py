@@ -24,6 +24,7 @@ _BECAUSE = {
     Why.DATA: "because of {id}, which keeps data",
     Why.PROMOTABLE: "because {id} is promoted on one node",
     Why.BUNDLE: "because of the containers of {id}",
+    Why.NAMESPACE: "because {id} is in another network namespace, where no lease silences it",
     Why.UNKNOWN: "because it is not known whether {id} shares data",
     Why.REQUIRES: "because {id} requires it",
     Why.REFUSED: "because {id} says so with fencing-lease",

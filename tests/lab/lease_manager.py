@@ -22,6 +22,7 @@ from hashell.stack.wire.ipc.client import IpcError
 
 ADDRESS, CARD = sys.argv[1], "eth0"
 HOSTS = {1, 2, 3}
+NOTES = NodeSettings().address_dir
 HAS, HAS_NOT, TAKES = b"has", b"has not", b"takes"
 TROUBLE = (CorosyncError, IpcError, OSError, TimeoutError)
 
@@ -31,13 +32,13 @@ def has() -> bool:
 
 
 def take() -> None:
-    LeaseGuard().cover(ADDRESS, CARD, 0)
+    LeaseGuard(NOTES).cover(ADDRESS, CARD, 0)
     subprocess.run(["ip", "addr", "replace", f"{ADDRESS}/24", "dev", CARD], check=False)
 
 
 def let_go() -> None:
     subprocess.run(["ip", "addr", "del", f"{ADDRESS}/24", "dev", CARD], check=False)
-    LeaseGuard().uncover(ADDRESS)
+    LeaseGuard(NOTES).uncover(ADDRESS)
 
 
 async def speak() -> None:

@@ -17,7 +17,7 @@ import pytest
 
 from tests.lab import record
 from tests.lab.pausing import SUPERVISOR, daemon, paused, ring_daemon
-from tests.lab.peerlab import wait_for
+from tests.lab.peerlab import Host, wait_for
 from tests.lab.rounds import HOSTS, Rounds
 from tests.lab.speakers import ADDRESS6, ADDRESSES, Clash, changes, clashes, frames, hush, listening, speak, speeches
 from tests.lab.strikes import ring_stopped
@@ -65,6 +65,32 @@ def test_two_speakers_are_seen_where_nothing_keeps_them_apart(cluster: VisitedLa
     wait_for("another speaker", lambda: len({host for _, host in frames()}) > 1, 30)
     time.sleep(0.5)
     assert clashes(speeches(frames()))
+
+
+def test_an_address_that_is_older_than_the_lease_falls_silent_with_it(cluster: VisitedLab) -> None:
+    """A node has no filter until there is a use for it, as when a cluster gets its third node or its fencing late."""
+
+    def leases(value: str) -> None:
+        cluster.alive().run("crm_attribute", "--name", "fencing-lease", "--update", value, check=True)
+        cluster.wait_idle()
+
+    def says(host: Host, key: str, words: str) -> bool:
+        return words in host.run("corosync-cmapctl", "-g", f"runtime.lease.{key}").stdout
+
+    leases("no")
+    victim = next(host for host in cluster.hosts if host is not cluster.active())
+    victim.kill()
+    cluster.restore()
+    speak(victim)
+    cluster.move(victim)
+    leases("auto")
+    wait_for("the leases", lambda: all(says(host, "state", "held") for host in cluster.hosts), 60)
+    cluster.wait_idle()
+    began, cluster.power.takes = time.time(), 30.0
+    with paused([ring_daemon(victim)]):
+        wait_for("another speaker", lambda: any(at > began and n != victim.number for at, n in frames()), 25)
+        time.sleep(0.5)
+        assert not [clash for clash in clashes(speeches(frames())) if clash.at > began]
 
 
 def test_a_member_that_hears_of_its_fencing_is_silent_before_its_node_has_ended(cluster: VisitedLab) -> None:

@@ -20,7 +20,7 @@ from hashell.stack.wire.cib import messages
 from tests.simulation.agreement import attributes_differ
 from tests.simulation.breeding import Herd, failures
 from tests.simulation.cluster import Violation
-from tests.simulation.cluster_scenario import KINDS, ClusterScenario, run_seed
+from tests.simulation.cluster_scenario import KINDS, ClusterScenario, configuration, run_seed
 
 ONE = os.environ.get("HASHELL_SEED")
 SEEDS = int(os.environ.get("HASHELL_SEEDS", "0"))
@@ -112,6 +112,19 @@ def test_a_lost_address_speaks_elsewhere_long_before_the_device_has_answered() -
     assert scenario.net.run_until(lambda: any(node.machine.filter.speaks("vip") for node in nodes), 10.0)
     assert scenario.net.now - lost_at < 0.5
     assert not any("reboot" in line for line in scenario.cluster.log)
+
+
+def test_the_last_node_is_heard_once_it_is_told_to_go_on_without_quorum() -> None:
+    scenario = ClusterScenario(6, rounds=0)
+    scenario.run()
+    cluster, (last, *others) = scenario.cluster, scenario.cluster.nodes.values()
+    cluster.judge.touch(*scenario.net.members)
+    for node in others:
+        node.stop()
+        assert scenario.net.run_until(lambda node=node: not node.up, 60)
+    assert scenario.net.run_until(lambda: not cluster.holders("vip"), 30)
+    cluster.configure(last.id, *configuration(scenario.net.members, "ignore")[0])
+    assert scenario.net.run_until(lambda: last.machine.filter.speaks("vip"), 30)
 
 
 def test_a_node_that_was_frozen_for_a_moment_is_fenced_once() -> None:

@@ -26,6 +26,7 @@ class Trait(StrEnum):
 
 #: Those of ocf:heartbeat that put a floating address on a card, with the parameter that names it.
 ADDRESSES = MappingProxyType({"IPaddr2": "ip", "IPaddr": "ip", "IPv6addr": "ipv6addr"})
+NAMESPACE = "network_namespace"  #: with this parameter they use the cards of another one, which have no filter
 
 #: Of ocf:heartbeat and ocf:pacemaker, and units of systemd. Web servers and proxies serve what is there; what they
 #: write are logs and caches of their own machine.
@@ -36,14 +37,21 @@ _HARMLESS = """
 _HARMLESS_UNITS = "apache2 caddy envoy haproxy hitch httpd lighttpd nginx pound traefik varnish"
 _OWN = "webserver"
 
-#: Disks, file systems, targets and exports, and databases, wherever they keep their files.
+#: Disks, file systems, targets and exports, databases and virtual machines, wherever they keep their files.
 _DATA = """
     AoEtarget clvm controld crypt drbd Evmsd EvmsSCC exportfs Filesystem gcp-pd-move ICP iscsi
     iSCSILogicalUnit iSCSITarget LinuxSCSI LVM LVM-activate lvmlockd ManageRAID mdraid minio mpathpersist nfsnotify
     nfsserver nvmet-namespace nvmet-port nvmet-subsystem openstack-cinder-volume oraasm Raid1 scsi2reservation
     ServeRAID sfex sg_persist smb-share vdo-vol ZFS
     db2 galera mariadb mysql oracle pgsql rabbitmq-cluster rabbitmq-server-ha redis SAPDatabase slapd sybaseASE
+    pgsqlms SAPHana SAPHanaController VirtualDomain vmware Xen
 """
+_DATA_UNITS = """
+    drbd etcd influxdb iscsi mariadb minio mongod mongodb mysql mysqld nfs-kernel-server nfs-server open-iscsi
+    postgresql rabbitmq-server redis redis-server rtslib-fb-targetctl slapd smb smbd target tgt tgtd
+    valkey valkey-server
+"""
+_MOUNTS = (".mount", ".automount", ".swap")
 
 
 def _table() -> dict[tuple[str, str], Trait]:
@@ -67,5 +75,8 @@ def trait_named(kind: str, provider: str, name: str) -> Trait:
     if kind == "ocf":
         return _TRAITS.get(("", name)) or _TRAITS.get((provider, name), Trait.UNKNOWN)
     if kind in ("systemd", "service", "lsb"):
-        return _TRAITS.get(("systemd", name.removesuffix(".service").partition("@")[0]), Trait.UNKNOWN)
+        unit = name.removesuffix(".service").partition("@")[0]
+        if name.endswith(_MOUNTS) or unit.rstrip("-.0123456789") in _DATA_UNITS.split():  # as postgresql-16
+            return Trait.DATA
+        return _TRAITS.get(("systemd", unit), Trait.UNKNOWN)
     return Trait.UNKNOWN

@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from hashell.model.coverage.agents import NAMESPACE
+
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
@@ -23,11 +25,12 @@ class Metas:
         self._templates = {each.get("id"): each for each in configuration.iterfind("resources/template")}
         self._requires = _says(configuration, "requires")
         self._leases = _says(configuration, "fencing-lease")
+        self._namespaces = _says(configuration, NAMESPACE)
 
     @cached_property
     def _named(self) -> dict[tuple[object, str | None], _Element]:
         """What a reference may mean."""
-        found = self._configuration.iter("meta_attributes", "nvpair")
+        found = self._configuration.iter("meta_attributes", "instance_attributes", "nvpair")
         return {(each.tag, each.get("id")): each for each in found if each.get("id") is not None}
 
     def agent(self, primitive: _Element) -> _Element:
@@ -66,11 +69,16 @@ class Metas:
                 found.update(self.values(operation, "requires"))
         return found
 
-    def values(self, element: _Element, name: str) -> Iterator[str]:
+    def has_namespace(self, primitive: _Element) -> bool:
+        """Whether its parameters may name a network namespace."""
+        sources = self._sources(primitive) if self._namespaces else ()
+        return any(value for each in sources for value in self.values(each, NAMESPACE, "instance_attributes"))
+
+    def values(self, element: _Element, name: str, blocks: str = "meta_attributes") -> Iterator[str]:
         """All values, in small letters, that an element has for a name, as an attribute or in its blocks."""
         if (given := element.get(name)) is not None:
             yield given.lower()
-        for child in element.iterchildren("meta_attributes"):
+        for child in element.iterchildren(blocks):
             block = self._meant(child)
             for pair in block.iter("nvpair") if block is not None else ():
                 meant = self._meant(pair)

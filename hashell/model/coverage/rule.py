@@ -22,6 +22,7 @@ class Why(StrEnum):
     DATA = "data"
     PROMOTABLE = "promotable"
     BUNDLE = "bundle"
+    NAMESPACE = "namespace"
     UNKNOWN = "unknown"
     REQUIRES = "requires"
     REFUSED = "refused"
@@ -85,6 +86,8 @@ def _judge(chains: Chains, metas: Metas, ids: list[str]) -> tuple[Obstacle | Non
         clone = chains.cloned.get(id)
         if clone is not None and (clone.tag == "master" or "true" in metas.values(clone, "promotable")):
             why: Why | None = Why.PROMOTABLE
+        elif trait is Trait.ADDRESS and metas.has_namespace(element):
+            why = Why.NAMESPACE
         else:
             why = _obstacle(element, trait, metas.requires(element), metas.lease(element))
         if why is not None:

@@ -36,6 +36,11 @@ def option_against(crm_config: _Element | None) -> str:
     return next((f"{name}={said[name]}" for name, holds in against.items() if holds), "")
 
 
+def ignores_quorum(crm_config: _Element | None) -> bool:
+    """Does a part without quorum start services?"""
+    return _said(crm_config).get("no-quorum-policy", "").lower() == "ignore"
+
+
 def has_fencing(crm_config: _Element | None) -> bool:
     """Does anything wait until a lost node is fenced?"""
     said = _said(crm_config)

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from ipaddress import ip_address
 
-from hashell.model.coverage.agents import ADDRESSES
+from hashell.model.coverage.agents import ADDRESSES, NAMESPACE
 from hashell.ra.address.netlink import Address, Route
 from hashell.ra.address.place import home
 from hashell.ra.agent import AgentJob
@@ -24,9 +24,9 @@ class Target:
 
 
 def target(job: AgentJob) -> Target | None:
-    """None for a job that concerns no address which others could reach."""
+    """None for a job that concerns no address which others could reach, or one in another network namespace."""
     name = ADDRESSES.get(job.agent.type) if job.agent.provider in _PROVIDERS else None
-    if name is None:
+    if name is None or job.params.get(NAMESPACE):
         return None
     try:
         address = ip_address(job.params.get(name, "").partition("/")[0])

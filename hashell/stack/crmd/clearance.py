@@ -51,6 +51,7 @@ class Clearance:
         self._mute = False
         self._doubt = False
         self._reading = False
+        self._early = False  #: the CIB was read before the DC's answer, and may have been the one of before the absence
         self._waiting: list[str] = []  #: the first of them is being stopped
         self._answer: etree._Element | None = None  #: the DC's, which waits for our confirmation
         self.put_off = False  #: does the DC go on without us, as if nothing of that ran here any more?
@@ -74,14 +75,14 @@ class Clearance:
         """What the ring says once the node is among the others. What is started later is not mute: once is enough."""
         before, self._mute = self._mute, mute
         if not mute:
-            self._taken = None
+            self._taken, self._early = None, False
         elif not before:
             self._begin()
 
     def _begin(self) -> None:
         self._doubt = False
         if not self._reading:
-            self._reading = True
+            self._early, self._reading = self._answer is None, True
             self.ctx.cib("cib_query", None, None, 0, self._chosen)
 
     def answered(self, answer: etree._Element) -> None:
@@ -119,8 +120,7 @@ class Clearance:
     def _chosen(self, rc: int, cib: etree._Element | None) -> None:
         self._reading = False
         active, begun = set(self.lrm.state.active()), set(self.lrm.state.begun())
-        # The use of leases may have ended while we were away: what the others run by now counts as well.
-        taken = dict.fromkeys([*covered(cib), *taken_from(cib, self.ctx.node_id)]) if cib is not None else {}
+        taken = self._may_be_taken(cib)
         self._taken = frozenset(taken)
         self._met = {resource.id for resource in self.lrm.state.resources.values() if resource.last is not None}
         mute = [id for id in reversed(taken) if id in begun]
@@ -134,6 +134,21 @@ class Clearance:
         if self._waiting:
             self.ctx.log("notice", f"mute after an absence: putting down {', '.join(self._waiting)}")
         self._next()
+
+    def _chosen_again(self, _rc: int, cib: etree._Element | None) -> None:
+        """What the lease has come to cover while this node was away."""
+        self._reading = False
+        if self._taken is not None:
+            more = [id for id in reversed(self._may_be_taken(cib)) if id not in self._taken]
+            self._taken, begun = self._taken.union(more), set(self.lrm.state.begun())
+            if mute := [id for id in more if id in begun and id not in self._waiting]:
+                self.ctx.log("notice", f"taken over during an absence: putting down {', '.join(mute)}")
+                self._waiting += mute
+        self._next()
+
+    def _may_be_taken(self, cib: etree._Element | None) -> list[str]:
+        """The use of leases may have ended while we were away: what the others run by now counts as well."""
+        return list(dict.fromkeys([*covered(cib), *taken_from(cib, self.ctx.node_id)])) if cib is not None else []
 
     def _next(self) -> None:
         while self._waiting and self._is_down(self._waiting[0]):
@@ -154,6 +169,10 @@ class Clearance:
         if self._doubt or self._reading:
             return
         answer = self._answer
+        if answer is not None and self._early:
+            self._early, self._reading = False, True
+            self.ctx.cib("cib_query", None, None, 0, self._chosen_again)
+            return
         if self._waiting:
             if answer is not None and self.joiner.put_off(answer, self._waiting):
                 # The others would take a failed monitor, or the end of a start, for a second one that runs.

@@ -127,7 +127,7 @@ class ControllerDaemon(Daemon[Controller]):
             fx.AnswerRemoteStop: self.remotes.answer_stop,
             fx.OnRemote: self.remotes.do,
             **dict.fromkeys(to_attributes, self.attributes.do),
-            fx.WantLease: lambda effect: self.leases.want(effect.wanted),
+            fx.WantLease: lambda effect: self.leases.want(effect.wanted, alone=effect.alone),
             fx.FallSilent: lambda _effect: self.leases.fall_silent(),
         }
 

@@ -136,9 +136,10 @@ class LookForRemote(Effect):
 
 @dataclass(frozen=True, slots=True)
 class WantLease(Effect):
-    """Tell the ring whether this cluster has a use for leases."""
+    """Tell the ring whether this cluster has a use for leases, and whether a part of it goes on without quorum."""
 
     wanted: bool
+    alone: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.model.coverage.use import is_wanted, leaves_alone
+from hashell.model.coverage.use import ignores_quorum, is_wanted, leaves_alone
 from hashell.model.document import CallOption
 from hashell.model.operation.history import was_active
 from hashell.model.xmltext import literal
@@ -65,7 +65,7 @@ class Startup:
         else:
             self.ctx.options = Options.read(crm_config)
             self.election.timeout_seconds = self.ctx.options.election_timeout
-            self.ctx.emit(WantLease(is_wanted(crm_config) and not self._hands_off))
+            self.ctx.emit(WantLease(is_wanted(crm_config) and not self._hands_off, ignores_quorum(crm_config)))
         first, self._configured = not self._configured, True
         if first and self._stop_wanted:
             self._begin_shutdown()

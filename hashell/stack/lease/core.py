@@ -185,7 +185,7 @@ class Lease:
 
     def overrules(self, *, quorate: bool) -> bool:
         """Does the present ring have quorum without a majority? Some nodes have more votes, or the user has said that
-        the others are dead. Then the cluster goes on here, and has to be heard."""
+        the others are dead, or that quorum does not matter. Then the cluster goes on here, and has to be heard."""
         return quorate and 2 * len(set(self.nodes).intersection(self.members)) <= len(self.nodes)
 
     def overrule(self) -> None:

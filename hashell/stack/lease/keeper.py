@@ -10,12 +10,14 @@ import asyncio
 import logging
 import socket
 from contextlib import suppress
+from pathlib import Path
 
 from hashell.stack.background import BackgroundTasks
 from hashell.stack.lease.cards import list_addresses, list_cards, read_news, watch_cards, watch_queues
 from hashell.stack.lease.doubles import Doubles
 from hashell.stack.lease.filter import HOME, Filter
 from hashell.stack.lease.listed import ListedAddresses
+from hashell.stack.lease.register import adopt
 
 #: Seconds after which that is tried again which did not work. Meanwhile the node has no lease.
 AGAIN = 1.0
@@ -24,9 +26,10 @@ log = logging.getLogger(__name__)
 
 
 class CardKeeper:
-    """`failure` says why not every card has the filter; "" when they have."""
+    """`failure` says why not every card has the filter; "" when they have. `notes`: of `register`."""
 
-    def __init__(self, found: Filter) -> None:
+    def __init__(self, found: Filter, notes: Path) -> None:
+        self._notes: Path | None = notes  #: until they were read
         self.failure = "its cards have no filter yet"
         self._filter = found
         self._news: socket.socket | None = None
@@ -133,6 +136,9 @@ class CardKeeper:
         if not self._filter.is_named():
             log.warning("somebody has taken the names of this node's lease from %s: giving them anew", HOME)
             self._filter.name_again()
+        if self._notes is not None:
+            adopt(self._filter, self._notes)
+            self._notes = None
         listed.heard(moves)
         if lost:
             listed.look()

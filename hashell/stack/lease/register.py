@@ -1,14 +1,18 @@
 """The executor's side of the lease: floating addresses come under the filter before a start, and stay there.
 
-On a node without a lease nothing of this has an effect.
+A node gets its filter only when the cluster has a use for leases, and addresses may run long before. So each one has a
+note, a file with the name of its card, and a new filter takes them from there (`adopt`). The executor writes the note
+and then looks for the filter; the ring daemon makes the filter and then reads the notes: one of the two sees the other.
 """
 
 from __future__ import annotations
 
+import logging
 import socket
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from pathlib import Path
 
 from hashell.ra.address.guard import NotCovered
 from hashell.stack.lease.cards import list_addresses, list_cards
@@ -17,11 +21,14 @@ from hashell.stack.lease.filter import OPEN, Filter, is_there, key_of, own_folde
 #: Seconds that the ring daemon has to give the filter its names anew, when somebody has taken them.
 _PATIENCE, _PAUSE = 2.0, 0.05
 
+log = logging.getLogger(__name__)
+
 
 class LeaseGuard:
-    """The guard of the addresses of this network namespace."""
+    """The guard of the addresses of this network namespace. `notes` is their folder, which ends with the machine."""
 
-    def __init__(self) -> None:
+    def __init__(self, notes: Path) -> None:
+        self._notes = notes
         self._covered = False  #: this node had a filter when the last address was started
 
     def cover(self, address: str, card: str, ordered_at: int) -> None:
@@ -30,6 +37,7 @@ class LeaseGuard:
         A start that waited here while this node was left out is carried out, and nobody hears the address: another
         node may have it by now, and the controller puts it down as soon as it knows.
         """
+        self._note(address, card)
         end = time.monotonic() + _PATIENCE
         while self._covered and not is_there(own_folder()) and time.monotonic() < end:
             time.sleep(_PAUSE)
@@ -46,6 +54,7 @@ class LeaseGuard:
 
     def found(self, address: str, card: str) -> None:
         """One that was started stays as it is: it may have been taken over elsewhere."""
+        self._note(address, card)
         with _filter() as found, suppress(OSError, ValueError):
             if found is not None and (found.is_blocked(address) or not found.knows(address)):
                 found.put_address(address)
@@ -60,6 +69,8 @@ class LeaseGuard:
     def uncover(self, address: str) -> None:
         """It was stopped. This node may still have packets from it, which nobody is to hear. But one that the agent has
         left on the loopback card is that of a load balancer's real server, which answers for the others."""
+        with suppress(OSError):
+            (self._notes / address).unlink()
         with _filter() as found, suppress(OSError, ValueError):
             if found is None or not found.knows(address):
                 return
@@ -67,6 +78,24 @@ class LeaseGuard:
                 found.drop_address(address)
             else:
                 found.block_address(address)
+
+    def _note(self, address: str, card: str) -> None:
+        try:
+            self._notes.mkdir(parents=True, exist_ok=True)
+            (self._notes / address).write_text(card)
+        except OSError as error:
+            log.warning("%s: a lease that begins later covers %s only after its next start", error, address)
+
+
+def adopt(found: Filter, notes: Path) -> None:
+    """Put the addresses under a filter that were started before it was there. Raises OSError."""
+    for note in sorted(notes.iterdir()) if notes.is_dir() else ():
+        with suppress(FileNotFoundError, ValueError):  # stopped meanwhile, or no address
+            card = note.read_text()
+            if not found.knows(note.name):
+                found.put_address(note.name)
+                with suppress(OSError):  # a card that has gone has no address any more
+                    _cover_card(found, card)
 
 
 @contextmanager

@@ -28,7 +28,7 @@ class ExecutorDaemon(ExecutorFrame):
             if isinstance(klass, StonithClass):
                 klass.runner = fencing.run
             elif isinstance(klass, OcfClass) and not self.settings.embedded:  # their agent knows which node has one
-                klass.addresses = self.own(AddressKeeper(LeaseGuard()))
+                klass.addresses = self.own(AddressKeeper(LeaseGuard(self.settings.address_dir)))
         return classes
 
     def _fencer_lost(self) -> None:

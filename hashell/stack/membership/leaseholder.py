@@ -22,6 +22,7 @@ from hashell.stack.wire.corosync.cmap import CmapType
 
 TICK = 0.1
 WANTED = "lease.wanted"  #: key by which the cluster's manager asks for leases
+ALONE = "lease.alone"  #: key by which it says that it goes on without quorum
 LISTED = "lease.addresses"  #: key with the floating addresses of a manager that does not tell when it starts them
 FENCED = "lease.fenced"  #: key by which the manager says that the others take this node for fenced
 _GOODBYE = 0.5  #: seconds that the others have to hear that nothing silences this node any more
@@ -88,7 +89,7 @@ class LeaseHolder:
                 self.ring.lease.closed = True
                 found.next_epoch()
                 found.deadline = 0
-            self._cards = CardKeeper(found)
+            self._cards = CardKeeper(found, self.host.settings.address_dir)
         except OSError as error:
             self._failure = f"this kernel keeps no lease for us: {error.strerror or error}"
 
@@ -156,6 +157,7 @@ class LeaseHolder:
         # A voter has no manager that could ask, and the others have leases only once it has told them how it waits.
         voter = self.host.facts.local.only_ring
         ring.wanted = voter or bool(node.cmap.number_of(WANTED))
+        ring.alone = bool(node.cmap.number_of(ALONE))
         unfit = "this node only votes" if voter else unsuited(config.votes, len(config.totem.members))
         if ring.wanted and not unfit and not self._failure and self._filter is None:
             self._open(Filter.make)

@@ -209,8 +209,8 @@ class LeaseLink:
         self._lost = lost
         self.again()
 
-    def want(self, wanted: bool) -> None:
-        self._ask(lambda ring: ring.want_lease(wanted))
+    def want(self, wanted: bool, alone: bool) -> None:
+        self._ask(lambda ring: ring.want_lease(wanted, alone))
 
     def fall_silent(self) -> None:
         self._ask(lambda ring: ring.fall_silent())

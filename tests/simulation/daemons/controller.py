@@ -55,7 +55,7 @@ class ControllerProcess(Process):
                 (fx.AttrdUpdate, fx.AttrdClearFailures, fx.AttrdPurge, fx.AttrdRefresh), self._attributes.do
             ),
             fx.RequestFencing: self.fencer.fence,
-            fx.WantLease: lambda asked: self.leases.want(asked.wanted),
+            fx.WantLease: lambda asked: self.leases.want(asked.wanted, asked.alone),
             fx.FallSilent: lambda _asked: self.leases.fall_silent(),
             fx.OpenIpc: nothing,
         }

@@ -68,9 +68,9 @@ class RingProcess(Process):
 
     # -- the lease -------------------------------------------------------------------------------------------
 
-    def want_lease(self, wanted: bool) -> None:
-        """The controller says whether the cluster has a use for leases."""
-        self._lease.wanted = wanted
+    def want_lease(self, wanted: bool, alone: bool) -> None:
+        """The controller says whether the cluster has a use for leases, and whether it goes on without quorum."""
+        self._lease.wanted, self._lease.alone = wanted, alone
 
     def fall_silent(self) -> None:
         """The controller has heard that its own node was fenced."""

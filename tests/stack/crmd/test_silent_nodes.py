@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from copy import deepcopy
 
 import pytest
 from lxml import etree
@@ -11,6 +12,7 @@ from hashell.model.operation import Operation
 from hashell.stack.crmd.clearance import HELD, MUTED
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.join import TAKES_ORDERS
+from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 
@@ -281,6 +283,39 @@ def test_a_node_that_comes_back_after_the_end_of_leases_still_puts_down_what_was
     world.run(30)
     assert world.holders("web") == world.holders("ip") == [host]
     assert "ip_stop_0" not in world.hosts[host].operations and "web_stop_0" not in world.hosts[host].operations
+
+
+def test_a_node_that_comes_back_puts_down_what_the_lease_has_come_to_cover_meanwhile() -> None:
+    """Its own CIB still says that the service waits for the device."""
+    meta = """<resources><group id="site"><meta_attributes id="s"><nvpair id="s1" name="fencing-lease" value="{}"/>
+      </meta_attributes></group></resources>"""
+    world = SlowDevice()
+    world.configure("resources", meta.format("no"))
+    world.run(5)
+    its_own = deepcopy(world.cib)
+    world.freeze(2)
+    world.tell(2)
+    world.run(2)
+    assert world.holders("web") == [2]
+    world.configure("resources", meta.format("yes"))
+    world.run_until(lambda: len(world.holders("web")) == 2, 5)
+    (host,) = set(world.holders("web")) - {2}
+    apply = world._apply
+
+    def at_first_from_its_own(node_id: int, asked: AskCib, text: bytes | None) -> None:
+        newest = world.cib
+        if (node_id, asked.op, asked.section) == (2, "cib_query", None):
+            world._apply, world.cib = apply, its_own  # type: ignore[method-assign]
+        apply(node_id, asked, text)
+        if world.cib is its_own:
+            world.cib = newest
+
+    world.thaw()
+    world.at(0.0016, lambda: world.tell(mute=2))
+    world._apply = at_first_from_its_own  # type: ignore[method-assign]
+    world.run(30)
+    assert world.holders("web") == world.holders("ip") == [host]
+    assert not {"ip_stop_0", "web_stop_0"} & {*world.hosts[host].operations}
 
 
 def test_a_controller_that_is_started_anew_leaves_the_service_alone() -> None:

@@ -26,6 +26,7 @@ from hashell.stack.lease.register import LeaseGuard
 from tests.stack.lease.frames import FLOATING, FLOATING6, FRAMES, STATE, ipv4, marked, state_frame
 
 FAR = 10**12
+NOTES = Path("/nonexistent")  #: nothing is started here
 
 
 def now() -> int:
@@ -97,7 +98,7 @@ def race(found: Filter) -> None:
 def stop(found: Filter) -> None:
     """Stop both addresses as the executor does. A socket goes on speaking from one, and another machine that has the
     other now is heard through this one, which routes its packets."""
-    guard = LeaseGuard()
+    guard = LeaseGuard(NOTES)
     found.deadline = now() + FAR
     with socket.socket(socket.AF_INET6, socket.SOCK_DGRAM) as out:
         out.bind((FLOATING6, 0))
@@ -114,7 +115,7 @@ def balance(found: Filter) -> None:
     """Stop an address whose agent leaves it on the loopback card; prints whether the filter knows it still."""
     for words in (f"add {FLOATING}/32 dev lo", f"del {FLOATING}/24 dev wire0"):
         subprocess.run(["ip", "addr", *words.split()], check=True)
-    LeaseGuard().uncover(FLOATING)
+    LeaseGuard(NOTES).uncover(FLOATING)
     print(json.dumps(found.knows(FLOATING)))
 
 
@@ -135,7 +136,7 @@ async def _make_again(found: Filter) -> None:
 
 async def _keep(found: Filter) -> None:
     """Take the filter's names, a card and the queue of a card away from it, while its keeper looks after it."""
-    keeper = CardKeeper(found)
+    keeper = CardKeeper(found, NOTES)
     await _until(lambda: not keeper.failure)
     subprocess.run(["umount", HOME], check=True)
     send_all("without names")

@@ -5,12 +5,14 @@ from __future__ import annotations
 import asyncio
 import errno
 from collections.abc import Callable
+from pathlib import Path
 
 import pytest
 
 from hashell.stack.lease import keeper
 from hashell.stack.lease.cards import Card
 from hashell.stack.lease.keeper import CardKeeper
+from hashell.stack.lease.register import LeaseGuard
 
 
 class Covered:
@@ -19,6 +21,7 @@ class Covered:
     def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
         self.done = asyncio.Event()
+        self.started: list[str] = []
 
     needs_queues = False
 
@@ -27,6 +30,12 @@ class Covered:
 
     def hidden(self) -> list[str]:
         return []
+
+    def knows(self, address: str) -> bool:
+        return address in self.started
+
+    def put_address(self, address: str) -> None:
+        self.started.append(address)
 
     def cover_cards(self, cards: list[Card]) -> None:
         self._loop.call_soon_threadsafe(self.done.set)
@@ -46,9 +55,25 @@ async def test_what_fails_at_the_beginning_is_tried_again(first: str, monkeypatc
     monkeypatch.setattr(keeper, first, fail_twice)
     monkeypatch.setattr(keeper, "AGAIN", 0)
     covered = Covered()
-    cards = CardKeeper(covered)  # type: ignore[arg-type]
+    cards = CardKeeper(covered, Path("/nonexistent"))  # type: ignore[arg-type]
     assert cards.failure
     await covered.done.wait()
     await cards.close()
     assert failures[1:3] == ["a card cannot have the filter: no room"] * 2
     assert cards.failure == ""
+
+
+async def test_what_was_started_before_the_filter_comes_under_it_before_there_is_a_lease(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hashell.stack.lease.register.own_folder", lambda: tmp_path / "no filter")
+    guard = LeaseGuard(tmp_path / "notes")
+    for address in ("192.0.2.1", "192.0.2.2"):
+        guard.cover(address, "", 0)
+    guard.found("2001:db8::1", "")
+    guard.uncover("192.0.2.2")
+    covered = Covered()
+    cards = CardKeeper(covered, tmp_path / "notes")  # type: ignore[arg-type]
+    await covered.done.wait()
+    assert covered.started == ["192.0.2.1", "2001:db8::1"]
+    await cards.close()

@@ -18,7 +18,7 @@ log = logging.getLogger(__name__)
 
 #: Without it a ring gives no leases: whoever manages the cluster may know nothing of them.
 _WANTED = "lease.wanted"
-_FENCED = "lease.fenced"
+_ALONE, _FENCED = "lease.alone", "lease.fenced"
 _STATE, _SILENT = "runtime.lease.state", "runtime.lease.silent."
 _CHANGES = TRACK_ADD | TRACK_MODIFY | TRACK_DELETE
 #: Seconds for one reading. Without an answer nobody is silent, and everything waits for the device.
@@ -36,6 +36,7 @@ class LeaseConnection:
         self._tasks = BackgroundTasks(vital=True)
         self._lost: tuple[int, ...] = ()
         self._wanted: bool | None = None  #: unknown until the options were read: what the ring was told before holds
+        self._alone = False
         self._told = False  #: the ring knows what is wanted
         self._stale = self._reading = False
         self._next: asyncio.TimerHandle | None = None
@@ -47,10 +48,10 @@ class LeaseConnection:
         self._lost = tuple(lost)
         self._again()
 
-    def want(self, wanted: bool) -> None:
-        """Does the cluster have a use for leases?"""
-        if wanted != self._wanted:
-            self._wanted, self._told = wanted, False
+    def want(self, wanted: bool, *, alone: bool = False) -> None:
+        """Does the cluster have a use for leases, and does it go on without quorum?"""
+        if (wanted, alone) != (self._wanted, self._alone):
+            self._wanted, self._alone, self._told = wanted, alone, False
             self._again()
 
     def fall_silent(self) -> None:
@@ -89,6 +90,7 @@ class LeaseConnection:
                     state = str(await cmap.get(_STATE) or "")
                     if state and self._wanted is not None and not self._told:
                         self._told = True
+                        await cmap.set(_ALONE, CmapType.U8, int(self._alone))
                         await cmap.set(_WANTED, CmapType.U8, int(self._wanted))
                     lost = self._lost if state else ()
                     silent = frozenset({node for node in lost if await cmap.get(f"{_SILENT}{node}") == 1})

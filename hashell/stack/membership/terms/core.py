@@ -60,6 +60,7 @@ class RingLease:
         self.perform = perform
         self.pid = pid
         self.wanted = False  #: does this node's manager want leases? If none does, nothing is said of them
+        self.alone = False  #: does it go on without quorum?
         self.refusal = ""  #: why this node is to have none all the same, as far as the ring does not know it
         self.late = 0.0
         self.addresses: tuple[str, ...] = ()
@@ -130,8 +131,9 @@ class RingLease:
         if not self.wanted:
             lease.obstacle = "fencing is off, something is in maintenance, or an option is against it"
         # Twice, for the votes of a changed configuration are counted a moment after its nodes.
-        before, self._overruled = self._overruled, lease.overrules(quorate=self.node.quorate and self._is_ready())
-        if self._overruled:
+        goes_on = (self.node.quorate or self.alone) and self._is_ready()
+        before, self._overruled = self._overruled, lease.overrules(quorate=goes_on)
+        if self._overruled and self.node.quorate:
             lease.obstacle = "the ring has quorum without a majority of the nodes"
         if self._overruled and before and lease.closed:
             lease.overrule()

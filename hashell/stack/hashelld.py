@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import ipaddress
 import json
 import logging
 import os
@@ -103,6 +104,12 @@ def build_parser() -> argparse.ArgumentParser:
         help="when hashell is not to run here any more: no longer keep the cluster's addresses silent, and end",
     )
     parts.add_argument(
+        "--forget",
+        type=ipaddress.ip_address,
+        metavar="ADDRESS",
+        help="an address that no resource has any more stays on this machine: never keep it silent again, and end",
+    )
+    parts.add_argument(
         "--remote",
         action="store_true",
         help="run a remote node, which the cluster uses and is not a member of it (as hashell-remoted does)",
@@ -158,6 +165,19 @@ def release_addresses(settings: NodeSettings) -> None:
     if here:
         text = "still on a card, and another machine may have them by now; take them away first (ip address delete)"
         raise HashellError(StaySilent(reason=f"{', '.join(here)} {'is' if len(here) == 1 else 'are'} {text}"))
+
+
+def forget_address(settings: NodeSettings, address: str) -> None:
+    """Take an address from under the lease, unless a resource has it: that may start elsewhere. Raises HashellError."""
+    from hashell.stack.lease.forgetting import forget, is_configured
+
+    try:
+        if is_configured(address, settings.cib_dir / "cib.xml"):
+            reason = f"a resource has {address}, which another machine may answer for; delete that resource first"
+            raise HashellError(StaySilent(reason=reason))
+        forget(address, settings.address_dir)
+    except OSError as error:
+        raise HashellError(StaySilent(reason=error.strerror or str(error))) from None
 
 
 def load_daemons(specs: tuple[DaemonSpec, ...]) -> None:
@@ -329,6 +349,9 @@ def main(argv: list[str] | None = None) -> int:
         settings = load_settings(arguments)
         if arguments.release:
             release_addresses(settings)
+            return ExitCode.OK
+        if arguments.forget:
+            forget_address(settings, str(arguments.forget))
             return ExitCode.OK
         with_corosync = uses_corosync(settings, arguments)
         only_ring = arguments.only_ring or (not with_corosync and only_votes(settings))

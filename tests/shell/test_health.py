@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
 from hashell.client.hosts import Host
@@ -22,6 +24,14 @@ def test_the_option_that_ended_the_leases_is_named(hashell: Hashell, monkeypatch
     assert str(found[-1]).startswith("note    ") and found[-1].what.endswith(
         "until it is fenced: fencing-lease=no; `configure property fencing-lease=auto` changes that"
     )
+
+
+def test_an_address_that_stays_silent_is_named_also_without_a_lease(
+    monkeypatch: pytest.MonkeyPatch, cib_file: Path
+) -> None:
+    monkeypatch.setattr("hashell.shell.lease.ring_lease", lambda session: LeaseView("none", stale=("192.0.2.7",)))
+    told = str(health._lease(Session())[0])
+    assert told.startswith("PROBLEM 192.0.2.7 is silent here") and "`hashelld --forget 192.0.2.7`" in told
 
 
 def test_a_node_without_a_device_is_a_problem_though_others_have_one(hashell: Hashell) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import time
+from contextlib import suppress
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.nodeattributes import end_transient
@@ -170,6 +171,10 @@ def clearstate(session: Session, words: list[str]) -> None:
         session.confirm(f"{unknown}. {asked}" if unknown else asked)
     session.run(session.cluster().confirm_fenced(name, lambda: state_of(session.cluster(), name)))
     session.note(f"{name} is taken as down")
+    with suppress(HashellError):
+        if any(event.state == "pending" for event in session.run(session.cluster().fencing_history(name))):
+            message = f"the fencing that was asked for before goes on: its device may still switch {name} off and on"
+            session.tell(Warned(message=message, hint=f"wait for its end in `history node {name}` before you start it"))
 
 
 def delete(session: Session, words: list[str]) -> None:

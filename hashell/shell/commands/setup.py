@@ -133,6 +133,10 @@ def join(session: Session, words: list[str]) -> ExitCode:
             hint = f"`cluster remove {this_machine()}` on another node, then join it again"
             raise failed(f"{this_machine()} is a full node of cluster {found.text.cluster}, and no mere voter", hint)
         session.note(f"{this_machine()} is a node of cluster {found.text.cluster} already")
+        if found.voter and not options.voter:
+            session.note(
+                f"it only votes; to run resources: `cluster remove {this_machine()}` elsewhere, then join again"
+            )
         return ExitCode.OK if found.voter else joining.settle(session.tell, running)
     if not options.quiet:
         for line in joining.plan(running, options, found).lines():

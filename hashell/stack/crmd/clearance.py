@@ -13,14 +13,14 @@ A controller that was started anew meanwhile remembers nothing. It joins, and fi
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 
 from lxml import etree
 
 from hashell.model.agentcodes import OcfCode
 from hashell.model.coverage import covered
-from hashell.model.coverage.agents import Trait, trait_named
+from hashell.model.coverage.agents import NAMESPACE, Trait, trait_named
 from hashell.model.coverage.takeover import taken_from
 from hashell.model.operation import Operation
 from hashell.ra.agent import AgentId
@@ -109,7 +109,7 @@ class Clearance:
                     self._found[done.resource] = done
                     self.lrm.put_down(resource, self.lrm.state.running[token])
                     return
-                if _is_address(resource.agent):
+                if _is_address(resource.agent, self.lrm.state.running[token].parameters):
                     done.result = replace(done.result, rc=OcfCode.UNKNOWN_ERROR, reason=_SILENT)
         self.lrm.result(done)
         if done.action == "stop" and (probe := self._found.pop(done.resource, None)) is not None:
@@ -127,7 +127,7 @@ class Clearance:
         # Something may still be stopping since an earlier absence, and comes first: it is not stopped twice.
         self._waiting = list(dict.fromkeys([*self._waiting[:1], *mute, *self._waiting]))
         for resource in self.lrm.state.resources.values():
-            if resource.id in active and resource.id not in taken and _is_address(resource.agent):
+            if resource.id in active and resource.id not in taken and _is_address(resource.agent, resource.parameters):
                 self.lrm.call_failed(resource, _SILENT)
         if rc:
             self.ctx.log("error", f"what the lease covers could not be read (error {rc}): nothing is put down")
@@ -187,6 +187,7 @@ class Clearance:
             self.joiner.begin()
 
 
-def _is_address(agent: AgentId) -> bool:
+def _is_address(agent: AgentId, parameters: Mapping[str, str] | None) -> bool:
     """Is it one whose addresses a lease silences?"""
-    return trait_named(agent.klass, agent.provider, agent.type) is Trait.ADDRESS
+    elsewhere = parameters is not None and parameters.get(NAMESPACE)
+    return not elsewhere and trait_named(agent.klass, agent.provider, agent.type) is Trait.ADDRESS

@@ -37,7 +37,9 @@ def unsuited(votes: VoteConfig | None, nodes: int) -> str:
     if votes is None:
         return "the ring has no quorum provider"
     if nodes < _FEWEST:
-        return f"a lease needs {_FEWEST} nodes, and `cluster join --voter` makes any small machine the third"
+        return (
+            f"a lease needs {_FEWEST} nodes, and `cluster join -c NODE --voter` on a small machine makes it the third"
+        )
     for name in ("two_node", "auto_tie_breaker", "last_man_standing", "allow_downscale"):
         if getattr(votes, name):
             return f"with {name}, half of the nodes or fewer may have quorum"
@@ -211,6 +213,7 @@ class LeaseHolder:
 
         def tell() -> None:
             cmap.put_text(f"{KEYS}reason", reason)
+            cmap.put_text(f"{KEYS}stale", " ".join(self._stale))
             cmap.put_number(f"{KEYS}ms", CmapType.U32, round(lease.length() * 1000))
             cmap.put_text(f"{KEYS}state", state)
 

@@ -314,7 +314,7 @@ def _fencing(board: Board) -> Iterator[Problem]:
             what, condition = f"{what}, {'as' if board.have_quorum else 'and'} no fencing device is for it", ""
         remedy, advice = f"node clearstate {name}", f"; {condition}make sure that it is off, then {{}}"
         if name not in unclean:  # nobody doubts its state, so there is none to clear
-            remedy, advice = f"why {name}", "; its device may still switch it off and on: {} tells more"
+            remedy, advice = f"history node {name}", "; its device may still switch it off and on: {} shows why"
         if not (board.have_quorum and board.dc):  # the others may be well, and have gone on without this one
             remedy, advice = "corosync status", _RING
         if board.no_device and board.have_quorum:  # then nothing starts elsewhere, even if somebody says that it is off

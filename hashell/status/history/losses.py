@@ -194,6 +194,7 @@ def losses(lines: list[LogLine], names: Names) -> Iterator[Loss]:
     """What happened at each loss that lines in order of time tell of, the last one first."""
     rings = sorted(_rings(lines), key=lambda ring: ring.when)
     rings = [ring for ring in rings if not any(_cut_off(ring, other, names) for other in rings)]
+    rings = [ring for ring in rings if not _was_away(ring, lines)]
     while rings:
         outage = [rings.pop()]
         while rings and not _is_over(lines, rings[-1], outage[0], names):
@@ -255,6 +256,17 @@ def _cut_off(ring: _Ring, other: _Ring, names: Names) -> bool:
     """A node that was cut off has lost all the others, in its own eyes. They are more, and have lost it."""
     together = abs(ring.when - other.when) < _FORMING and len(other.formed) > len(ring.formed)
     return together and set(ring.formed) <= set(names.of_ids(other.ids))
+
+
+def _was_away(ring: _Ring, lines: list[LogLine]) -> bool:
+    """The same without the logs of the others: several went at once, took the quorum along, and came back at once."""
+    lost, quorate = set(ring.ids.split()), True
+    for line in lines if len(lost) > 1 else ():
+        if line.when >= ring.formed.get(line.node, math.inf):
+            if back := _BACK.search(line.text):
+                return not quorate and lost <= set(back["about"].split())
+            quorate = quorate and not ((said := _QUORUM.search(line.text)) and said[1] == "lost")
+    return False
 
 
 def _rings(lines: list[LogLine]) -> list[_Ring]:

@@ -71,7 +71,8 @@ def _headline(loss: Loss, up: Sequence[Step]) -> str:
         unknown = f", as far as is known without the logs of {', '.join(loss.unheard)}" if loss.unheard else ""
         return f"{lost} on {_moment(loss)}{sure}; nothing was started elsewhere{unknown}"
     what = f"{names[0]} was down for" if len(names) == 1 else f"{len(names)} services were down for up to"
-    return f"{what} {max(map(loss.away, names)):.2f} s on {_moment(loss)}: {lost}{sure}"
+    less = f"; less if it ran on {' or '.join(loss.unheard)} meanwhile, whose log is missing" if loss.unheard else ""
+    return f"{what} {max(map(loss.away, names)):.2f} s on {_moment(loss)}: {lost}{sure}{less}"
 
 
 def _lines(loss: Loss, resources: Collection[str]) -> list[str]:

@@ -49,6 +49,7 @@ class LeaseView:
     silent: frozenset[int] = frozenset()  #: the ids of lost nodes whose leases are over
     spare: bool = True  #: the others have quorum when one more node is lost, or need none
     doubles: tuple[tuple[int, str], ...] = ()  #: node ids, each with an address there that another node has, too
+    stale: tuple[str, ...] = ()  #: addresses on this node's cards that are silent until they are started anew
 
     @property
     def held(self) -> bool:
@@ -126,7 +127,8 @@ async def read_lease(settings: NodeSettings) -> LeaseView | None:
         for address in str(value).split()
     ]
     reason = str(found.get(_REASON) or "")
-    return LeaseView(str(found[_STATE]), reason, seconds=seconds, silent=silent, doubles=tuple(doubles))
+    stale = tuple(str(found.get(f"{_KEYS}stale") or "").split())
+    return LeaseView(str(found[_STATE]), reason, seconds=seconds, silent=silent, doubles=tuple(doubles), stale=stale)
 
 
 async def lease_of(source: Source | None) -> LeaseView | None:

@@ -344,6 +344,17 @@ def test_a_node_that_comes_back_unfenced_puts_down_what_was_taken_over() -> None
     assert "ip_stop_0" not in before and world.operations("ip").count("ip_stop_0") == 1
 
 
+def test_an_address_in_another_namespace_was_not_silent_and_goes_on() -> None:
+    world = SlowDevice()
+    world.hosts[2].core.clearance.lrm.state.resources["door"].parameters = {"network_namespace": "far"}
+    world.freeze(2)
+    world.tell(2)
+    world.run(2)
+    world.thaw()
+    world.run(30)
+    assert world.holders("door") == [2] and world.operations("door").count("door_start_0") == 1
+
+
 def test_the_others_go_on_while_a_node_that_is_back_still_stops_something() -> None:
     world = SlowDevice()
     world.freeze(2)

@@ -40,7 +40,7 @@ def test_problems_are_worst_first_and_say_who_waits() -> None:
     found = problems_of(board)
     assert found[0].what == "fencing of node2 is pending, asked for by crmd.1@node1; waiting: disk db"
     assert found[0].since == 1_700_000_090
-    assert found[0].remedy == "why node2", "it is not unclean, so there is no state to clear"
+    assert found[0].remedy == "history node node2", "it is not unclean, so there is no state to clear"
     assert [p.subject for p in found[1:3]] == ["db", "cli-prefer-db"]
     assert "the database is gone" in found[1].text
 

@@ -123,6 +123,20 @@ def test_a_node_that_was_cut_off_did_not_lose_the_others() -> None:
     assert [loss.nodes for loss in losses(lines(OURS + later), NAMES)] == [("node1",), ("node2",)]
 
 
+def test_nor_did_it_where_only_its_own_log_is_there() -> None:
+    """Its cable was out for a moment, and then the node is lost that has taken over."""
+    cut = """\
+2026-12-23 17:44:30,500 node1 membership[9] NOTICE: A new membership (1.4d) was formed. Members left: 2 3
+2026-12-23 17:44:30,501 node1 membership[9] NOTICE: Failed to receive the leave message. failed: 2 3
+2026-12-23 17:44:30,510 node1 crmd[5] WARNING: quorum lost
+2026-12-23 17:44:31,500 node1 membership[9] NOTICE: A new membership (1.51) was formed. Members joined: 2 3
+"""
+    own = [line for line in lines(cut + OURS.replace("node3 crmd", "node1 crmd")) if line.node == "node1"]
+    headline = drawn(only(own), "text").partition("\n")[0]
+    assert headline.startswith("web-ip was down for 0.48 s")
+    assert headline.endswith("; less if it ran on node3 meanwhile, whose log is missing")
+
+
 def test_a_node_that_is_lost_twice_has_its_first_silence_and_its_return() -> None:
     """Its cable was out for a moment, and then it was fenced."""
     twice = """\

@@ -73,6 +73,11 @@ class StaySilent(Diagnostic):
     says = "the floating addresses of this machine stay silent: {reason}"
 
 
+class NotForgotten(StaySilent):
+    address: str = ""
+    says = "{address} is not forgotten: {reason}"
+
+
 class _Parser(argparse.ArgumentParser):
     def error(self, message: str) -> NoReturn:
         self.exit(ExitCode.USAGE, f"hashelld: error: {message} (`hashelld --help` lists the options)\n")
@@ -105,7 +110,7 @@ def build_parser() -> argparse.ArgumentParser:
     )
     parts.add_argument(
         "--forget",
-        type=ipaddress.ip_address,
+        type=ipaddress.ip_interface,
         metavar="ADDRESS",
         help="an address that no resource has any more stays on this machine: never keep it silent again, and end",
     )
@@ -168,16 +173,17 @@ def release_addresses(settings: NodeSettings) -> None:
 
 
 def forget_address(settings: NodeSettings, address: str) -> None:
-    """Take an address from under the lease, unless a resource has it: that may start elsewhere. Raises HashellError."""
-    from hashell.stack.lease.forgetting import forget, is_configured
+    """Take an address from under the lease, and say so. Raises HashellError."""
+    from hashell.stack.lease.forgetting import Kept, forget
 
     try:
-        if is_configured(address, settings.cib_dir / "cib.xml"):
-            reason = f"a resource has {address}, which another machine may answer for; delete that resource first"
-            raise HashellError(StaySilent(reason=reason))
-        forget(address, settings.address_dir)
+        forget(address, settings.cib_dir / "cib.xml", settings.address_dir)
+    except Kept as refusal:
+        raise HashellError(NotForgotten(address=address, reason=str(refusal))) from None
     except OSError as error:
-        raise HashellError(StaySilent(reason=error.strerror or str(error))) from None
+        reason = f"{error.strerror or error}; this needs root"
+        raise HashellError(NotForgotten(address=address, reason=reason)) from None
+    print(f"hashelld: {address} is an address like any other now")
 
 
 def load_daemons(specs: tuple[DaemonSpec, ...]) -> None:
@@ -351,7 +357,7 @@ def main(argv: list[str] | None = None) -> int:
             release_addresses(settings)
             return ExitCode.OK
         if arguments.forget:
-            forget_address(settings, str(arguments.forget))
+            forget_address(settings, str(arguments.forget.ip))
             return ExitCode.OK
         with_corosync = uses_corosync(settings, arguments)
         only_ring = arguments.only_ring or (not with_corosync and only_votes(settings))

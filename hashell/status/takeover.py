@@ -60,7 +60,7 @@ class Takeover:
             more = f" and the start of {' '.join(self.untimed)}" if self.untimed else ""
             return f"is without service for about {seconds:.1f} s{more} when its node is lost (lease)"
         if self.obstacle is None:
-            helps = f"`{lease.remedy()}` changes that" if lease.remedy() else ""
+            helps = lease.advice().format(f"`{lease.remedy()}`") if lease.remedy() else ""
             what = "this node is mute" if lease.state == "muted" else "nodes have no lease"
             reasons = [f"because {what}: {lease.reason}", helps]
         else:

@@ -32,6 +32,8 @@ def test_an_address_that_stays_silent_is_named_also_without_a_lease(
     monkeypatch.setattr("hashell.shell.lease.ring_lease", lambda session: LeaseView("none", stale=("192.0.2.7",)))
     told = str(health._lease(Session())[0])
     assert told.startswith("PROBLEM 192.0.2.7 is silent here") and "`hashelld --forget 192.0.2.7`" in told
+    monkeypatch.setattr("hashell.shell.lease.ring_lease", lambda session: LeaseView("muted", stale=("192.0.2.7",)))
+    assert [str(one) for one in health._lease(Session())] == [told], "its other addresses are well: no restart"
 
 
 def test_a_node_without_a_device_is_a_problem_though_others_have_one(hashell: Hashell) -> None:

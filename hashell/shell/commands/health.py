@@ -184,12 +184,13 @@ def _lease(session: Session) -> list[Finding]:
     names = {node.get("id"): node.get("uname") for node in root.iterfind("configuration/nodes/node")}
     twice = "{} has {}, too, which the cluster has elsewhere: somebody has put it there; take it off with ip addr del"
     found = [Finding(twice.format(names.get(str(node), f"node {node}"), each), False) for node, each in lease.doubles]
-    ways = "if no resource has it any more, take it off with ip addr del, or keep it with `hashelld --forget {0}`"
-    found += [
-        Finding(f"{{0}} is silent here until it is started anew; {ways}".format(one), False) for one in lease.stale
-    ]
+    silent = (
+        "{0} is silent here until its resource is started anew, as by `resource restart`; if no resource has it any "
+        "more, take it off with ip addr del, or keep it with `hashelld --forget {0}`"
+    )
+    found += [Finding(silent.format(address), False) for address in lease.stale]
     if lease.state == "muted":
-        return [*found, Finding(f"{lease.text()}; `{lease.remedy()}` here starts the resources anew", False)]
+        return found if lease.stale else [*found, Finding(f"{lease.text()}; `{lease.remedy()}` here ends it", False)]
     helps = f"; `{lease.remedy()}` changes that" if lease.remedy() else ""
     return [*found, Finding(f"{lease.text()}{helps}", True if lease.held else None)]
 

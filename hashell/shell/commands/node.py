@@ -174,7 +174,8 @@ def clearstate(session: Session, words: list[str]) -> None:
     with suppress(HashellError):
         if any(event.state == "pending" for event in session.run(session.cluster().fencing_history(name))):
             message = f"the fencing that was asked for before goes on: its device may still switch {name} off and on"
-            session.tell(Warned(message=message, hint=f"wait for its end in `history node {name}` before you start it"))
+            hint = "leave it off for as long as that may take: stonith-timeout, a minute unless it is set"
+            session.tell(Warned(message=message, hint=hint))
 
 
 def delete(session: Session, words: list[str]) -> None:

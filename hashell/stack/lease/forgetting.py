@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from contextlib import closing, suppress
 from pathlib import Path
 
@@ -10,24 +11,41 @@ from lxml import etree
 from hashell.model.coverage.agents import ADDRESSES
 from hashell.stack.lease.filter import Filter, key_of, own_folder
 
+_INSTANCES = 1024  #: of a clone whose instances have one address after the other, at most
 
-def is_configured(address: str, cib: Path) -> bool:
-    """Whether a saved CIB has a parameter that names this floating address, however it is written. Raises OSError."""
+
+class Kept(Exception):
+    """The address stays under the filter; the text says why, and what helps."""
+
+
+def forget(address: str, cib: Path, notes: Path) -> None:
+    """From now on it speaks like any other, unless the cluster may have it elsewhere. Raises Kept and OSError."""
+    if _is_configured(address, cib):
+        raise Kept("a resource has it, and another machine may answer for it; delete that resource first")
+    note, found = notes / address, Filter.find(own_folder())
+    known = note.exists()
+    if found is not None:
+        with closing(found):
+            if found.deadline <= time.clock_gettime_ns(time.CLOCK_BOOTTIME):
+                raise Kept("this node is without the others, who may have it by now; bring it back to them first")
+            if found.knows(address):
+                known = True
+                found.drop_address(address)
+    if not known:
+        raise Kept("the cluster has not started it on this machine; `hashell cluster health` names the silent ones")
+    note.unlink(missing_ok=True)
+
+
+def _is_configured(address: str, cib: Path) -> bool:
+    """Whether a saved CIB has a parameter that names it, however that is written. Raises Kept and OSError."""
     try:
-        pairs = etree.parse(cib).iterfind("configuration/resources//nvpair") if cib.exists() else ()
-    except etree.XMLSyntaxError:
-        return True
-    for pair in pairs:
+        pairs = etree.fromstring(cib.read_bytes()).findall("configuration/resources//nvpair")
+    except (FileNotFoundError, etree.XMLSyntaxError):
+        raise Kept(f"{cib} does not tell whether a resource has it; start the node first") from None
+    for pair in (pair for pair in pairs if pair.get("name") in ADDRESSES.values()):
+        counted = pair.find("../nvpair[@name='unique_clone_address']") is not None
         with suppress(ValueError):
-            if pair.get("name") in ADDRESSES.values() and key_of(pair.get("value", "")) == key_of(address):
+            behind = int.from_bytes(key_of(address)) - int.from_bytes(key_of(pair.get("value", "")))
+            if 0 <= behind < (_INSTANCES if counted else 1):
                 return True
     return False
-
-
-def forget(address: str, notes: Path) -> None:
-    """This address is no floating one any more, and speaks like any other. Raises OSError."""
-    (notes / address).unlink(missing_ok=True)
-    if (found := Filter.find(own_folder())) is not None:
-        with closing(found):
-            if found.knows(address):
-                found.drop_address(address)

@@ -513,7 +513,7 @@ def _lease(board: Board) -> Iterator[Problem]:
     if lease is None:
         return
     if remedy := lease.remedy():
-        yield Problem(lease.text(), remedy, "; {} changes that", grave=lease.state == "muted")
+        yield Problem(lease.text(), remedy, f"; {lease.advice()}", grave=lease.state == "muted")
     else:
         yield Problem(lease.text(), "configure property fencing-lease=no", "; {} does without leases", grave=False)
 

@@ -65,7 +65,8 @@ class Step:
 class Loss:
     """Nodes that went without a goodbye, one shortly after the other.
 
-    `when` is epoch seconds, at the first's last sign. `unheard` are nodes that stayed, and whose logs nobody has.
+    `when` is epoch seconds, at the first's last sign. `unheard` are nodes that stayed or came back meanwhile, and
+    whose logs nobody has.
     """
 
     nodes: tuple[str, ...]
@@ -300,7 +301,8 @@ def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
     for node, lost in gone.items():
         steps += _came_back(lines, moments, (node, lost, rest), begin, steps, names)
     steps.sort(key=lambda step: step.after)
-    heard_of = {line.node for line in lines} | set(gone)
+    back = {name for step in steps[:-1] if step.event is Event.BACK for name in step.about.split(JOINT)}
+    heard_of = {line.node for line in lines} | set(gone).difference(back)  # who came back may have run something
     unheard = tuple(name for name in names.nodes.values() if name not in heard_of)
     return Loss(tuple(gone), begin, tuple(steps), unheard)
 

@@ -72,14 +72,18 @@ class LeaseView:
     def remedy(self) -> str:
         """The command of the shell that ends a state without lease; "" when it is not one command."""
         if self.state == "muted":
-            return "cluster restart"
+            return "cluster health" if self.stale else "cluster restart"
         return self.command if self.state == "none" else ""
+
+    def advice(self) -> str:
+        """What the remedy does, with {} for it."""
+        return "{} tells what helps" if self.state == "muted" and self.stale else "{} changes that"
 
     def text(self) -> str:
         """In a sentence of its own."""
         why = f": {self.reason}" if self.reason else ""
         if self.state == "muted":
-            return f"this node is mute at its floating addresses{why}"
+            return f"this node is mute at {' '.join(self.stale) or 'its floating addresses'}{why}"
         if not self.held:
             return f"this node has no lease, so all its services wait until it is fenced{why}"
         if not self.spare:

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from hashell.settings import NodeSettings
 from hashell.stack import hashelld
 from hashell.stack.lease import leftover
+from hashell.stack.lease.filter import OPEN
 
 
 class Left:
@@ -16,6 +18,7 @@ class Left:
 
     def __init__(self) -> None:
         self.fate = ""
+        self.deadline = OPEN
         self.dropped: list[str] = []
 
     def knows(self, address: str) -> bool:
@@ -49,16 +52,30 @@ def test_addresses_are_released_once_they_are_on_no_card(
     assert ("fd00::9 is still on a card" in capsys.readouterr().err) == bool(code)
 
 
-def test_an_address_is_forgotten_once_no_resource_has_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize(
+    ("address", "deadline", "refusal"),
+    [
+        ("10.0.0.7/24", OPEN, ""),
+        ("10.0.0.7", 0, "this node is without the others"),
+        ("fd00::9", OPEN, "a resource has it"),
+        ("10.0.0.32", OPEN, "a resource has it"),
+        ("10.0.0.8", OPEN, "the cluster has not started it on this machine"),
+    ],
+)
+def test_an_address_is_forgotten_only_if_nobody_else_may_have_it(
+    address: str, deadline: int, refusal: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: Any
+) -> None:
     left, settings = Left(), NodeSettings(state_dir=tmp_path, run_dir=tmp_path)
+    left.deadline = deadline
     monkeypatch.setattr(leftover.Filter, "find", lambda _folder: left)
     monkeypatch.setattr(hashelld, "load_settings", lambda _arguments: settings)
     for folder in (settings.cib_dir, settings.address_dir):
         folder.mkdir()
     (settings.address_dir / "10.0.0.7").touch()
-    pair = '<nvpair name="ip" value="FD00:0::9/64"/>'
-    (settings.cib_dir / "cib.xml").write_text(
-        f"<cib><configuration><resources>{pair}</resources></configuration></cib>"
-    )
-    assert [hashelld.main(["--forget", address]) for address in left.addresses()] == [0, 1]
-    assert left.dropped == ["10.0.0.7"] and not any(settings.address_dir.iterdir())
+    pairs = '<a><nvpair name="ip" value="FD00:0::9/64"/></a>'
+    pairs += '<a><nvpair name="ip" value="10.0.0.30"/><nvpair name="unique_clone_address" value="true"/></a>'
+    cib = f"<cib><configuration><resources>{pairs}</resources></configuration></cib>"
+    (settings.cib_dir / "cib.xml").write_text(cib)
+    assert hashelld.main(["--forget", address]) == bool(refusal) and refusal in capsys.readouterr().err
+    assert left.dropped == ([] if refusal else ["10.0.0.7"])
+    assert (settings.address_dir / "10.0.0.7").exists() == bool(refusal)

@@ -148,6 +148,7 @@ def test_a_node_that_is_lost_twice_has_its_first_silence_and_its_return() -> Non
     wanted = (Event.SILENT, Event.ORDERED, Event.BACK)
     events = [step.event for step in only(lines(OURS + twice)).steps if step.event in wanted]
     assert events == [*wanted, Event.SILENT, Event.BACK]
+    assert only(lines(OURS + twice)).unheard == ("node2",) and not only(lines(OURS)).unheard
 
 
 def test_fencing_that_fails_is_told_and_so_is_the_word_of_a_person() -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -137,4 +138,5 @@ async def test_a_commit_is_finished_by_the_next_node(tmp_path: Path, monkeypatch
             try:
                 await until(pilot, lambda: app.view.live.cib.find(".//primitive[@id='one']") is not None)
             finally:
-                os.kill(frozen, signal.SIGCONT)
+                with suppress(ProcessLookupError):  # on a slow machine its supervisor has given it up by now
+                    os.kill(frozen, signal.SIGCONT)

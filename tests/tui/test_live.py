@@ -138,7 +138,7 @@ async def test_a_monitor_outlives_its_node(tmp_path: Path) -> None:
         app = Monitor([watched_source(LiveSource(cluster.node_settings("node1")))])
         async with app.run_test(size=(120, 34)) as pilot:
             await until(pilot, lambda: "quorum yes" in header(app) and "nodes 3/3" in header(app))
-            before = {event.text for event in app.view.events() if "node1" not in event.text}  # which comes anew
+            before = [event.text for event in app.view.events() if "node1" not in event.text]  # which comes anew
             await cluster.kill_node("node1")
             await until(pilot, lambda: "as node node1 does not answer" in header(app) and "STALE" not in header(app))
             fencing = "fencing (reboot) of node1 succeeded"

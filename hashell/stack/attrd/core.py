@@ -71,11 +71,12 @@ class AttrdCore:
         self._lists_under_way = 0
         self._changed_meanwhile: dict[tuple[str, str], None] = {}
         self._messages = 0
-        self._handlers: dict[str, Callable[[AckClient, etree._Element], list[Effect]]] = {
+        self._handlers: dict[str, Callable[[AckClient, etree._Element, float], list[Effect]]] = {
             **dict.fromkeys(_UPDATES, self._client_update),
             "query": self._client_query,
-            "clear-failure": lambda ack, element: [ack, self._send(element)],
+            "clear-failure": lambda ack, element, _now: [ack, self._send(element)],
             "peer-remove": self._client_remove,
+            "refresh": lambda ack, element, now: [ack, *self._refresh(element, now)],
         }
 
     def know(self, known: Mapping[str, str]) -> None:
@@ -95,13 +96,11 @@ class AttrdCore:
     def client_request(self, client_id: str, request_id: int, element: etree._Element, now: float) -> list[Effect]:
         """One request of a local client; the element becomes ours."""
         task = element.get("task", "")
-        if task == "refresh":
-            return [AckClient(client_id, request_id, ExitCode.INDETERMINATE), *self._refresh(element, now)]
         handler = self._handlers.get(task)
         if handler is None:
             text = f"refused a request with the unknown task {quoted(task)}"
             return [LogLine("warning", text), AckClient(client_id, request_id, ExitCode.INVALID_PARAM)]
-        return handler(AckClient(client_id, request_id, ExitCode.INDETERMINATE), element)
+        return handler(AckClient(client_id, request_id, ExitCode.INDETERMINATE), element, now)
 
     def _refresh(self, element: etree._Element, now: float) -> list[Effect]:
         """Peers have no message for "write again", but whoever wins an election does: the original, too."""
@@ -110,7 +109,7 @@ class AttrdCore:
             return self._start_election(now)
         return self._write_all()
 
-    def _client_query(self, ack: AckClient, element: etree._Element) -> list[Effect]:
+    def _client_query(self, ack: AckClient, element: etree._Element, _now: float) -> list[Effect]:
         host = element.get("attr_host")
         host = self.node if host == "localhost" else host
         attribute = self.table.get(element.get("attr_name", ""))
@@ -122,7 +121,7 @@ class AttrdCore:
         self._waitlist.forget(client_id)
         return []
 
-    def _client_update(self, ack: AckClient, element: etree._Element) -> list[Effect]:
+    def _client_update(self, ack: AckClient, element: etree._Element, _now: float) -> list[Effect]:
         parts = list(element.iterchildren("op")) if len(element) else [element]
         updates: list[etree._Element] = []
         problems: list[Effect] = []
@@ -175,7 +174,7 @@ class AttrdCore:
             update.remove(child)
         return update
 
-    def _client_remove(self, ack: AckClient, element: etree._Element) -> list[Effect]:
+    def _client_remove(self, ack: AckClient, element: etree._Element, _now: float) -> list[Effect]:
         wanted = element.get("attr_host_id")
         if not element.get("attr_host") and wanted:
             host = next((name for name, ident in self.members.items() if ident == wanted), None)

@@ -100,6 +100,9 @@ def mark_started(cib: etree._Element, node_id: int, name: str, request: etree._E
             resources.append(known)
     last, failure = f"{op.resource}_last_0", f"{op.resource}_last_failure_0"
     starts = [entry for entry in known if entry.get("operation") == "start"]
+    if any(entry.get("id") == last and entry.get("operation") == "stop" for entry in known):
+        # A start that failed before that stop, for another order, says nothing of this one.
+        starts = [entry for entry in starts if entry.get("transition-key") == op.transition_key]
     begins = any(entry.get("op-status") == str(int(ExecStatus.PENDING)) for entry in starts)
     if starts and not begins:
         return

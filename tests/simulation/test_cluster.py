@@ -114,11 +114,6 @@ def test_a_lost_address_speaks_elsewhere_long_before_the_device_has_answered() -
     assert not any("reboot" in line for line in scenario.cluster.log)
 
 
-def test_a_start_by_standing_order_is_known_to_the_dc_though_an_older_one_has_failed_there() -> None:
-    """In this run the heir goes to standby before the CIB has heard of its start."""
-    run_seed(5439)
-
-
 def test_the_last_node_is_heard_once_it_is_told_to_go_on_without_quorum() -> None:
     scenario = ClusterScenario(6, rounds=0)
     scenario.run()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import zlib
 from collections import deque
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
@@ -22,6 +23,7 @@ class Order:
     node: str
     after: frozenset[int]
     action: etree._Element
+    version: str = ""  #: of the CIB for which it was made
 
     @property
     def resource(self) -> str:
@@ -29,9 +31,14 @@ class Order:
 
     @property
     def request(self) -> etree._Element:
-        """The request to the node's executor, under a transition key that is no transition's."""
+        """The request to the node's executor, under a transition key that is no transition's.
+
+        Nor is it that of an order for an earlier loss, whose record may still be there. The scheduler orders records by
+        the number of their transition, so that of the action tells them apart.
+        """
         request = etree.fromstring(etree.tostring(self.action))
-        request.set("transition-key", str(TransitionKey(self.id, 0, 0, STANDING)))
+        number = zlib.crc32(f"{self.version} {self.id}".encode()) >> 1
+        request.set("transition-key", str(TransitionKey(number, 0, 0, STANDING)))
         return request
 
 
@@ -82,8 +89,7 @@ class StandingOrders:
     def read(cls, root: etree._Element) -> StandingOrders:
         """What was received."""
         basis = Basis(root.get("version", ""), _numbers(root, "ring"), _numbers(root, "controllers"))
-        losses = root.iterchildren("loss")
-        return cls(basis, {integer_of(loss, "node"): Plan(_orders(loss), integer_of(loss, "until")) for loss in losses})
+        return cls(basis, {integer_of(loss, "node"): _plan(loss, basis.version) for loss in root.iterchildren("loss")})
 
 
 def is_over(until: int, epoch: float) -> bool:
@@ -91,12 +97,13 @@ def is_over(until: int, epoch: float) -> bool:
     return bool(until) and epoch >= until
 
 
-def _orders(loss: etree._Element) -> tuple[Order, ...]:
-    return tuple(
-        Order(integer_of(order, "id"), order.get("node", ""), _numbers(order, "after"), order[0])
+def _plan(loss: etree._Element, version: str) -> Plan:
+    orders = tuple(
+        Order(integer_of(order, "id"), order.get("node", ""), _numbers(order, "after"), order[0], version)
         for order in loss.iterchildren("order")
         if len(order)
     )
+    return Plan(orders, integer_of(loss, "until"))
 
 
 def _listed(numbers: Collection[int]) -> str:

@@ -99,10 +99,9 @@ def mark_started(cib: etree._Element, node_id: int, name: str, request: etree._E
         else:
             resources.append(known)
     last, failure = f"{op.resource}_last_0", f"{op.resource}_last_failure_0"
-    starts = [entry for entry in known if entry.get("operation") == "start"]
-    if any(entry.get("id") == last and entry.get("operation") == "stop" for entry in known):
-        # A start that failed before that stop, for another order, says nothing of this one.
-        starts = [entry for entry in starts if entry.get("transition-key") == op.transition_key]
+    # A start that has failed stays in the history when others follow; only its key tells whose it was.
+    told = (entry for entry in known if entry.get("id") == last or entry.get("transition-key") == op.transition_key)
+    starts = [entry for entry in told if entry.get("operation") == "start"]
     begins = any(entry.get("op-status") == str(int(ExecStatus.PENDING)) for entry in starts)
     if starts and not begins:
         return

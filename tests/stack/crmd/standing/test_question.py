@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import pytest
 from lxml import etree
 
+from hashell.stack.crmd.standing.orders import Basis, Order, Plan, StandingOrders
 from hashell.stack.crmd.standing.question import mark_started
 
 REQUEST = """<rsc_op id="3" operation="start" operation_key="web_start_0" on_node="n1" on_node_uuid="1"
@@ -25,3 +27,18 @@ def test_nor_when_the_node_itself_has_told_of_the_start() -> None:
     cib = etree.fromstring(CIB.replace('operation="stop"', 'operation="start" op-status="-1"'))
     mark_started(cib, 1, "n1", etree.fromstring(REQUEST))
     assert [entry.get("operation") for entry in cib.iter("lrm_rsc_op")] == ["start"]
+
+
+def _request(version: str) -> etree._Element:
+    """The same order, as it is heard for one version of the CIB or another."""
+    plan = Plan((Order(3, "n1", frozenset(), etree.fromstring(REQUEST)),))
+    sent = StandingOrders(Basis(version, frozenset(), frozenset()), {2: plan}).element()
+    return StandingOrders.read(sent).losses[2].orders[0].request
+
+
+@pytest.mark.parametrize(("failed_for", "told"), [("0.5.1", ["start"]), ("0.5.9", ["start", "stop"])])
+def test_a_start_that_has_failed_counts_only_if_it_was_that_of_this_order(failed_for: str, told: list[str]) -> None:
+    key = _request(failed_for).get("transition-key")
+    cib = etree.fromstring(CIB.replace('operation="monitor"', f'operation="start" transition-key="{key}"'))
+    mark_started(cib, 1, "n1", _request("0.5.9"))
+    assert [entry.get("operation") for entry in cib.iter("lrm_rsc_op")] == told

@@ -106,6 +106,10 @@ class AttributeTable:
         for attribute in self._attributes.values():
             attribute.values.pop(host.lower(), None)
 
+    def names_of(self, host: str) -> list[str]:
+        """The attributes of which a node has a value, or had one."""
+        return [attribute.name for attribute in self._attributes.values() if attribute.value(host)]
+
     def hosts(self) -> list[str]:
         """All nodes that have a value, in the order in which they were first heard of."""
         return list(dict.fromkeys(v.host for a in self._attributes.values() for v in a.values.values()))

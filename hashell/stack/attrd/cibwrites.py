@@ -7,11 +7,12 @@ from collections.abc import Mapping
 from lxml import etree
 
 from hashell.model.alerts import ATTRIBUTE, AlertEvent
-from hashell.model.document import CallOption
+from hashell.model.document import CallOption, Rc
 from hashell.model.ids import sanitize_id, sanitize_nvpair_id
 from hashell.model.nodekinds import NAMING, names_in
 from hashell.model.xmltext import literal
 from hashell.stack.attrd.attributes import Attribute, AttributeTable, Value
+from hashell.stack.attrd.resuming import leftovers_path
 from hashell.stack.effects import AskCib, Effect, TellAlerts
 from hashell.stack.wire.cib.messages import command, transaction
 
@@ -26,13 +27,17 @@ class CibWrites:
         self._last = 0
         self._unplaced: set[str] = set()  #: nodes of values that were not written, as the nodes had no id yet
         self._question = 0  #: the number of the question which remote nodes there are
+        self._sweeps = ""  #: the node whose leftovers are to be deleted
+        self._sweep = 0  #: the number of that deletion
+        self._spared: list[str] = []
 
-    def connected(self) -> None:
+    def connected(self) -> list[Effect]:
         """Writes that were under way are lost."""
         self._connected = True
         self._names.clear()
         for attribute in self._table:
             attribute.writing = 0
+        return self.sweep(self._sweeps) if self._sweeps else []
 
     def lost(self) -> None:
         self._connected = False
@@ -59,6 +64,23 @@ class CibWrites:
             part.set("cib_callid", str(self._last))
         write = AskCib(self._last, "cib_commit_transact", None, transaction(commands), 0, user=attribute.user)
         return [*asking, *changes(attribute), write]
+
+    def sweep(self, host: str) -> list[Effect]:
+        """Delete the values of our node of which the table knows nothing; any manager may, not only the writer."""
+        self._sweeps = host
+        if not self._connected:
+            return []
+        self._last += 1
+        self._sweep, self._spared = self._last, self._table.names_of(host)
+        path, options = leftovers_path(host, self._spared), CallOption.XPATH | CallOption.MULTIPLE
+        return [AskCib(self._last, "cib_delete", path, None, options)]
+
+    def swept_too_much(self, number: int, rc: int) -> bool:
+        """Whether this answers the deletion of leftovers, and the node got a new value that it may have met."""
+        if number != self._sweep or rc == Rc.ENOTCONN:
+            return False
+        host, self._sweeps = self._sweeps, ""
+        return self._table.names_of(host) != self._spared
 
     def _ask_for_remotes(self) -> list[Effect]:
         """Who is no member of the ring may be a remote node, and nobody has said so yet."""

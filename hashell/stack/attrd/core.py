@@ -41,7 +41,7 @@ from hashell.stack.attrd.waitlist import Waitlist
 from hashell.stack.effects import AckClient, CancelTimer, Effect, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.election.core import TIMER as ELECTION_TIMER
 from hashell.stack.election.core import Age, Election, ElectionOutcome, ElectionState, Outcome
-from hashell.stack.wire.attrd.messages import query_reply
+from hashell.stack.wire.attrd.messages import FEATURE_SET, query_reply
 
 _RETRY_SECONDS = 2.0
 _LONGEST_VALUE = 100_000  #: every node keeps it, and the CIB, which everybody reads as a whole
@@ -76,7 +76,7 @@ class AttrdCore:
             "query": self._client_query,
             "clear-failure": lambda ack, element, _now: [ack, self._send(element)],
             "peer-remove": self._client_remove,
-            "refresh": lambda ack, element, now: [ack, *self._refresh(element, now)],
+            "refresh": lambda ack, element, now: [ack, *self._refresh(now, wiped=element.get("attr_host") == node)],
         }
 
     def know(self, known: Mapping[str, str]) -> None:
@@ -102,12 +102,10 @@ class AttrdCore:
             return [LogLine("warning", text), AckClient(client_id, request_id, ExitCode.INVALID_PARAM)]
         return handler(AckClient(client_id, request_id, ExitCode.INDETERMINATE), element, now)
 
-    def _refresh(self, element: etree._Element, now: float) -> list[Effect]:
+    def _refresh(self, now: float, *, wiped: bool) -> list[Effect]:
         """Peers have no message for "write again", but whoever wins an election does: the original, too."""
-        wiped = element.get("attr_host") == self.node and self.table.stays(self.node)
-        if wiped and self.election.state not in (ElectionState.WON, ElectionState.IN_PROGRESS):
-            return self._start_election(now)
-        return self._write_all()
+        busy = self.election.state in (ElectionState.WON, ElectionState.IN_PROGRESS)
+        return self._start_election(now) if wiped and self.table.stays(self.node) and not busy else self._write_all()
 
     def _client_query(self, ack: AckClient, element: etree._Element, _now: float) -> list[Effect]:
         host = element.get("attr_host")
@@ -287,10 +285,13 @@ class AttrdCore:
         if task == "update-delay":
             return effects
         host = part.get("attr_host") or outer.get("attr_host")
+        if name == FEATURE_SET and host == self.node and attribute.text(host) is None:
+            attribute.entry(host)  # it has joined, so its CIB is the cluster's
+            effects += self._writes.sweep(host)
         changed = False
         for target in [host] if host else self.table.hosts():
             changed = self._store(attribute, target, part) or changed
-        return self._write_later(attribute, now) if changed else effects
+        return effects + (self._write_later(attribute, now) if changed else [])
 
     def _store(self, attribute: Attribute, host: str, part: etree._Element) -> bool:
         """Put a value into the table; True when it differs from what was there."""
@@ -439,8 +440,7 @@ class AttrdCore:
 
     def cib_connected(self, now: float) -> list[Effect]:
         """The writer writes everything."""
-        self._writes.connected()
-        return self._write_all() if self._is_writer() else []
+        return self._writes.connected() + (self._write_all() if self._is_writer() else [])
 
     def cib_lost(self, now: float) -> list[Effect]:
         self._writes.lost()
@@ -451,6 +451,8 @@ class AttrdCore:
         if (remotes := self._writes.remotes(call_id, output)) is not None:
             self._remotes = {name.lower(): name for name in remotes}
             return self._write_placed()
+        if self._writes.swept_too_much(call_id, rc):
+            return self._refresh(now, wiped=True)
         attribute = self._writes.finished(call_id)
         if attribute is None:
             return []

@@ -1,19 +1,32 @@
-"""What an attribute manager that is started again takes over from the CIB: the values of its node. Pure.
+"""What the CIB has of an attribute manager's former life. Pure.
 
-Its peers forget them when it dies, and without them a rule on a ping attribute moves a service that is well. The
-original loses them. What was private, and dampening, is lost here, too.
+One that is started again alone takes over the values of its node. Its peers forget them when it dies, and without them
+a rule on a ping attribute moves a service that is well. The original loses them. What was private, and dampening, is
+lost here, too.
+
+One that starts with its node deletes them, but perhaps only from a CIB that the cluster's is going to replace. The DC
+deletes them there when the node is lost, unless it is lost itself just then. So what is still there when the node joins
+is deleted once more: an old promotion score would have a replica promoted that has missed everything since.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from lxml import etree
 
+from hashell.model.xmltext import literal
 from hashell.stack.attrd.attributes import INSTANCE, UTILIZATION, AttributeTable
 
 
 def values_path(host: str) -> str:
     """The XPath of all that the CIB has of a node's transient attributes."""
     return f"//node_state[@uname='{host}']/transient_attributes"
+
+
+def leftovers_path(host: str, names: Iterable[str]) -> str:
+    """The XPath of a node's values that have none of these names."""
+    return f"{values_path(host)}/*/nvpair" + "".join(f"[@name!={literal(name)}]" for name in names)
 
 
 def take_over(table: AttributeTable, host: str, node_id: str, found: etree._Element) -> None:

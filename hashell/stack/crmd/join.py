@@ -23,6 +23,7 @@ from hashell.stack.crmd.lrmstate import ExecutorState
 from hashell.stack.crmd.nodestates import node_state, nodes_element
 from hashell.stack.crmd.peers import JoinPhase, Peer, set_phase
 from hashell.stack.effects import CancelTimer, Exit, SetTimer
+from hashell.stack.wire.attrd.messages import FEATURE_SET
 from hashell.stack.wire.pacemaker.envelope import payload
 
 _OLD_DATA = -205
@@ -363,7 +364,7 @@ class Joiner:
             return
         if (remotes := message.find("nodes")) is not None:
             self.ctx.remotes.learn(remotes, self.ctx.now)
-        self.ctx.emit(AttrdUpdate(self.ctx.name, (("#feature-set", self.ctx.feature_set),)))
+        self.ctx.emit(AttrdUpdate(self.ctx.name, ((FEATURE_SET, self.ctx.feature_set),)))
         peer = self.ctx.peers.get(self.ctx.name)
         if peer is None:
             return

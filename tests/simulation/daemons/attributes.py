@@ -77,7 +77,8 @@ class AttributeManager(Process):
             return
         # Ours count from 1 as well, which is taken.
         call = asked.call_id + _FORMER_LIFE
-        self._cib.send(messages.command(asked.op, data=asked.element, user=asked.user or None, call_id=call))
+        parts = {"section": asked.section, "options": asked.options, "user": asked.user or None}
+        self._cib.send(messages.command(asked.op, data=asked.element, call_id=call, **parts))
 
     def _fail(self) -> None:
         """Whoever waits for an answer gets none: the CIB manager is away."""

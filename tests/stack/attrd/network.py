@@ -146,7 +146,8 @@ class Network:
         if self.denied and effect.user == self.denied:
             self.results.append((node, effect.call_id, -13))
             return
-        self.results.append((node, effect.call_id, self.perform(effect.op, None, effect.element, 0)))
+        rc = self.perform(effect.op, effect.section, effect.element, effect.options)
+        self.results.append((node, effect.call_id, rc))
 
     def perform(self, op: str, section: str | None, data: etree._Element | None, options: int) -> int:
         command = etree.Element("cib_command", cib_op=op, cib_callopt=str(options))

@@ -8,6 +8,7 @@ import pytest
 
 from hashell.model.xmltext import compact, parse
 from hashell.stack.attrd.attributes import expand, failure_pattern, seconds
+from hashell.stack.wire.attrd.messages import FEATURE_SET
 from tests.stack.attrd.network import Network
 
 
@@ -421,3 +422,47 @@ def test_a_value_that_is_too_long_is_refused() -> None:
     assert net["n1"].acks[-1][2] == 2 and net["n2"].values("a") == {}
     net["n1"].set("a", "x" * 100_000)
     assert len(net["n2"].values("a")["n1"]) == 100_000
+
+
+def _left_over(net, name):
+    """A value of n2 that came back with the CIB of another node."""
+    pair = f'<nvpair id="status-2-{name}" name="{name}" value="9"/>'
+    block = f'<instance_attributes id="status-2">{pair}</instance_attributes>'
+    state = f'<node_state id="2"><transient_attributes id="2">{block}</transient_attributes></node_state>'
+    assert net.perform("cib_modify", "status", parse(state), 0) == 0
+
+
+def test_a_node_that_joins_has_no_values_of_its_former_life(net):
+    net["n1"].set("master-db", "5")
+    net["n2"].set("early", "1")
+    _left_over(net, "master-db")
+    writers = net.writers()
+    net["n2"].set(FEATURE_SET, "3.20.0")
+    assert (net.written("master-db"), net.written("early")) == ({"1": "5"}, {"2": "1"})
+    assert net.written(FEATURE_SET) == {"2": "3.20.0"} and net.writers() == writers
+
+
+def test_what_somebody_wrote_into_the_cib_himself_stays_at_later_joins(net):
+    net["n2"].set(FEATURE_SET, "3.20.0")
+    _left_over(net, "mine")
+    net["n2"].set(FEATURE_SET, "3.20.0")
+    assert net.written("mine") == {"2": "9"}
+
+
+def test_leftovers_go_when_the_cib_manager_is_back(net):
+    _left_over(net, "old")
+    net["n2"].run(net["n2"].core.cib_lost(net.now))
+    net["n2"].set(FEATURE_SET, "3.20.0")
+    net["n2"].run(net["n2"].core.cib_connected(net.now))
+    assert net.written("old") == {}
+
+
+def test_a_new_value_that_was_taken_for_a_leftover_comes_back(net, monkeypatch):
+    late, commit = [], net.commit
+    monkeypatch.setattr(net, "commit", lambda *asked: late.append(asked) if asked[1].section else commit(*asked))
+    net["n2"].set(FEATURE_SET, "3.20.0")
+    net["n2"].set("new", "1")
+    commit(*late.pop())
+    assert net.written("new") == {}
+    net.settle()
+    assert net.written("new") == {"2": "1"}

@@ -13,6 +13,7 @@ class History:
 
     def __init__(self) -> None:
         self.ops: dict[str, FenceOp] = {}
+        self.dropped: dict[str, FenceOp] = {}
 
     def add(self, op: FenceOp) -> None:
         """Remember an operation; beyond HISTORY_LIMIT only pending and the HISTORY_KEPT newest completed stay."""
@@ -22,6 +23,13 @@ class History:
         finished = sorted((o for o in self.ops.values() if not o.pending), key=lambda o: o.completed, reverse=True)
         for old in finished[HISTORY_KEPT:]:
             del self.ops[old.id]
+
+    def drop(self, op: FenceOp) -> None:
+        """It ended without anything being done. Nobody is shown it, but a peer may still tell of it as pending."""
+        self.ops.pop(op.id, None)
+        self.dropped[op.id] = op
+        if len(self.dropped) > HISTORY_KEPT:
+            del self.dropped[next(iter(self.dropped))]
 
     def newest_first(self, target: str = "") -> list[FenceOp]:
         """Pending ones first, then completed ones, the newest first."""

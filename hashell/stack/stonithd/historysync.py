@@ -10,6 +10,7 @@ from lxml import etree
 from hashell.model.agentcodes import ExecStatus
 from hashell.stack.effects import Effect, SendPeer, SetTimer
 from hashell.stack.stonithd.history import History
+from hashell.stack.stonithd.needless import ALREADY, BACK
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import CallOption
 from hashell.stack.wire.stonithd.operation import FenceOp, Outcome, State
@@ -100,7 +101,11 @@ def merge(history: History, message: etree._Element, local: str, wall: float) ->
             continue
         seen[entry.id] = None
         known = history.ops.get(entry.id)
-        if known is None:
+        if known is None and entry.id in history.dropped:
+            merged.news += [history.dropped[entry.id]] if entry.pending else []
+        elif known is None and entry.outcome in (ALREADY, BACK):
+            history.drop(entry)
+        elif known is None:
             merged.changed = True
             if entry.pending and entry.origin == local:
                 entry.state, entry.outcome, entry.completed = State.FAILED, _EXPIRED, wall

@@ -124,7 +124,7 @@ class Operations:
             effects += [CancelTimer(f"op:{kind}:{op.id}") for kind in owner.TIMERS]
         outcome = op.outcome or NO_DEVICE
         if outcome in (ALREADY, BACK):  # nothing was done, so there is nothing to remember
-            self.history.ops.pop(op.id, None)
+            self.history.drop(op)
             log = LogLine("notice", f"{op.target} is not fenced for {op.client_name}@{op.origin}: {outcome.reason}")
             return [*effects, log, *self._answer_op(op), *self._end_duplicates(op)]
         word = "succeeded" if outcome.ok else f"failed ({outcome.reason or outcome.status.name.lower()})"

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from hashell.model.xmltext import parse
+from hashell.stack.effects import SendPeer
 from hashell.stack.stonithd.core import Fencer
-from hashell.stack.wire.stonithd.operation import FenceOp
+from hashell.stack.stonithd.historysync import broadcast_message
+from hashell.stack.stonithd.needless import BACK
+from hashell.stack.wire.stonithd.operation import FenceOp, State
 from tests.stack.stonithd.bus import BAD, GOOD, Bus, status
 
 ALL = ["n1", "n2", "n3"]
@@ -250,3 +255,18 @@ def test_a_node_that_misbehaves_where_it_is_is_fenced() -> None:
 def test_an_operation_that_nobody_counted_is_carried_out() -> None:
     op = FenceOp("x", "n3", "off", "n1", client_name="crmd.1")
     assert cluster().cores["n1"]._needless.outcome(op) is None
+
+
+@pytest.mark.parametrize("ended", [False, True])
+def test_a_needless_fencing_does_not_come_back_with_a_history_that_was_on_its_way(ended: bool) -> None:
+    """The node's return ends the fencing, and has histories told: both at once."""
+    bus = cluster()
+    op = FenceOp("x", "n3", "reboot", "n1", client_name="crmd.1")
+    over = replace(op, state=State.FAILED, outcome=BACK)
+    for name in LEFT:
+        bus.cores[name].history.drop(over)
+    if not ended:
+        bus.cores["n3"].history.add(op)
+    bus.apply("n3" if not ended else "n1", [SendPeer(broadcast_message([over if ended else op]))])
+    bus.run()
+    assert [list(bus.cores[name].history.ops) for name in ALL] == [[], [], []]

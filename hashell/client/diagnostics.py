@@ -35,7 +35,7 @@ class NotConnected(Diagnostic):
     where: str
     reason: str = ""
     pacemaker: bool = False  #: the original's stack is installed here
-    ask: str = ""  #: a node that knows the cluster, where this machine only votes in it
+    ask: tuple[str, ...] = ()  #: the nodes that know the cluster, where this machine only votes in it
     member: bool = True  #: this machine is in a cluster, be it a stopped one
     embedded: bool = False  #: it has the nodes of an embedded cluster, all of them off
 
@@ -46,7 +46,9 @@ class NotConnected(Diagnostic):
 
     def remedy(self) -> str:
         if self.ask:
-            return f"ask a node that does: `ssh -t {self.ask} hashell` opens the shell there"
+            return (
+                f"ask a node that does, {' or '.join(self.ask)}: `ssh -t {self.ask[0]} hashell` opens the shell there"
+            )
         if self.embedded:
             return "the embedded cluster is off; start it as it was with: hashell cluster start --embedded"
         if not self.member:

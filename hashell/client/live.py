@@ -470,9 +470,9 @@ class LiveCluster(Cluster):
             reason = "" if error.errno == errno.ECONNREFUSED else f"{daemon}: {error.strerror or error}"
             where, installed = str(self.source), not self.settings.embedded and _PACEMAKERD.exists()
             from hashell.client.hosts import in_cluster
-            from hashell.client.voter import node_to_ask
+            from hashell.client.voter import nodes_to_ask
 
-            ask, member = node_to_ask(self.settings), in_cluster(self.settings)
+            ask, member = nodes_to_ask(self.settings), in_cluster(self.settings)
             embedded = not (ask or member) and bool(embedded_nodes(embedded_dir(os.environ)))
             raise HashellError(
                 NotConnected(where=where, reason=reason, pacemaker=installed, ask=ask, member=member, embedded=embedded)

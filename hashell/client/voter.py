@@ -9,19 +9,18 @@ from pathlib import Path
 from hashell.client.hosts import Host, own_cluster, this_machine
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.stack.corosyncconf.text import CorosyncText
 from hashell.stack.supervisor.prepare import running_pid
 
 
-def node_to_ask(settings: NodeSettings) -> str:
-    """A node that runs resources, if this machine only votes; else ""."""
+def nodes_to_ask(settings: NodeSettings) -> tuple[str, ...]:
+    """The nodes that run resources, if this machine only votes; else none. Any of them may be down."""
     if settings.embedded:
-        return ""
+        return ()
     with contextlib.suppress(HashellError):
         text = own_cluster(settings)
         if text is not None and (this_machine() in text.voters() or _was_started_as_one(settings)):
-            return _other(text)
-    return ""
+            return tuple(name for name in text.names() if name not in (*text.voters(), this_machine()))
+    return ()
 
 
 def resource_hosts(hosts: Sequence[Host]) -> list[Host]:
@@ -29,10 +28,6 @@ def resource_hosts(hosts: Sequence[Host]) -> list[Host]:
     text = own_cluster(NodeSettings())
     voters = text.voters() if text is not None else []
     return [host for host in hosts if host.name not in voters]
-
-
-def _other(text: CorosyncText) -> str:
-    return next((name for name in text.names() if name not in (*text.voters(), this_machine())), "")
 
 
 def _was_started_as_one(settings: NodeSettings) -> bool:

@@ -181,7 +181,7 @@ def forget_address(settings: NodeSettings, address: str) -> None:
     except Kept as refusal:
         raise HashellError(NotForgotten(address=address, reason=str(refusal))) from None
     except OSError as error:
-        reason = f"{error.strerror or error}; this needs root"
+        reason = f"{error.strerror or error}" + ("; this needs root" if isinstance(error, PermissionError) else "")
         raise HashellError(NotForgotten(address=address, reason=reason)) from None
     print(f"hashelld: {address} is an address like any other now")
 

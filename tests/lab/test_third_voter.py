@@ -18,3 +18,4 @@ def test_a_voter_makes_two_nodes_as_good_as_three() -> None:
             print(f"{victim.name} lost: {found.gap:.2f} s without an answer, load {found.load:.1f}")
             assert found.by != victim.name
             lab.restore()
+        assert "node3 is online; it only votes" in lab.nodes[0].run("hashell", "why", "node3").stdout

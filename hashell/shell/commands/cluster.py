@@ -12,7 +12,7 @@ from hashell.client.diagnostics import failed
 from hashell.client.hosts import all_hosts, chosen_hosts, own_cluster, this_machine
 from hashell.client.remotenode import own_remote_node
 from hashell.client.source import LiveSource, is_running
-from hashell.client.voter import node_to_ask
+from hashell.client.voter import nodes_to_ask
 from hashell.deploy import node
 from hashell.deploy.machines.unit import set_at_boot
 from hashell.deploy.remotes import connection
@@ -312,7 +312,7 @@ def _own_part(own: NodeSettings) -> tuple[str, bool]:
         return "running", True
     if not own.corosync_conf.exists():
         return "not a cluster node", False
-    ask = node_to_ask(own)
+    ask = nodes_to_ask(own)
     if not running_pid(own):
         return f"stopped{'; it only votes' if ask else ''}", False
     return ("running; it votes, and runs no resources", True) if ask else ("starting", False)
@@ -340,7 +340,7 @@ def wait(session: Session, words: list[str]) -> ExitCode:
             )
         )
     settings = NodeSettings()
-    if running_pid(settings) and node_to_ask(settings):
+    if running_pid(settings) and nodes_to_ask(settings):
         session.note("this machine votes: its ring runs, and there are no resources to wait for")
         return ExitCode.OK
     return wait_for_startup(session, float(text))

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import all_hosts, last_line, own_cluster
-from hashell.client.voter import node_to_ask
+from hashell.client.voter import nodes_to_ask
 from hashell.deploy.ring.former import removal_here
 from hashell.grammar.fencedevices import RACE
 from hashell.lightclass import dataclass, replace
@@ -212,12 +212,12 @@ def _of_voter(session: Session) -> list[Finding]:
     ]
 
 
-def _asked_instead(session: Session) -> str:
-    """A node that knows the resources, where this machine is asked and only votes; else ""."""
+def _asked_instead(session: Session) -> tuple[str, ...]:
+    """The nodes that know the resources, where this machine is asked and only votes; else none."""
     from hashell.client.source import LiveSource, find_source
 
     source = find_source(session.environ())
-    return node_to_ask(source.settings) if isinstance(source, LiveSource) else ""
+    return nodes_to_ask(source.settings) if isinstance(source, LiveSource) else ()
 
 
 def health(session: Session, words: list[str]) -> ExitCode:
@@ -233,7 +233,9 @@ def health(session: Session, words: list[str]) -> ExitCode:
     good, bad = (sum(one.good is wanted for one in checks) for wanted in (True, False))
     session.out(f"{good} of {good + bad} checks are good")
     if ask:
-        session.note(f"this machine only votes; `ssh {ask} hashell cluster health` checks the resources, too")
+        session.note(
+            f"this machine only votes; on {' or '.join(ask)}, `hashell cluster health` checks the resources, too"
+        )
     return ExitCode.OK if not bad else ExitCode.ERROR
 
 

@@ -96,8 +96,9 @@ def why(session: Session, words: list[str]) -> None:
     """In words of the policy engine's ledger, why a resource is where it is, or a node as it is."""
     from hashell.shell.lease import ring_lease
     from hashell.status.history.replay import replay_of
+    from hashell.status.ring.services import voters_of
     from hashell.status.why import explain, written
-    from hashell.status.why.ofnode import explain_node, is_node
+    from hashell.status.why.ofnode import explain_node, explain_voter, is_node
 
     usage = "why RESOURCE|NODE [NODE] [--output-as=text|json|xml]"
     names, form = form_in(words, usage, session.options.form)
@@ -111,5 +112,10 @@ def why(session: Session, words: list[str]) -> None:
         explanation = explain_node(cib, names[0], session.board().fencing, records=records)
         session.out("\n".join(written(explanation, form)))
         return
+    if len(names) == 1 and not cib.xpath("configuration/resources//*[@id=$name]", name=names[0]):
+        voters = session.run(voters_of(session.cluster().source))
+        if names[0] in voters:
+            session.out("\n".join(written(explain_voter(names[0], here=voters[names[0]]), form)))
+            return
     for line in explain(cib, *names, form=form, lease=ring_lease(session)):
         session.out(line)

@@ -153,6 +153,7 @@ class LeaseHolder:
         node, ring = self.host.node, self.ring
         config = node.config
         ring.lease.nodes = tuple(sorted(config.totem.members))
+        ring.names = {each.nodeid: each.name for each in self.host.facts.nodes}
         if (timing := node.timing) != self._timing:
             self._timing = timing
             ring.lease.silence = silence_for(timing.brisk().bridge)
@@ -209,7 +210,7 @@ class LeaseHolder:
             if until <= not_before_now():
                 reason = "silent until there is a majority"
             elif mute := lease.missing():
-                reason = f"node {mute[0]} has said nothing of one yet"
+                reason = f"{self.ring.name_of(mute[0])} has said nothing of one yet"
 
         def tell() -> None:
             cmap.put_text(f"{KEYS}reason", reason)

@@ -329,7 +329,7 @@ def _fencing(board: Board) -> Iterator[Problem]:
             what = "it is not fenced, as the cluster is in maintenance, and nothing starts elsewhere"
             remedy, advice = "maintenance off", "; {} ends that"
         yield Problem(
-            state + what + _waiting(board, name) + _taken_over(board, name),
+            state + what + _waiting(board, name, lost=name in unclean) + _taken_over(board, name),
             remedy,
             advice,
             "node",
@@ -350,10 +350,12 @@ def _failed_fencers(board: Board) -> dict[str, tuple[str, str]]:
     return found
 
 
-def _waiting(board: Board, node: str) -> str:
-    """Who cannot start elsewhere before the node is known to be down."""
+def _waiting(board: Board, node: str, *, lost: bool) -> str:
+    """Who cannot start elsewhere before the node is known to be down, or still serves on one that is not `lost`."""
     alone = (r.id for r in board.resources if r.kind == "primitive" and r.nodes == (node,))
     held = [name for name in alone if name == base_name(name)]  # the other instances of a clone run already
+    if not lost:
+        return f"; it still runs {some(held)}" if held else ""
     said = f"; waiting: {some(held)}" if held else ""
     promoted = [r for r in board.resources if r.role == "Promoted"]
     led = {r.id for r in promoted if node not in r.nodes}

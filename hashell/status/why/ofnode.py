@@ -74,6 +74,14 @@ def explain_node(
     return Explanation(resource=name if connection is not None else "", node=name, answers=tuple(answers))
 
 
+def explain_voter(name: str, *, here: bool) -> Explanation:
+    """The CIB knows nothing of a node that only votes. `here`: whether it is in the ring."""
+    text = f"{name} is {'online' if here else 'offline'}; it only votes, and runs no resources"
+    missed = Cause(kind="offline", node=name, text="its vote is missing", remedy=f"cluster start {name}")
+    answer = Answer(question="state", text=text, causes=() if here else (missed,))
+    return Explanation(resource="", node=name, answers=(answer,))
+
+
 def _services(case: Decided, node: Node) -> list[str]:
     """What is on a node."""
     leaves = [leaf for top in case.ws.resources for leaf in top.leaves()]

@@ -38,7 +38,7 @@ def test_problems_are_worst_first_and_say_who_waits() -> None:
     fencing = (FencingEvent("node2", "reboot", "pending", "", "node1", "crmd.1", 1_700_000_090),)
     board = snapshot_of(cluster(db_failed=True), fencing, when=NOW).board
     found = problems_of(board)
-    assert found[0].what == "fencing of node2 is pending, asked for by crmd.1@node1; waiting: disk db"
+    assert found[0].what == "fencing of node2 is pending, asked for by crmd.1@node1; it still runs disk db"
     assert found[0].since == 1_700_000_090
     assert found[0].remedy == "history node node2", "it is not unclean, so there is no state to clear"
     assert [p.subject for p in found[1:3]] == ["db", "cli-prefer-db"]

@@ -62,6 +62,7 @@ class RingLease:
         self.wanted = False  #: does this node's manager want leases? If none does, nothing is said of them
         self.alone = False  #: does it go on without quorum?
         self.refusal = ""  #: why this node is to have none all the same, as far as the ring does not know it
+        self.names: dict[int, str] = {}  #: of the nodes, for reasons
         self.late = 0.0
         self.addresses: tuple[str, ...] = ()
         self.doubles: tuple[str, ...] = ()
@@ -73,6 +74,9 @@ class RingLease:
         self._overruled = False  #: at the last tick
         self._silent: tuple[int, ...] = ()  #: as the clients know it
         self._heard_here: tuple[Ring, int, int] | None = None  #: our own terms came back: ring, place in it, number
+
+    def name_of(self, nodeid: int) -> str:
+        return self.names.get(nodeid) or f"node {nodeid}"
 
     # ----------------------------------------------------------------- inputs
 
@@ -127,7 +131,7 @@ class RingLease:
         lease = self.lease
         age = raw - self._installed
         mute = lease.missing() if age > ANSWER else ()
-        lease.obstacle = self.refusal or (f"node {mute[0]} has none" if mute else "")
+        lease.obstacle = self.refusal or (f"{self.name_of(mute[0])} has none" if mute else "")
         if not self.wanted:
             lease.obstacle = "fencing is off, something is in maintenance, or an option is against it"
         # Twice, for the votes of a changed configuration are counted a moment after its nodes.

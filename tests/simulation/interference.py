@@ -28,7 +28,12 @@ class Interference(Mishaps):
 
     def _wait_for_the_loss(self, lost: Node, teller: Node) -> None:
         """Until the ring daemon of another node tells it."""
-        self._net.run_until(lambda: lost.id not in self._net.node(teller.id).members, 5.0)
+        self._net.run_until(lambda: not self._is_with(teller, lost), 5.0)
+
+    def _is_with(self, teller: Node, other: Node) -> bool:
+        """Whether its ring daemon, which other trouble may have ended, counts the other one."""
+        ring = self._net.hosts[teller.id].node
+        return teller.up and ring is not None and other.id in ring.members
 
     def change_during_a_decision(self) -> None:
         """A node is to be spared while the DC has it computed what to start there. Whatever comes of that is void, also
@@ -105,7 +110,7 @@ class Interference(Mishaps):
         self._cluster.power.hanging = 1.0
 
         def again() -> None:
-            if teller.up and holder.id in self._net.node(teller.id).members:
+            if self._is_with(teller, holder):
                 self._cluster.set_attribute(teller, teller)
                 self._net.at(0.05, again)
 

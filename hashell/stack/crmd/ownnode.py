@@ -59,8 +59,8 @@ class LocalExecutor(NodeExecutor):
         return True
 
     def _take_over(self, op: Operation) -> bool:
-        """The DC orders a start that is under way here, was done by standing order, or has just ended for its
-        predecessor: from now on that is the DC's.
+        """The DC orders a start that is under way here, was done by standing order, or has just ended for a
+        transition that an election broke off: from now on that is the DC's.
 
         It gets the result of the one start. A second one would take as long again, with all that waits for it.
         """
@@ -76,7 +76,7 @@ class LocalExecutor(NodeExecutor):
         fresh = not under_way and not resource.recurring
 
         def is_done(begun: Operation) -> bool:
-            unknown = by_standing_order(begun) or (fresh and not begun.failed and _of_two_controllers(begun, op))
+            unknown = by_standing_order(begun) or (fresh and not begun.failed and _of_two_transitions(begun, op))
             return unknown and _same_start(begun, op)
 
         for done, _ in self._awaited.get(resource.agent, []):
@@ -145,9 +145,11 @@ class LocalExecutor(NodeExecutor):
         super()._finish(token, done)
 
 
-def _of_two_controllers(one: Operation, other: Operation) -> bool:
+def _of_two_transitions(one: Operation, other: Operation) -> bool:
     first, second = (TransitionKey.parse(op.transition_key) for op in (one, other))
-    return first is not None and second is not None and first.uuid != second.uuid
+    return (
+        first is not None and second is not None and (first.uuid, first.transition) != (second.uuid, second.transition)
+    )
 
 
 def _same_start(begun: Operation, ordered: Operation) -> bool:

@@ -8,6 +8,7 @@ from hashell.grammar.cib import Cib, property_value
 from hashell.grammar.stopped import is_stopped
 from hashell.lightclass import dataclass
 from hashell.model.durations import milliseconds
+from hashell.model.fencehosts import parse_host_map
 from hashell.model.parameters import agent_element, parameters
 from hashell.model.values import is_true
 
@@ -41,8 +42,8 @@ def fence_at_once(cib: Cib) -> bool:
     devices = [device for device in configured_devices(cib) if not device.stopped and device.agent not in _NO_SWITCH]
     delays = [device.params.get(name, "") for device in devices for name in _DELAYS]
     delays.append(property_value(cib, "priority-fencing-delay") or "")
-    seconds = (part.rpartition(":")[2] for delay in delays for part in delay.replace(";", " ").split())
-    return is_fencing_on(cib) and bool(devices) and not any(map(milliseconds, seconds))
+    spans = (span for delay in delays for span in parse_host_map(delay).values() or [delay])
+    return is_fencing_on(cib) and bool(devices) and not any(map(milliseconds, spans))
 
 
 def configured_devices(cib: Cib) -> Iterator[ConfiguredDevice]:

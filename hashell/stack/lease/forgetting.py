@@ -39,7 +39,7 @@ def forget(address: str, cib: Path, notes: Path) -> None:
 def _is_configured(address: str, cib: Path) -> bool:
     """Whether a saved CIB has a parameter that names it, however that is written. Raises Kept and OSError."""
     try:
-        pairs = etree.fromstring(cib.read_bytes()).findall("configuration/resources//nvpair")
+        pairs = etree.fromstring(cib.read_bytes()).findall("configuration//nvpair")  # a resource may refer to any set
     except (FileNotFoundError, etree.XMLSyntaxError):
         raise Kept(f"{cib} does not tell whether a resource has it; start the node first") from None
     for pair in (pair for pair in pairs if pair.get("name") in ADDRESSES.values()):

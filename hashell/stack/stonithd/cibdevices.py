@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.dates import from_epoch
+from hashell.model.fencehosts import parse_host_list
 from hashell.model.scores import score
 from hashell.model.selffencing import waiting_ms
 from hashell.model.values import is_true
 from hashell.stack.stonithd.device import REBOOT_ACTION
 from hashell.stack.stonithd.devices import DeviceSpec
-from hashell.stack.stonithd.hosts import parse_host_list
 from hashell.stack.stonithd.selffencing import AGENT
 from hashell.stack.stonithd.topology import LevelKey, read_level
 

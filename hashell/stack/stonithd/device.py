@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from enum import IntFlag, StrEnum
 
 from hashell.model.agentmeta import AgentMetadata
-from hashell.stack.stonithd.hosts import delay_base_seconds, parse_host_list, parse_host_map, seconds
+from hashell.model.fencehosts import delay_base_seconds, parse_host_list, parse_host_map, seconds
 
 FENCING_ACTIONS = ("off", "reboot", "on")
 LIST_CACHE_SECONDS = 60.0

@@ -12,10 +12,10 @@ from dataclasses import dataclass, field
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.agentmeta import AgentMetadata
+from hashell.model.fencehosts import parse_host_list
 from hashell.ra.agent import AgentId, FenceResult
 from hashell.stack.effects import CancelTimer, Effect, FetchMetadata, LogLine, SetTimer
 from hashell.stack.stonithd.device import LIST_CACHE_SECONDS, REBOOT_ACTION, Device, HostCheck, Support
-from hashell.stack.stonithd.hosts import parse_host_list
 from hashell.stack.stonithd.queues import RunQueue
 
 METADATA_RETRY = 10.0

@@ -59,6 +59,7 @@ def test_addresses_are_released_once_they_are_on_no_card(
         ("10.0.0.7", 0, "this node is without the others"),
         ("fd00::9", OPEN, "a resource has it"),
         ("10.0.0.32", OPEN, "a resource has it"),
+        ("10.0.0.9", OPEN, "a resource has it"),
         ("10.0.0.8", OPEN, "the cluster has not started it on this machine"),
     ],
 )
@@ -74,7 +75,8 @@ def test_an_address_is_forgotten_only_if_nobody_else_may_have_it(
     (settings.address_dir / "10.0.0.7").touch()
     pairs = '<a><nvpair name="ip" value="FD00:0::9/64"/></a>'
     pairs += '<a><nvpair name="ip" value="10.0.0.30"/><nvpair name="unique_clone_address" value="true"/></a>'
-    cib = f"<cib><configuration><resources>{pairs}</resources></configuration></cib>"
+    referred = '<nodes><a id="shared"><nvpair name="ip" value="10.0.0.9"/></a></nodes>'
+    cib = f"<cib><configuration>{referred}<resources>{pairs}</resources></configuration></cib>"
     (settings.cib_dir / "cib.xml").write_text(cib)
     assert hashelld.main(["--forget", address]) == bool(refusal) and refusal in capsys.readouterr().err
     assert left.dropped == ([] if refusal else ["10.0.0.7"])

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from hashell.model.fencehosts import delay_base_seconds, parse_host_list, parse_host_map, seconds
 from hashell.model.xmltext import compact, parse
 from hashell.stack.stonithd.cibdevices import FencingConfiguration, concerns_fencing, read_configuration
-from hashell.stack.stonithd.hosts import delay_base_seconds, parse_host_list, parse_host_map, seconds
 from hashell.stack.stonithd.topology import LevelKey
 
 CIB = """<cib validate-with="pacemaker-4.0" crm_feature_set="3.20.0" epoch="1" num_updates="0" admin_epoch="0">

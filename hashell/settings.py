@@ -78,7 +78,7 @@ class NodeSettings:
     refused: dict[str, float] = field(default_factory=dict)
     #: of one daemon process: descriptors of the sockets that have the names of its services already
     listeners: dict[str, int] = field(default_factory=dict)
-    #: of one daemon process: the node's controller lives, so the daemon was started again and its node goes on
+    #: of one daemon process: the daemon was started again, and its node goes on
     resumes: bool = False
 
     def ipc_name(self, service: str) -> str:

@@ -17,7 +17,7 @@ from hashell.model.document import CallOption
 from hashell.ra.agent import AgentId, AgentJob, FenceResult
 from hashell.stack.attrd.resuming import values_path
 from hashell.stack.wire.cib import messages
-from tests.simulation.agreement import attributes_differ
+from tests.simulation.agreement import MARK, attributes_differ
 from tests.simulation.breeding import Herd, failures
 from tests.simulation.cluster import Violation
 from tests.simulation.cluster_scenario import KINDS, ClusterScenario, configuration, run_seed
@@ -98,6 +98,19 @@ def test_attributes_of_a_node_that_is_there_come_back_after_a_late_deletion(calm
     cluster.ask_cib(number % 3 + 1, deletion)
     assert calm.net.run_until(lambda: bool(attributes_differ(cluster)), 1.0)
     calm.net.run(1.0)
+    assert not attributes_differ(cluster)
+
+
+@pytest.mark.parametrize("number", [1, 2, 3])
+def test_attributes_outlive_their_manager_and_that_of_the_cib_together(calm: ClusterScenario, number: int) -> None:
+    cluster, node = calm.cluster, calm.cluster.nodes[number]
+    cluster.set_attribute(node, node)
+    calm.net.run(1.0)
+    before = node.processes["attrd"].core.table.get(MARK).text(node.name)
+    for daemon in ("cib", "attrd"):
+        node.kill(daemon)
+    calm.net.run(15.0)
+    assert node.processes["attrd"].core.table.get(MARK).text(node.name) == before
     assert not attributes_differ(cluster)
 
 

@@ -63,6 +63,7 @@ class AttrdCore:
         self.table = AttributeTable()
         self.members: dict[str, str] = {}  #: node id by name of the active members
         self.writer: str | None = None
+        self.resumes = False  #: the node has run on while its manager was away: its values in the CIB are no leftovers
         self.stopping = False  #: this daemon ends: nothing but elections concerns it
         self.election = Election(node_id, node, "attrd", self._reference)
         self._cpu = cpu
@@ -285,7 +286,7 @@ class AttrdCore:
         if task == "update-delay":
             return effects
         host = part.get("attr_host") or outer.get("attr_host")
-        if name == FEATURE_SET and host == self.node and attribute.text(host) is None:
+        if name == FEATURE_SET and host == self.node and attribute.text(host) is None and not self.resumes:
             attribute.entry(host)  # it has joined, so its CIB is the cluster's
             effects += self._writes.sweep(host)
         changed = False

@@ -88,13 +88,13 @@ class AttrdDaemon(Daemon[AttrdCore]):
 
     async def _end_former_life(self) -> None:
         """Take over the node's values when only this manager had died; else delete them, done when all nodes have."""
-        path = resuming.values_path(self.link.name)
+        path, core = resuming.values_path(self.link.name), self.core
+        core.resumes, tries = self.settings.resumes, resuming.TRIES
         while True:
             client = CibClient(self.settings, "pacemaker-attrd")
             try:
                 await client.connect(_RECONNECT_SECONDS)
                 if self.settings.resumes:
-                    core = self.core
                     resuming.take_over(core.table, core.node, core.node_id, await client.query(xpath=path))
                 else:
                     await client.delete_xpath(path)
@@ -102,7 +102,9 @@ class AttrdDaemon(Daemon[AttrdCore]):
             except CibError as error:
                 if error.rc != Rc.ENXIO:
                     log.warning("our old transient attributes could not be had: %s", error)
-                return
+                if not (core.resumes and (tries := tries - 1)):
+                    return
+                await asyncio.sleep(resuming.PAUSE)
             except (IpcError, TimeoutError) as error:
                 log.debug("the CIB manager cannot be reached: %s", error)
                 await asyncio.sleep(_RECONNECT_SECONDS / 10)

@@ -18,6 +18,10 @@ from lxml import etree
 from hashell.model.xmltext import literal
 from hashell.stack.attrd.attributes import INSTANCE, UTILIZATION, AttributeTable
 
+#: How often a manager asks for the values of its node, and the seconds in between. A node that has joined always has
+#: some, but a CIB manager that was started anew just now has them only when it has heard its peers.
+TRIES, PAUSE = 20, 0.1
+
 
 def values_path(host: str) -> str:
     """The XPath of all that the CIB has of a node's transient attributes."""

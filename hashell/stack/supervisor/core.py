@@ -154,6 +154,7 @@ class _Child:
     quick_deaths: int = 0
     waiting: bool = False  #: for its respawn timer
     terminating: bool = False
+    again: bool = False  #: it has ended while the node stayed in the ring
 
 
 @dataclass
@@ -253,6 +254,7 @@ class Supervisor:
             effects.append(SetTimer("ring grace", RING_GRACE_SECONDS))
         if self.ring_lost and (child.spec.on_ring or name == MEMBERSHIP):
             return effects + self._restart_ring()
+        child.again = True
         return effects + self._respawn(child)
 
     def timer(self, name: str, now: float) -> list[Effect]:
@@ -297,6 +299,11 @@ class Supervisor:
             return []
         return [LogLine("error", f"{name} hangs: it does not answer, and is ended and started anew"), Kill(name)]
 
+    def resumes(self, name: str) -> bool:
+        """Whether a daemon that is started now finds a node that has gone on without it."""
+        controller = self.children.get(CONTROLLER)
+        return self.children[name].again or bool(controller and controller.pid)
+
     # -- rules --------------------------------------------------------------------------------------------
 
     def _on_ring(self) -> list[_Child]:
@@ -327,7 +334,7 @@ class Supervisor:
         """Start membership and the daemons on it once all of them are down."""
         membership = self.children[MEMBERSHIP]
         for child in self._on_ring():
-            child.waiting = False
+            child.waiting = child.again = False
         if membership.pid or any(child.pid for child in self._on_ring()):
             return []
         self.ring_lost = False

@@ -411,7 +411,7 @@ class NodeProcess:
             allow_many_files()
         main: Main = functools.partial(module.main, control=control) if control is not None else module.main
         refused, listeners = self._suspects[spec.name].refused(time.monotonic()), self._names.keep_only(spec.name)
-        resumes = core.CONTROLLER in self._pids.values()
+        resumes = self._core.resumes(spec.name)
         settings = replace(self._settings, refused=refused, listeners=listeners, resumes=resumes)
         blame = functools.partial(_blame, words)
         return run_daemon(settings, spec.name, functools.partial(_guarded, main, words), blame)

@@ -22,7 +22,8 @@ class AttributeManager(Process):
 
     def __init__(self, node) -> None:  # type: ignore[no-untyped-def]
         super().__init__(node)
-        self._resumes = "crmd" in node.processes
+        self._resumes = node.supervisor.resumes(self.name)
+        self._tries = resuming.TRIES
         self._cib: Connection | None = None
         self._asked: dict[int, None] = {}
 
@@ -30,6 +31,7 @@ class AttributeManager(Process):
         node = self.node
         known = {other.name: str(other.id) for other in self.world.nodes.values()}
         self.core = AttrdCore(node.name, str(node.id), lambda: node.cpu_time(self), known)
+        self.core.resumes = self._resumes
         self.link = PeerLink(
             self,
             lambda sender, element: self.perform(self.core.peer_message(sender, element, self.now())),
@@ -44,6 +46,9 @@ class AttributeManager(Process):
         """Take over the node's values when only this manager had died; else delete them."""
         self._cib = cib
         cib.send(messages.registration("pacemaker-attrd"))
+        self._ask_for_former_life(cib)
+
+    def _ask_for_former_life(self, cib: Connection) -> None:
         op = "cib_query" if self._resumes else "cib_delete"
         path = resuming.values_path(self.node.name)
         cib.send(messages.command(op, section=path, options=CallOption.XPATH, call_id=_FORMER_LIFE))
@@ -94,4 +99,8 @@ class AttributeManager(Process):
             self._asked.pop(call - _FORMER_LIFE, None)
             self.perform(self.core.cib_reply(call - _FORMER_LIFE, rc, output, self.now()))
         elif call == _FORMER_LIFE:
-            self._begin(output if rc == 0 else None)
+            self._tries -= 1
+            if rc and self._resumes and self._tries and (cib := self._cib) is not None:
+                self.world.at(resuming.PAUSE, lambda: self.take(lambda: self._ask_for_former_life(cib)))
+            else:
+                self._begin(output if rc == 0 else None)

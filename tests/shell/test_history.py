@@ -101,7 +101,7 @@ def test_a_loss_is_found_by_its_node(hashell: Hashell, stored: str) -> None:
     told = "p was down for 0.00 s on 2026-03-01 10:00:02.000: node2 was lost"
     for asked in ("", " node2", " p"):
         assert told in look(hashell, stored, f"failover{asked}")[1]
-    assert "node1 was not lost from the beginning to now" in look(hashell, stored, "failover node1")[2]
+    assert "node1 was not lost, as far as is known without" in look(hashell, stored, "failover node1")[2]
     unknown = "pp was not started elsewhere for a lost node, as far as is known without the logs of"
     assert unknown in look(hashell, stored, "failover pp")[2]
     assert '"steps"' in look(hashell, stored, "failover --output-as=json")[1]

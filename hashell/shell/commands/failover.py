@@ -56,9 +56,9 @@ def _chosen(found: Records, names: Names, name: str) -> tuple[Loss, frozenset[st
     else:
         resources = names.resources(name)
         loss = next((loss for loss in known if loss.taken_over(resources)), None)
+        missing = f"{name} was not started elsewhere for a lost node"
+    if loss is None:
         unheard = [node for node in names.nodes.values() if node not in found.nodes()]
         known_of = f", as far as is known without the logs of {', '.join(unheard)}," if unheard else ""
-        missing = f"{name} was not started elsewhere for a lost node{known_of}"
-    if loss is None:
-        raise failed(f"{missing} {period(found)}", found.more())
+        raise failed(f"{missing}{known_of} {period(found)}", found.more())
     return loss, resources

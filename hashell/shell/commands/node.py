@@ -174,7 +174,9 @@ def clearstate(session: Session, words: list[str]) -> None:
     with suppress(HashellError):
         if any(event.state == "pending" for event in session.run(session.cluster().fencing_history(name))):
             message = f"the fencing that was asked for before goes on: its device may still switch {name} off and on"
-            hint = "leave it off for as long as that may take: stonith-timeout, a minute unless it is set"
+            hint = (
+                "leave it off until `status` no longer tells of a pending fencing: each node tries, for minutes perhaps"
+            )
             session.tell(Warned(message=message, hint=hint))
 
 

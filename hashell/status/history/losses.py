@@ -260,12 +260,15 @@ def _cut_off(ring: _Ring, other: _Ring, names: Names) -> bool:
 
 
 def _was_away(ring: _Ring, lines: list[LogLine]) -> bool:
-    """The same without the logs of the others: several went at once, took the quorum along, and came back at once."""
+    """The same without the logs of the others: several went at once, took the quorum along, and came back at once.
+
+    Who did not run meanwhile sees them go and come with one ring, and never lacks the quorum.
+    """
     lost, quorate = set(ring.ids.split()), True
     for line in lines if len(lost) > 1 else ():
         if line.when >= ring.formed.get(line.node, math.inf):
             if back := _BACK.search(line.text):
-                return not quorate and lost <= set(back["about"].split())
+                return (not quorate or f"({ring.name})" in line.text) and lost <= set(back["about"].split())
             quorate = quorate and not ((said := _QUORUM.search(line.text)) and said[1] == "lost")
     return False
 

@@ -193,6 +193,12 @@ def test_a_node_whose_log_nobody_has_may_have_started_what_is_missing() -> None:
     assert drawn(loss, "text").splitlines()[0].endswith("as far as is known without the logs of node3")
 
 
+def test_who_did_not_run_for_a_while_has_not_lost_the_others() -> None:
+    said = "2026-12-23 17:45:15,500 node2 membership[9] NOTICE: {}\n".format
+    formed = said("A new membership (1.cc) was formed. Members joined: 1 3 left: 1 3")
+    assert not list(losses(lines(formed + said("Failed to receive the leave message. failed: 1 3")), Names()))
+
+
 SECOND = """\
 2026-12-23 17:45:{0}00 node1 membership[9] NOTICE: Token has not been received for 284 ms, a processor failed, \
 forming new configuration

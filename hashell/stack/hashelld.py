@@ -174,10 +174,10 @@ def release_addresses(settings: NodeSettings) -> None:
 
 def forget_address(settings: NodeSettings, address: str) -> None:
     """Take an address from under the lease, and say so. Raises HashellError."""
-    from hashell.stack.lease.forgetting import Kept, forget
+    from hashell.stack.lease.forgetting import Kept, forget, present_cib
 
     try:
-        forget(address, settings.cib_dir / "cib.xml", settings.address_dir)
+        forget(address, present_cib(settings), settings.address_dir)
     except Kept as refusal:
         raise HashellError(NotForgotten(address=address, reason=str(refusal))) from None
     except OSError as error:

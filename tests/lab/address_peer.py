@@ -38,11 +38,14 @@ ip route; ip -6 route | grep -v fe80; ip addrlabel"""
 class NoGuard:
     """Every address may be started."""
 
-    def cover(self, address: str, card: str, ordered_at: int) -> None:
+    def cover(self, address: str, card: str, ordered_at: int, resource: str) -> None:
         pass
 
-    def found(self, address: str, card: str) -> None:
+    def found(self, address: str, card: str, resource: str) -> None:
         pass
+
+    def knows(self, address: str) -> bool:
+        return True
 
     def is_silenced(self, address: str) -> bool:
         return False

@@ -13,16 +13,21 @@ class NotCovered(Exception):
 
 
 class AddressGuard(Protocol):
-    """Its methods may wait for the kernel, but for `is_silenced`."""
+    """Its methods may wait for the kernel, but for `knows` and `is_silenced`."""
 
-    def cover(self, address: str, card: str, ordered_at: int) -> None:
+    def cover(self, address: str, card: str, ordered_at: int, resource: str) -> None:
         """Called before each start of an address, also of one that is there already. `card` is '' when no network of
         this machine has the address; `ordered_at` is the parameter ORDERED_AT, 0 when nobody says it. Raises
         NotCovered."""
         ...
 
-    def found(self, address: str, card: str) -> None:
-        """Called when a probe finds an address, which may have been started before the guard was there."""
+    def found(self, address: str, card: str, resource: str) -> None:
+        """Called when a probe finds an address, which may have been started before the guard was there, and when a
+        monitor finds one that the guard does not know."""
+        ...
+
+    def knows(self, address: str) -> bool:
+        """Was it started or found, and neither stopped nor forgotten since?"""
         ...
 
     def is_silenced(self, address: str) -> bool:

@@ -47,7 +47,8 @@ class AddressKeeper:
                 if job.action == "start":
                     ordered_at = job.params.get(ORDERED_AT, "")
                     since = int(ordered_at) if ordered_at.isdecimal() else 0
-                    await self._calls.do(lambda: self._guard.cover(str(about.address), _card(about), since))
+                    address = str(about.address)
+                    await self._calls.do(lambda: self._guard.cover(address, _card(about), since, job.resource))
                 if defaults is not None and job.agent.type == _STANDS_IN_FOR:
                     result = await self._actions.run(job, defaults)
         except NotCovered as refusal:
@@ -68,14 +69,15 @@ class AddressKeeper:
         return result
 
     async def _tell(self, job: AgentJob, about: Target) -> None:
-        """An address that a probe finds was started before this guard was there."""
+        """An address that a probe finds was started before this guard was there; one that a monitor finds may have been
+        forgotten while no resource had it."""
         address = str(about.address)
         with suppress(TimeoutError):  # it is done all the same, before anything else
             async with asyncio.timeout(job.timeout or None):
                 if job.action == "stop":
                     await self._calls.finish(lambda: self._guard.uncover(address))
-                elif job.action == "monitor" and not job.interval:
-                    await self._calls.finish(lambda: self._guard.found(address, _card(about)))
+                elif job.action == "monitor" and not (job.interval and self._guard.knows(address)):
+                    await self._calls.finish(lambda: self._guard.found(address, _card(about), job.resource))
 
 
 def _too_late(job: AgentJob) -> OperationResult:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
 from contextlib import closing, suppress
 from pathlib import Path
@@ -9,22 +10,49 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.model.coverage.agents import ADDRESSES
+from hashell.model.ids import base_name
+from hashell.settings import NodeSettings
 from hashell.stack.lease.filter import Filter, key_of, own_folder
+from hashell.stack.lease.register import read_note
+from hashell.stack.wire.cib.client import CibClient, CibError
+from hashell.stack.wire.ipc.client import IpcError
 
 _INSTANCES = 1024  #: of a clone whose instances have one address after the other, at most
+_PATIENCE = 20.0  #: seconds for the CIB manager
 
 
 class Kept(Exception):
     """The address stays under the filter; the text says why, and what helps."""
 
 
-def forget(address: str, cib: Path, notes: Path) -> None:
+def present_cib(settings: NodeSettings) -> etree._Element:
+    """With the histories, which no file has. Raises Kept."""
+
+    async def ask() -> etree._Element:
+        client = CibClient(settings, "hashelld")
+        try:
+            async with asyncio.timeout(_PATIENCE):
+                await client.connect()
+                return await client.query()
+        finally:
+            await client.close()
+
+    try:
+        return asyncio.run(ask())
+    except (IpcError, CibError, TimeoutError):
+        raise Kept("no node here tells whether a resource has it; as root, start the node first") from None
+
+
+def forget(address: str, cib: etree._Element, notes: Path) -> None:
     """From now on it speaks like any other, unless the cluster may have it elsewhere. Raises Kept and OSError."""
     if _is_configured(address, cib):
         raise Kept("a resource has it, and another machine may answer for it; delete that resource first")
-    note, found = notes / address, Filter.find(own_folder())
+    note = notes / address
     known = note.exists()
-    if found is not None:
+    if known and _is_remembered(resource := read_note(note)[1], cib):
+        remedy = f"`hashell resource refresh {resource}` first"
+        raise Kept(f"the cluster still remembers {resource}, and stops it when the maintenance ends; {remedy}")
+    if (found := Filter.find(own_folder())) is not None:
         with closing(found):
             if found.deadline <= time.clock_gettime_ns(time.CLOCK_BOOTTIME):
                 raise Kept("this node is without the others, who may have it by now; bring it back to them first")
@@ -36,16 +64,18 @@ def forget(address: str, cib: Path, notes: Path) -> None:
     note.unlink(missing_ok=True)
 
 
-def _is_configured(address: str, cib: Path) -> bool:
-    """Whether a saved CIB has a parameter that names it, however that is written. Raises Kept and OSError."""
-    try:
-        pairs = etree.fromstring(cib.read_bytes()).findall("configuration//nvpair")  # a resource may refer to any set
-    except (FileNotFoundError, etree.XMLSyntaxError):
-        raise Kept(f"{cib} does not tell whether a resource has it; start the node first") from None
-    for pair in (pair for pair in pairs if pair.get("name") in ADDRESSES.values()):
+def _is_configured(address: str, cib: etree._Element) -> bool:
+    """Whether a parameter names it, however that is written; a resource may refer to any set."""
+    for pair in (pair for pair in cib.iterfind("configuration//nvpair") if pair.get("name") in ADDRESSES.values()):
         counted = pair.find("../nvpair[@name='unique_clone_address']") is not None
         with suppress(ValueError):
             behind = int.from_bytes(key_of(address)) - int.from_bytes(key_of(pair.get("value", "")))
             if 0 <= behind < (_INSTANCES if counted else 1):
                 return True
     return False
+
+
+def _is_remembered(resource: str, cib: etree._Element) -> bool:
+    """Whether a resource that was deleted still has a history. If it came back with that, nobody would look for it."""
+    configured = any(each.get("id") == base_name(resource) for each in cib.iterfind("configuration//primitive"))
+    return not configured and any(each.get("id") == resource for each in cib.iterfind("status//lrm_resource"))

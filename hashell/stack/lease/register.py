@@ -1,13 +1,15 @@
 """The executor's side of the lease: floating addresses come under the filter before a start, and stay there.
 
 A node gets its filter only when the cluster has a use for leases, and addresses may run long before. So each one has a
-note, a file with the name of its card, and a new filter takes them from there (`adopt`). The executor writes the note
-and then looks for the filter; the ring daemon makes the filter and then reads the notes: one of the two sees the other.
+note, a file with the names of its card and its resource, and a new filter takes them from there (`adopt`). The executor
+writes the note and then looks for the filter; the ring daemon makes the filter and then reads the notes: one of the two
+sees the other.
 """
 
 from __future__ import annotations
 
 import logging
+import os
 import socket
 import time
 from collections.abc import Iterator
@@ -31,13 +33,13 @@ class LeaseGuard:
         self._notes = notes
         self._covered = False  #: this node had a filter when the last address was started
 
-    def cover(self, address: str, card: str, ordered_at: int) -> None:
+    def cover(self, address: str, card: str, ordered_at: int, resource: str = "") -> None:
         """Put an address under the filter, and the filter on its card. Raises NotCovered.
 
         A start that waited here while this node was left out is carried out, and nobody hears the address: another
         node may have it by now, and the controller puts it down as soon as it knows.
         """
-        self._note(address, card)
+        self._note(address, card, resource)
         end = time.monotonic() + _PATIENCE
         while self._covered and not is_there(own_folder()) and time.monotonic() < end:
             time.sleep(_PAUSE)
@@ -52,13 +54,17 @@ class LeaseGuard:
                 if found.deadline != OPEN:
                     raise NotCovered(f"{address} cannot be put under this node's lease: {error}") from None
 
-    def found(self, address: str, card: str) -> None:
+    def found(self, address: str, card: str, resource: str = "") -> None:
         """One that was started stays as it is: it may have been taken over elsewhere."""
-        self._note(address, card)
+        self._note(address, card, resource)
         with _filter() as found, suppress(OSError, ValueError):
             if found is not None and (found.is_blocked(address) or not found.knows(address)):
                 found.put_address(address)
                 _cover_card(found, card)
+
+    def knows(self, address: str) -> bool:
+        """Has it a note?"""
+        return os.path.exists(self._notes / address)
 
     def is_silenced(self, address: str) -> bool:
         """Was this node left out since the address was started?"""
@@ -79,19 +85,25 @@ class LeaseGuard:
             else:
                 found.block_address(address)
 
-    def _note(self, address: str, card: str) -> None:
+    def _note(self, address: str, card: str, resource: str) -> None:
         try:
             self._notes.mkdir(parents=True, exist_ok=True)
-            (self._notes / address).write_text(card)
+            (self._notes / address).write_text(f"{card}\n{resource}")
         except OSError as error:
             log.warning("%s: a lease that begins later covers %s only after its next start", error, address)
+
+
+def read_note(note: Path) -> tuple[str, str]:
+    """The card and the resource of an address; '' for what is not known. Raises OSError."""
+    card, _, resource = note.read_text().partition("\n")
+    return card, resource
 
 
 def adopt(found: Filter, notes: Path) -> None:
     """Put the addresses under a filter that were started before it was there. Raises OSError."""
     for note in sorted(notes.iterdir()) if notes.is_dir() else ():
         with suppress(FileNotFoundError, ValueError):  # stopped meanwhile, or no address
-            card = note.read_text()
+            card, _ = read_note(note)
             if not found.knows(note.name):
                 found.put_address(note.name)
                 with suppress(OSError):  # a card that has gone has no address any more

@@ -22,13 +22,16 @@ class Guard:
         self.refusal = refusal
         self.heard: list[str] = []
 
-    def cover(self, address: str, card: str, ordered_at: int) -> None:
+    def cover(self, address: str, card: str, ordered_at: int, resource: str) -> None:
         self.heard.append(f"cover {address} {card}" + (f" {ordered_at}" if ordered_at else ""))
         if self.refusal:
             raise NotCovered(self.refusal)
 
-    def found(self, address: str, card: str) -> None:
+    def found(self, address: str, card: str, resource: str) -> None:
         self.heard.append(f"found {address} {card}")
+
+    def knows(self, address: str) -> bool:
+        return any(address in each for each in self.heard)
 
     def is_silenced(self, address: str) -> bool:
         return bool(self.refusal)
@@ -100,6 +103,13 @@ async def test_the_guard_hears_of_an_address_that_a_probe_finds() -> None:
     assert bench.guard.heard == ["monitor", "found 10.9.9.70 eth0"]
 
 
+async def test_and_once_of_one_that_a_monitor_finds_after_it_was_forgotten() -> None:
+    bench = Bench(Guard())
+    for _ in range(2):
+        await bench.run("IPaddr2", "monitor", 10, ip="10.9.9.70", nic="eth0")
+    assert bench.guard.heard == ["monitor", "found 10.9.9.70 eth0", "monitor"]
+
+
 async def test_failed_stop_leaves_the_address_covered() -> None:
     bench = Bench(Guard(), rc=1)
     await bench.run("IPaddr2", "stop", ip="10.9.9.70")
@@ -132,9 +142,9 @@ async def test_start_that_has_to_wait_too_long_for_the_kernel_ends_and_is_follow
     held = threading.Event()
 
     class Slow(Guard):
-        def cover(self, address: str, card: str, ordered_at: int) -> None:
+        def cover(self, address: str, card: str, ordered_at: int, resource: str) -> None:
             held.wait(60)
-            super().cover(address, card, ordered_at)
+            super().cover(address, card, ordered_at, resource)
 
     bench = Bench(Slow())
     result = await bench.run("IPaddr2", "start", timeout=0.01, ip="10.9.9.70", nic="eth0")

@@ -6,10 +6,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from lxml import etree
 
 from hashell.settings import NodeSettings
 from hashell.stack import hashelld
-from hashell.stack.lease import leftover
+from hashell.stack.lease import forgetting, leftover
 from hashell.stack.lease.filter import OPEN
 
 
@@ -60,6 +61,7 @@ def test_addresses_are_released_once_they_are_on_no_card(
         ("fd00::9", OPEN, "a resource has it"),
         ("10.0.0.32", OPEN, "a resource has it"),
         ("10.0.0.9", OPEN, "a resource has it"),
+        ("10.0.0.6", OPEN, "`hashell resource refresh deleted` first"),
         ("10.0.0.8", OPEN, "the cluster has not started it on this machine"),
     ],
 )
@@ -70,14 +72,24 @@ def test_an_address_is_forgotten_only_if_nobody_else_may_have_it(
     left.deadline = deadline
     monkeypatch.setattr(leftover.Filter, "find", lambda _folder: left)
     monkeypatch.setattr(hashelld, "load_settings", lambda _arguments: settings)
-    for folder in (settings.cib_dir, settings.address_dir):
-        folder.mkdir()
-    (settings.address_dir / "10.0.0.7").touch()
+    settings.address_dir.mkdir()
+    for noted, resource in (("10.0.0.7", "changed"), ("10.0.0.6", "deleted")):
+        (settings.address_dir / noted).write_text(f"eth0\n{resource}")
     pairs = '<a><nvpair name="ip" value="FD00:0::9/64"/></a>'
     pairs += '<a><nvpair name="ip" value="10.0.0.30"/><nvpair name="unique_clone_address" value="true"/></a>'
     referred = '<nodes><a id="shared"><nvpair name="ip" value="10.0.0.9"/></a></nodes>'
-    cib = f"<cib><configuration>{referred}<resources>{pairs}</resources></configuration></cib>"
-    (settings.cib_dir / "cib.xml").write_text(cib)
+    status = '<status><lrm_resource id="changed"/><lrm_resource id="deleted"/></status>'
+    resources = f'<resources>{pairs}<primitive id="changed"/></resources>'
+    cib = etree.fromstring(f"<cib><configuration>{referred}{resources}</configuration>{status}</cib>")
+    monkeypatch.setattr(forgetting, "present_cib", lambda _settings: cib)
     assert hashelld.main(["--forget", address]) == bool(refusal) and refusal in capsys.readouterr().err
     assert left.dropped == ([] if refusal else ["10.0.0.7"])
     assert (settings.address_dir / "10.0.0.7").exists() == bool(refusal)
+
+
+def test_nor_where_no_node_says_what_is_configured(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    settings = NodeSettings(state_dir=tmp_path, run_dir=tmp_path, embedded=True)
+    monkeypatch.setattr(hashelld, "load_settings", lambda _arguments: settings)
+    assert hashelld.main(["--forget", "10.0.0.7"]) == 1 and "start the node first" in capsys.readouterr().err

@@ -15,7 +15,7 @@ arrivals.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 
 from hashell.model.agentcodes import ExecStatus
@@ -73,16 +73,20 @@ class Needless:
         for name in names:
             self._fenced.pop(name, None)
         anew = names.difference(node.lower() for node in resumed)
-        for op in self._history.ops.values():
-            op.outlived = op.outlived or (op.pending and op.target.lower() in anew)
+        for op in self._open():
+            op.outlived = op.outlived or op.target.lower() in anew
+
+    def _open(self) -> Iterator[FenceOp]:
+        """Also those whose end their owner knows, and has not heard from the group yet."""
+        return (op for op in self._history.ops.values() if not op.completed)
 
     def quorum(self, quorate: bool) -> None:
         """Without it nodes may serve among others, and we do not hear of that."""
         self._quorate = quorate
         if not quorate:
             self._fenced.clear()
-            for op in self._history.ops.values():
-                op.outlived = op.outlived or op.pending
+            for op in self._open():
+                op.outlived = True
 
     def outcome(self, op: FenceOp) -> Outcome | None:
         """How an operation ends that need not be carried out, None for all others."""

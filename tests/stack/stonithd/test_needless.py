@@ -76,6 +76,20 @@ def test_whoever_has_his_request_joined_to_another_leaves_no_entry_either() -> N
     assert {len(bus.cores[name].history.ops) for name in LEFT} == {1}
 
 
+@pytest.mark.parametrize("after", range(12))
+def test_a_node_that_is_back_before_the_ring_has_missed_it_is_fenced_for_its_next_loss(after: int) -> None:
+    """`after`: milliseconds that its new fencer needs longer than the device."""
+    bus = cluster()
+    bus.fence(bus.client("n1", "crmd"), "n3", "reboot")
+    bus.later(0.5, lambda: bus.kill("n3"))
+    bus.later(1 + after / 1000 + 0.0005, lambda: come_back(bus))
+    bus.run(5)
+    lose(bus)
+    bus.fence(bus.client("n1", "pacemaker-controld"), "n3", "reboot")
+    bus.run()
+    assert len(bus.fencing_runs()) == 2
+
+
 def test_another_action_than_the_cluster_wants_ends_the_node_as_well() -> None:
     """A user has switched it off. To have it rebooted would switch it on."""
     bus = cluster()

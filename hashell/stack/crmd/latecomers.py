@@ -47,6 +47,7 @@ class Latecomers:
         self._ctx = context
         self._awaited: list[_Start] = []
         self._late: dict[str, _Start] = {}  #: by the name of the node
+        self._recorded: dict[str, str] = {}  #: by the same, the key of the last start that a history had as pending
 
     def clear(self) -> None:
         """We are DC no longer."""
@@ -113,6 +114,9 @@ class Latecomers:
         if came or host is None or not host.active or self._ctx.now > start.until:
             return True
         answers = [entry for history in histories for entry in history if entry.get("transition-key") == start.key]
+        if not answers:  # where a record was cleaned up, no result will take its place
+            return self._recorded.get(start.action.resource_id) == start.key
+        self._recorded[start.action.resource_id] = start.key
         return any(integer_of(entry, "op-status") != ExecStatus.PENDING for entry in answers)
 
 

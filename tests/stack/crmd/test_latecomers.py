@@ -5,6 +5,7 @@ from __future__ import annotations
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 from tests.stack.crmd.hosting.remotecluster import OPTIONS, SERVICE, cluster, records
+from tests.stack.crmd.hosting.test_core import RSC_OP, ask
 from tests.stack.crmd.hosting.test_guests import PLACES, RESOURCES
 from tests.stack.crmd.hosting.test_reaching import add, fenced
 
@@ -110,3 +111,16 @@ def test_a_guest_that_boots_is_waited_for() -> None:
     world.run(30)
     assert list(guest.active) == ["d"] and not fenced(world)
     assert sum(host.operations.count("vm_start_0") for host in world.hosts.values()) == 1
+
+
+def test_a_node_whose_history_is_cleaned_up_meanwhile_is_connected_when_it_comes() -> None:
+    world, _ = cluster()
+    fresh = add(world, "r2", "10.0.0.10")
+    fresh.alive = False
+    world.run(12)
+    for node in world.hosts:
+        ask(world, "lrm_delete", RSC_OP.format(node=f"n{node}", resource="r2", provider="pacemaker"), node)
+    world.run(30)  # the start has run out of time, and nobody records that
+    world.remotes.boot(fresh)
+    world.run(15)
+    assert fresh.links

@@ -214,12 +214,12 @@ def test_a_remote_node_that_is_lost_with_the_controller_is_fenced_before_its_ser
     assert not world.holders("d")
 
 
-def ask(world: PerfectWorld, task: str, data: str) -> list[etree._Element]:
-    """What a client at n1, the host, is answered."""
-    host = world.hosts[1]
+def ask(world: PerfectWorld, task: str, data: str, node: int = 1) -> list[etree._Element]:
+    """What a client at a node is answered; n1 is the host."""
+    host = world.hosts[node]
     host.client_replies.clear()
     text = (
-        '<message t="crmd" subt="request" crm_sys_from="tool" crm_host_to="n1" crm_sys_to="crmd" '
+        f'<message t="crmd" subt="request" crm_sys_from="tool" crm_host_to="n{node}" crm_sys_to="crmd" '
         f'crm_task="{task}">{data}</message>'
     )
     host.do(lambda core: core.client_request("tool", etree.fromstring(text), world.now))

@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.model.dates import DateTime
+    from hashell.status.ring.view import RingView
     from hashell.status.simulation.survive import Outcome
 
 _FORMS = ("text", "json", "xml")
@@ -55,9 +56,22 @@ def _survive(options: argparse.Namespace, cib: _Element, now: DateTime) -> None:
     from hashell.status.simulation.survive import Survival, rank
     from hashell.status.simulation.survivetext import written
 
-    survival = Survival(afterwards(cib, now), options.survive, now)
+    survival = Survival(afterwards(cib, now), options.survive, now, _ring(options))
     ranked = rank(_followed(survival.outcomes(), len(survival.losses)))
     print(written(survival, ranked, options.output_as))
+
+
+def _ring(options: argparse.Namespace) -> RingView | None:
+    """That of the live cluster, where the question is about it and the nodes that it has now."""
+    import asyncio
+
+    from hashell.client.source import LiveSource, find_source
+    from hashell.status.ring.collect import read_ring
+
+    if options.xml_file is not None or options.xml_pipe or options.node_up or options.quorum:
+        return None
+    source = find_source()
+    return asyncio.run(read_ring(source.settings)) if isinstance(source, LiveSource) else None
 
 
 def _followed(outcomes: Iterable[Outcome], total: int) -> list[Outcome]:

@@ -171,7 +171,10 @@ class ClusterActions(MonitorBase):
         elif meant.name == _EDITOR:
             self._lend_terminal(command)
         else:
-            question, foresee = f"Run `{told(command)}`?", self.foreseen(planned_command(command, meant))
+            question, foresee = (
+                f"Run `{told(command)}`?",
+                self.foreseen(planned_command(command, meant, view.live.ring)),
+            )
             named = TypeName(question, meant.grave, meant.subject, foresee) if meant.grave else None
             self.push_screen(named or Confirm(question, effect_of(meant), foresee), lambda yes: run() if yes else None)
 
@@ -184,7 +187,9 @@ class ClusterActions(MonitorBase):
             await self.feeds[self.views.index(view)].catch_up()
             return True
 
-        done = await self._followed(shown, run, None if meant.tells else planned_command(command, meant))
+        done = await self._followed(
+            shown, run, None if meant.tells else planned_command(command, meant, view.live.ring)
+        )
         if not meant.tells:
             view.note(command, began, failed=not done)
         if done:
@@ -369,7 +374,8 @@ class ClusterActions(MonitorBase):
             if yes:
                 self.run_worker(self._carry_out(action, question), group="change")
 
-        self.push_screen(TypeName(question, effect, node.name, self.foreseen(planned_action(action))), answered)
+        foresee = self.foreseen(planned_action(action, self.view.live.ring))
+        self.push_screen(TypeName(question, effect, node.name, foresee), answered)
 
     # -- back ---------------------------------------------------------------------------------------------------
 

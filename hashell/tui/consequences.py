@@ -21,11 +21,12 @@ from hashell.model.ids import base_name
 from hashell.model.meaning import Meaning
 from hashell.status.board.build import build_board
 from hashell.status.ring.lease import silent_now
+from hashell.status.ring.view import RingView
 from hashell.status.simulation.effects import effects, listed, unmoved
 from hashell.status.simulation.forgiven import without_failures
 from hashell.status.simulation.leaving import unseen
 from hashell.status.simulation.record import as_if_down, as_if_up
-from hashell.status.simulation.survive import Loss, Survival
+from hashell.status.simulation.survive import Survival
 from hashell.status.times import host_now
 from hashell.status.why.explain import explain_resource
 from hashell.tui.action import Action, edit_of, without_change
@@ -55,16 +56,17 @@ class Planned:
     returns: bool
 
 
-def planned_action(action: Action) -> Planned:
+def planned_action(action: Action, ring: RingView | None = None) -> Planned:
     """What a key does. The constraint of a move goes by itself, and there is nothing left to take back."""
     returns = edit_of(action) is not None and action.verb != "move"
-    return Planned(partial(forecast, action), partial(after_action, action), returns)
+    return Planned(partial(forecast, action, ring=ring), partial(after_action, action, ring=ring), returns)
 
 
-def planned_command(command: str, meant: Meaning) -> Planned:
-    """What a command of the shell does."""
+def planned_command(command: str, meant: Meaning, ring: RingView | None = None) -> Planned:
+    """What a command of the shell does. `ring` counts the votes."""
     returns = meant.edits or meant.name == "resource ban"
-    return Planned(partial(forecast_command, command, meant), partial(after_command, command, meant), returns)
+    tells = partial(forecast_command, command, meant, ring=ring)
+    return Planned(tells, partial(after_command, command, meant, ring=ring), returns)
 
 
 def planned_undo(change: Change) -> Planned:
@@ -72,10 +74,10 @@ def planned_undo(change: Change) -> Planned:
     return Planned(partial(forecast_undo, change), lambda cib: _edited(cib, without_change(change)), True)
 
 
-def forecast(action: Action, cib: _Element, silent: Silent = ()) -> list[str]:
+def forecast(action: Action, cib: _Element, silent: Silent = (), ring: RingView | None = None) -> list[str]:
     """Short sentences, never none. Raises HashellError when it cannot be told."""
     subject = "" if action.verb in ("standby", "fence", "ticket") else action.subject
-    wanted = after_action(action, cib)
+    wanted = after_action(action, cib, ring)
     said = effects(cib, wanted, subject, _SAID.get(action.verb, ()), silent)
     if action.verb == "fence" and (unknown := unseen(cib, [action.subject])):
         return [unknown, *said]
@@ -101,11 +103,11 @@ def _staying(cib: _Element, node: str) -> list[str]:
     return [f"{listed(stays)} will not leave it"] if stays else []
 
 
-def after_action(action: Action, cib: _Element) -> _Element:
+def after_action(action: Action, cib: _Element, ring: RingView | None = None) -> _Element:
     """The CIB as an action would leave it."""
     match action.verb:
         case "fence":
-            return _without_nodes(cib, [action.subject], killed=True)
+            return _without_nodes(cib, [action.subject], ring, killed=True)
         case "ticket":
             wanted = deepcopy(cib)
             put_ticket(wanted, action.subject, written_by(action.argument, time.time()))
@@ -135,14 +137,16 @@ def forecast_undo(change: Change, cib: _Element, silent: Silent = ()) -> list[st
     return [f"if {listed(failed)} cannot run again: {'; '.join(said)}"] if failed else said
 
 
-def forecast_command(command: str, meant: Meaning, cib: _Element, silent: Silent = ()) -> list[str]:
+def forecast_command(
+    command: str, meant: Meaning, cib: _Element, silent: Silent = (), ring: RingView | None = None
+) -> list[str]:
     """The same for a command of the shell. Only one that changes the CIB alone is tried. Raises HashellError."""
     match meant.name, meant.arguments:
         case "cluster stop", ("--all",):
             return ["all nodes stop, and every service with them"]
         case "node fence" | "cluster kill" | "cluster stop", nodes if nodes and not _has_options(nodes):
-            killed = meant.name != "cluster stop"
-            said = [unseen(cib, nodes), *effects(cib, _without_nodes(cib, nodes, killed=killed), silent=silent)]
+            without = _without_nodes(cib, nodes, ring, killed=meant.name != "cluster stop")
+            said = [unseen(cib, nodes), *effects(cib, without, silent=silent)]
             return [*filter(None, said)] or unmoved(cib)
         case "node clearstate", (node,) if unknown := unseen(cib, [node], "its services may run twice"):
             return [unknown]
@@ -162,7 +166,7 @@ def forecast_command(command: str, meant: Meaning, cib: _Element, silent: Silent
     return said or unmoved(cib)
 
 
-def after_command(command: str, meant: Meaning, cib: _Element) -> _Element | None:
+def after_command(command: str, meant: Meaning, cib: _Element, ring: RingView | None = None) -> _Element | None:
     """The CIB as a command would leave it; None for one that may do more than change it. Raises HashellError."""
     match meant.name, meant.arguments:
         case "node clearstate", (node,):
@@ -172,7 +176,7 @@ def after_command(command: str, meant: Meaning, cib: _Element) -> _Element | Non
         case "resource move" | "resource ban", (name, node) if not node.startswith("-"):
             return after_action(Action(meant.name.split()[1], name, node), cib)
         case "node fence" | "cluster kill" | "cluster stop", nodes if nodes and not _has_options(nodes):
-            return _without_nodes(cib, nodes, killed=meant.name != "cluster stop")
+            return _without_nodes(cib, nodes, ring, killed=meant.name != "cluster stop")
     return asyncio.run(rehearse(command, cib)) if meant.edits else None
 
 
@@ -180,21 +184,22 @@ def _has_options(words: Sequence[str]) -> bool:
     return any(word.startswith("-") for word in words)
 
 
-def _without_nodes(cib: _Element, names: Sequence[str], *, killed: bool) -> _Element:
+def _without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *, killed: bool) -> _Element:
     """The CIB when nodes are off. What runs on those that work leaves them as for a standby; quorum may be lost.
 
     killed: nothing moves away from them before, as a virtual machine otherwise might.
     """
     members = {state.get("uname") for state in cib.iterfind("status/node_state") if is_member(state)}
     working = tuple(name for name in names if name in members)
-    wanted = as_if_down(cib, [name for name in names if name not in members]) if len(working) < len(names) else cib
+    voters = [name for name in names if ring is not None and name in ring.voters]
+    away = [name for name in names if name not in members and name not in voters]
+    wanted = as_if_down(cib, away) if away else deepcopy(cib)
     for name in working:
         wanted = _edited(wanted, edit_of(Action("standby", name, "on")))
     if killed:
         wanted = _edited(wanted, partial(_hold, names=working))
-    if working:
-        lost = Survival(cib, 0, host_now()).with_loss(Loss(nodes=working))
-        wanted.set("have-quorum", lost.get("have-quorum") or "0")
+    if (working or voters) and not Survival(cib, 0, host_now(), ring).has_quorum_without(names):
+        wanted.set("have-quorum", "0")
     return wanted
 
 

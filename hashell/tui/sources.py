@@ -41,6 +41,8 @@ if TYPE_CHECKING:
 
 #: The fencer and the ring are asked at most this often, in seconds.
 SIDE_SECONDS = 2.0
+#: So often the ring is asked unbidden, in seconds: the loss of a voter, a link or a lease changes nothing in the CIB.
+RING_SECONDS = 3.0
 #: How long a look waits for the fencer, in seconds.
 FENCER_PATIENCE = 1.0
 
@@ -60,20 +62,27 @@ class ClusterShots:
         self._later: asyncio.TimerHandle | None = None
         self._reasons = FencingReasons(cluster)
         self._controllers = ControllerWatch(cluster.silent_controller, lambda: self._callback())
-        self._watching: asyncio.Task[None] | None = None
+        self._watching: list[asyncio.Task[None]] = []
         self.alive = cluster.alive
         self.wait_lost = cluster.wait_lost
 
     def on_change(self, callback: Callable[[], None]) -> None:
         self._callback = callback
         self._cluster.on_change(callback)
-        if self._watching is None:
-            self._watching = asyncio.ensure_future(self._controllers.run())
+        if not self._watching:
+            self._watching = [asyncio.ensure_future(each) for each in (self._controllers.run(), self._watch_ring())]
+
+    async def _watch_ring(self) -> None:
+        while True:
+            await asyncio.sleep(RING_SECONDS)
+            ring, lease = await read_ring(self._source.settings), await lease_of(self._source)
+            if _in_short(ring, lease) != _in_short(self._ring, self._lease):
+                self._callback()
 
     async def close(self) -> None:
-        if self._watching is not None:
-            self._watching.cancel()
-            await asyncio.gather(self._watching, return_exceptions=True)
+        for task in self._watching:
+            task.cancel()
+        await asyncio.gather(*self._watching, return_exceptions=True)
         if self._later is not None:
             self._later.cancel()
         await self._cluster.close()
@@ -114,6 +123,10 @@ class ClusterShots:
     def _read(self, cib: etree._Element) -> Snapshot:
         shot = self._reader.read(cib, self._fencing, self._ring, lease=self._lease)
         return replace(shot, board=self._pace.told(self._controllers.told(shot.board), shot.when))
+
+
+def _in_short(ring: RingView | None, lease: LeaseView | None) -> object:
+    return ring and ring.state_in_short(), lease and (lease.state, lease.reason, lease.stale)
 
 
 def _is_fencing(board: Board) -> bool:

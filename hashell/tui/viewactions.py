@@ -159,7 +159,7 @@ class ViewActions(ClusterActions):
 
     async def _lose(self, cib: etree._Element, node: str) -> None:
         lease = await expected_lease(self.view.watched.source)
-        await self._look_ahead(partial(lose_node, cib, node, lease))
+        await self._look_ahead(partial(lose_node, cib, node, lease, self.view.shown.ring))
 
     async def _look_ahead(self, work: Callable[[], Prospect]) -> None:
         asked_at = self._whereabouts()

@@ -7,6 +7,8 @@ import time
 from collections.abc import Sequence
 
 from hashell.client.diagnostics import AWAY, Refused
+from hashell.client.source import LiveSource
+from hashell.client.voter import nodes_to_ask
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.status.live.chronicle import is_settled
@@ -74,6 +76,8 @@ class Ways:
         if time.monotonic() < self._next_round:
             return []
         members = [node.name for node in self._view.live.board.nodes if node.kind == "member"]
+        if isinstance(source := self._usual.source, LiveSource) and nodes_to_ask(source.settings):
+            why = "only votes"
         return [
             replace(other, name=f"{other.name}, as {self._usual.name} {why}", replay=other.replay or self._usual.replay)
             for other in self._usual.others(members)

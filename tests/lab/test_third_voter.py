@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from tests.lab.peerlab import wait_for
 from tests.lab.visited import Ring, VisitedLab
 
 
@@ -19,3 +20,19 @@ def test_a_voter_makes_two_nodes_as_good_as_three() -> None:
             assert found.by != victim.name
             lab.restore()
         assert "node3 is online; it only votes" in lab.nodes[0].run("hashell", "why", "node3").stdout
+
+
+def test_who_counts_on_the_vote_of_a_voter_looks_whether_it_is_there() -> None:
+    with VisitedLab.up(Ring(), voters=(3,)) as lab:
+        lab.wait_idle()
+        one, two, voter = lab.hosts
+        assert "no quorum" not in one.run("hashell", "simulate", "--survive", "1").stdout
+        voter.kill()
+        wait_for("the voter missed", lambda: "Voter node3: OFFLINE" in one.run("hashell", "status").stdout, 60)
+        assert "no quorum" in one.run("hashell", "simulate", "--survive", "1").stdout
+        assert "node3 was lost" in one.run("hashell", "history", "failover").stdout
+        two.kill()
+        lab.boot(voter)
+        wait_for("quorum", lambda: "the ring has quorum" in voter.run("hashell", "cluster", "health").stdout, 60)
+        refused = voter.run("hashell", "cluster", "stop")
+        assert refused.returncode and "the other nodes have no quorum" in refused.stderr, refused.stderr

@@ -108,3 +108,8 @@ def test_status_speaks_of_leases_when_one_is_missed() -> None:
     assert "wait until it is fenced: node3 has none; `configure property fencing-lease=no`" in problems(wanted, none)[0]
     assert not problems(wanted, LeaseView("held", seconds=0.3))
     assert problems(cib(SITE, HERE), LeaseView("muted", "it was left out"))
+
+
+def test_nothing_is_promised_of_a_service_that_no_other_node_can_run() -> None:
+    bound = f"{ALL}\nlocation only site rule -inf: #uname ne n1"
+    assert "site stays down when its node is lost" in "\n".join(explain(cib(bound, HERE, STARTED), "web", lease=LEASE))

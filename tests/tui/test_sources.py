@@ -11,14 +11,17 @@ from lxml import etree
 from hashell.client.cluster import Cluster
 from hashell.client.fencing import FencingEvent
 from hashell.client.source import LiveSource
+from hashell.lightclass import replace
 from hashell.settings import NodeSettings
 from hashell.status.board.beside import Beside
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
+from hashell.status.ring.view import RingView
 from hashell.tui import sources
 from hashell.tui.sources import ClusterShots
 from hashell.tui.tabrows import fencing_rows
 from tests.status.clusters import cluster
+from tests.tui.stage import RING
 
 
 class FrozenFencer(Cluster):
@@ -87,6 +90,25 @@ async def test_a_fencing_that_fails_is_told_although_the_cib_does_not_change(
         failing.events = [fencing("failed")]
         await changed.wait()
         assert [*(await shots.snapshot()).board.fencing] == [fencing("failed")]
+    await shots.close()
+
+
+async def test_a_voter_that_is_lost_is_told_although_the_cib_does_not_change(monkeypatch: pytest.MonkeyPatch) -> None:
+    rings = [replace(RING, voters={"small": True})]
+
+    async def read_ring(_settings: NodeSettings) -> RingView:
+        return rings[-1]
+
+    for name, value in (("SIDE_SECONDS", 0.0), ("RING_SECONDS", 0.01), ("read_ring", read_ring)):
+        monkeypatch.setattr(sources, name, value)
+    source, changed = LiveSource(NodeSettings(ipc_prefix=f"s{uuid.uuid4().hex[:6]}-")), asyncio.Event()
+    shots = ClusterShots(FailingFencer(source, cluster()), source)
+    await shots.snapshot()
+    shots.on_change(changed.set)
+    rings.append(replace(RING, members=RING.members[:-1], voters={"small": False}))
+    async with asyncio.timeout(60):
+        await changed.wait()
+    assert (await shots.snapshot()).board.voters == (("small", False),)
     await shots.close()
 
 

@@ -24,7 +24,7 @@ def failover(session: Session, words: list[str]) -> None:
     last = read_input(inputs[-1].path) if inputs else None
     names = Names.of(last) if last is not None else Names()
     if isinstance(found, LiveRecords):
-        names = replace(names, nodes={**_voters(session), **names.nodes})
+        names = replace(names, voters=_voters(session))
     configuration = last.find("configuration") if last is not None else None
     name = wanted[0] if wanted else ""
     if configuration is not None and name in {node.name for node in remote_nodes(configuration)}:
@@ -51,7 +51,7 @@ def _chosen(found: Records, names: Names, name: str) -> tuple[Loss, frozenset[st
     resources: frozenset[str] = frozenset()
     if not name:
         loss, missing = next(known, None), "no node was lost"
-    elif name in (*names.nodes.values(), *found.nodes()):
+    elif name in (*names.nodes.values(), *names.voters.values(), *found.nodes()):
         loss, missing = next((loss for loss in known if name in loss.nodes), None), f"{name} was not lost"
     else:
         resources = names.resources(name)

@@ -10,7 +10,8 @@ from copy import deepcopy
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import Warned
-from hashell.client.source import LiveSource
+from hashell.client.source import LiveSource, find_source
+from hashell.client.voter import nodes_to_ask
 from hashell.model.diagnostics import HashellError
 from hashell.shell.consequences import tell_doubled
 from hashell.shell.session import Session
@@ -27,12 +28,28 @@ def agree_to_stop(session: Session, names: Sequence[str]) -> bool:
     """
     if _has_agreed(session):
         return True
+    source = find_source(session.base_environ(), session.options.node)
+    if isinstance(source, LiveSource) and nodes_to_ask(source.settings):
+        return _agree_on_a_voter(session, source, names)
     try:
         found = _lost_without(session, names)
     except HashellError:
         return False
     _agree(session, found)
     return True
+
+
+def _agree_on_a_voter(session: Session, source: LiveSource, names: Sequence[str]) -> bool:
+    """It knows the votes, and no services."""
+    try:
+        lost = _takes_quorum(session, source, names)
+    except HashellError:
+        return False
+    if lost:
+        session.confirm(
+            f"Without {', '.join(names)} the other nodes have no quorum: services would stop. Do it all the same"
+        )
+    return lost
 
 
 def agree_to_standby(session: Session, names: Sequence[str]) -> None:
@@ -95,16 +112,16 @@ def _lost_without(session: Session, names: Sequence[str]) -> Leaving | None:
     cib = session.cib()
     if session.is_file or _is_all(cib, names):
         return None
-    return stopping(cib.root, names, quorum_lost=_takes_quorum(session, names))
+    source = session.cluster().source
+    assert isinstance(source, LiveSource)
+    return stopping(cib.root, names, quorum_lost=_takes_quorum(session, source, names))
 
 
-def _takes_quorum(session: Session, names: Sequence[str]) -> bool:
+def _takes_quorum(session: Session, source: LiveSource, names: Sequence[str]) -> bool:
     """Whether the votes of the nodes that stay are too few, and were enough. The ring counts them."""
     from hashell.shell.commands.corosync import answer
     from hashell.status.ring.services import quorum
 
-    source = session.cluster().source
-    assert isinstance(source, LiveSource)
     found = answer(session, quorum(source.settings))
     going = sum(node.votes for node in found.nodes if node.name in names and node.state == "member")
     return found.quorate and found.total - going < found.needed

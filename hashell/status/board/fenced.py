@@ -32,5 +32,5 @@ def explaining(
     return tuple(
         event
         for name, event in last.items()
-        if name in states and (abs(now - event.when) < LATELY or (states[name] == "offline" and name in forgotten))
+        if name in states and (name in forgotten if states[name] == "offline" else abs(now - event.when) < LATELY)
     )

@@ -161,6 +161,8 @@ def nobody_to_fence(board: Board, meaning: str) -> Iterator[Problem]:
 
 def _without_quorum(board: Board) -> Problem:
     meaning = {"stop": ": everything is stopped", "freeze": ": nothing is started or moved"}.get(board.no_quorum, "")
+    if board.no_quorum == "stop" and any(r.serves and r.kind == "primitive" for r in board.resources):
+        meaning = ": everything is to be stopped"  # what is ordered after a lost node's service cannot be
     what = f"this partition has no quorum{meaning}"
     if board.unseen:
         here = f"{meaning} here" if meaning else ""
@@ -324,7 +326,9 @@ def _fencing(board: Board) -> Iterator[Problem]:
         elif failed := _failed_fencers(board).get(name):
             device, why = failed
             what += f", and {device}, which is to do that, does not run ({why})"
-            remedy, advice = f"configure edit {device}", "; {} corrects it"
+            # A machine without power takes its management controller with it.
+            dead = f"; if {name} itself has no power: make sure of that, then `node clearstate {name}`"
+            remedy, advice = f"configure edit {device}", "; {} corrects it if it is wrong" + dead * (name in unclean)
         if board.maintenance and board.have_quorum and event is None and device != "":
             what = "it is not fenced, as the cluster is in maintenance, and nothing starts elsewhere"
             remedy, advice = "maintenance off", "; {} ends that"

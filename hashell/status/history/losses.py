@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from enum import StrEnum
 
 from lxml import etree
 
-from hashell.lightclass import dataclass, field
+from hashell.lightclass import dataclass, field, replace
 from hashell.status.history.logtext import LogLine
 
 RING = "ring"  #: who takes the steps that all nodes take together
@@ -22,6 +22,8 @@ JOINT = ", "  #: between the names of several nodes
 _AGREED = 0.1
 #: Seconds that pass at most from the first doubt to the new ring.
 _FORMING = 60.0
+#: Seconds within which a controller has heard of a new ring.
+_TOLD = 1.0
 #: Seconds after which whatever still happens belongs to something else.
 _LONGEST = 600.0
 
@@ -110,6 +112,7 @@ class Names:
     devices: frozenset[str] = frozenset()
     members: Mapping[str, frozenset[str]] = field(default_factory=dict)  #: the primitives of each group and clone
     copied: frozenset[str] = frozenset()  #: the primitives that run on several nodes
+    voters: Mapping[str, str] = field(default_factory=dict)  #: by their ids, as far as the ring was asked
 
     @classmethod
     def of(cls, cib: etree._Element) -> Names:
@@ -123,14 +126,17 @@ class Names:
 
     def beside(self, former: Names) -> Names:
         """With the nodes and devices of an earlier configuration, which may be gone by now."""
-        return Names({**self.nodes, **former.nodes}, self.devices | former.devices, self.members, self.copied)
+        return replace(self, nodes={**self.nodes, **former.nodes}, devices=self.devices | former.devices)
 
     def resources(self, name: str) -> frozenset[str]:
         """The primitives that a name stands for: itself, or what is in a group or clone."""
         return self.members.get(name, frozenset((name,)))
 
     def of_ids(self, ids: str) -> tuple[str, ...]:
-        return tuple(self.nodes.get(id) or f"node {id}" for id in ids.split())
+        return tuple(self.nodes.get(id) or self.voters.get(id) or f"node {id}" for id in ids.split())
+
+    def only_vote(self, names: Iterable[str]) -> bool:
+        return {*names} <= {*self.voters.values()}
 
 
 _FORMED = re.compile(r"A new membership \((\S+)\) was formed")
@@ -195,7 +201,7 @@ def losses(lines: list[LogLine], names: Names) -> Iterator[Loss]:
     """What happened at each loss that lines in order of time tell of, the last one first."""
     rings = sorted(_rings(lines), key=lambda ring: ring.when)
     rings = [ring for ring in rings if not any(_cut_off(ring, other, names) for other in rings)]
-    rings = [ring for ring in rings if not _was_away(ring, lines)]
+    rings = [ring for ring in rings if not _was_away(ring, lines) and not names.only_vote(ring.formed)]
     while rings:
         outage = [rings.pop()]
         while rings and not _is_over(lines, rings[-1], outage[0], names):
@@ -225,8 +231,12 @@ def _is_over(lines: list[LogLine], ring: _Ring, following: _Ring, names: Names) 
 def _rest(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names) -> float:
     """When the cluster had dealt with a loss: nothing was left to do, and that not for want of quorum or of fencing.
 
-    Where nobody has the log of the DC, it is over when a node is back.
+    Where nobody has the log of the DC, it is over when a node is back. For a voter nothing is to be done.
     """
+    if names.only_vote(names.of_ids(ring.ids)):
+        soon = (line for when, line in moments if ring.when <= when < ring.when + _TOLD)
+        if not any((found := _QUORUM.search(line.text)) and found[1] == "lost" for line in soon):
+            return ring.when + _TOLD
     quorate, decided, sure = True, False, _sure(moments, ring, names)
     for when, line in moments:
         if when < ring.when:

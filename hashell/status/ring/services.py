@@ -23,6 +23,7 @@ from hashell.stack.wire.corosync.clients import (
     QuorumClient,
     VotequorumClient,
 )
+from hashell.stack.wire.corosync.layout import CsError
 from hashell.stack.wire.corosync.votequorum import INFO_QDEVICE_ALIVE, INFO_QDEVICE_CAST_VOTE
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.ring.nodelists import NodeLists, node_lists
@@ -134,17 +135,18 @@ async def quorum(settings: NodeSettings) -> Quorum:
         quorate = await client.quorate()
     async with connected(VotequorumClient(settings)) as votes:
         own = await votes.info(0)
-        infos = {nodeid: await votes.info(nodeid) for nodeid in nodes}
-    return Quorum(
-        quorate,
-        own.expected_votes,
-        own.total_votes,
-        own.quorum,
-        [
-            NodeVotes(nodeid, nodes[nodeid].name, info.votes, _STATES.get(info.state, f"state {info.state}"))
-            for nodeid, info in infos.items()
-        ],
-    )
+        counted = [await _votes_of(votes, nodeid, node.name) for nodeid, node in nodes.items()]
+    return Quorum(quorate, own.expected_votes, own.total_votes, own.quorum, counted)
+
+
+async def _votes_of(votes: VotequorumClient, nodeid: int, name: str) -> NodeVotes:
+    try:
+        info = await votes.info(nodeid)
+    except CorosyncError as error:
+        if error.code != CsError.NOT_EXIST:
+            raise
+        return NodeVotes(nodeid, name, 0, "dead")  # it has not been there since this node started
+    return NodeVotes(nodeid, name, info.votes, _STATES.get(info.state, f"state {info.state}"))
 
 
 async def device_votes(settings: NodeSettings) -> bool | None:

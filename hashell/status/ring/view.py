@@ -6,7 +6,7 @@ on a link is what its counters of pings and pongs give.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
 from hashell.lightclass import dataclass, field, replace
 from hashell.status.ring.nodelists import NodeLists
@@ -116,6 +116,17 @@ class RingView:
 
     def state(self, node: int) -> str:
         return "this node" if node == self.here else "in the ring" if node in self.members else "NOT in the ring"
+
+    def is_quorate_without(self, names: Collection[str]) -> bool | None:
+        """Whether the votes of the others suffice, those of voters and of a quorum device among them. None: unknown."""
+        if self.votes is None or not {*names} <= {*self.names.values()}:
+            return None
+        going = sum(self.votes.of.get(node, 0) for node in self.members if self.name(node) in names)
+        return self.votes.total - going >= self.votes.quorum
+
+    def state_in_short(self) -> tuple[object, ...]:
+        """What makes a look at the ring untrue when it changes; figures change all the time."""
+        return self.members, self.votes, [link.connected for link in self.links]
 
 
 @dataclass(frozen=True)

@@ -1,8 +1,8 @@
 """What a cluster survives: every loss of up to N nodes and every failure of one resource, decided one by one.
 
 Each case is a copy of the CIB with the loss put in, scheduled once. The places that the scheduler gives are compared
-with those it gives without a loss. Quorum is lost when no more than half of the nodes are left; of two nodes, one is
-enough, as with Corosync's two_node.
+with those it gives without a loss. The ring counts the votes. Where there is only a CIB, quorum is lost when no more
+than half of the nodes are left; of two nodes, one is enough, as with Corosync's two_node.
 """
 
 from __future__ import annotations
@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from hashell.model.dates import DateTime
     from hashell.stack.pengine.state import Resource
     from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.status.ring.view import RingView
 
 #: Behind the name of a clone: where it is promoted.
 PROMOTED = " (promoted)"
@@ -70,6 +71,10 @@ class Outcome:
         beyond = [name for name in self.restarted if name != self.loss.resource]
         return bool(self.down or self.moved or self.fewer or beyond)
 
+    def has_no_place_for(self, top: Resource) -> bool:
+        """Whether all of a resource or group stays down, though there is quorum and the lost nodes can be fenced."""
+        return self.quorum and not self.unfenced and all(leaf.display_id() in self.down for leaf in top.leaves())
+
     def severity(self) -> tuple[int, int, int, int]:
         """Grows with the harm done."""
         return (len(self.down), len(self.moved), len(self.restarted), len(self.fewer))
@@ -90,9 +95,10 @@ class Outcome:
 
 
 class Survival:
-    """The cases of one CIB, which is left alone. now: the effective date."""
+    """The cases of one CIB, which is left alone. now: the effective date; ring: of that cluster, as it is now."""
 
-    def __init__(self, cib: _Element, most: int, now: DateTime) -> None:
+    def __init__(self, cib: _Element, most: int, now: DateTime, ring: RingView | None = None) -> None:
+        self._ring = ring
         self.cib = deepcopy(cib)
         upgrade(self.cib)
         self.now = now
@@ -131,14 +137,20 @@ class Survival:
         recorder = Recorder(cib, self.now.epoch())
         for name in loss.nodes:
             recorder.set_failed(name)
-        left = len([node for node in self.usual.nodes if node.online and not node.is_pacemaker_remote()])
-        left -= len(set(loss.nodes) & set(self.names))
-        enough = left > len(self.names) // 2 or (len(self.names) == 2 and left == 1)
-        if loss.nodes and not enough:
+        if loss.nodes and not self.has_quorum_without(loss.nodes):
             cib.set("have-quorum", "0")
         if loss.resource:
             self._fail(recorder, loss)
         return cib
+
+    def has_quorum_without(self, lost: Collection[str]) -> bool:
+        """These may be members, voters or remote nodes."""
+        left = {node.name for node in self.usual.nodes if node.online and node.name in self.names}.difference(lost)
+        if self._ring is not None:
+            voters = (name for name in lost if name in self._ring.voters)
+            if (counted := self._ring.is_quorate_without({*self.names, *voters} - left)) is not None:
+                return counted
+        return len(left) > len(self.names) // 2 or (len(self.names) == 2 and len(left) == 1)
 
     def outcome(self, loss: Loss) -> Outcome:
         """What one loss leads to, in the end."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from lxml import etree
 
     from hashell.status.ring.lease import LeaseView
+    from hashell.status.ring.view import RingView
 
 
 @dataclass(frozen=True)
@@ -32,12 +33,12 @@ class Prospect:
     after: Snapshot
 
 
-def lose_node(cib: etree._Element, node: str, lease: LeaseView | None = None) -> Prospect:
+def lose_node(cib: etree._Element, node: str, lease: LeaseView | None = None, ring: RingView | None = None) -> Prospect:
     """The node vanishes without a word. The CIB is left alone.
 
-    `lease`: what the ring says of leases; None where it knows of none.
+    `lease`: what the ring says of leases; None where it knows of none. `ring` counts the votes.
     """
-    return _answer(cib, Loss(nodes=(node,)), lease)
+    return _answer(cib, Loss(nodes=(node,)), lease, ring)
 
 
 def fail_resource(cib: etree._Element, resource: str, node: str) -> Prospect:
@@ -48,11 +49,11 @@ def fail_resource(cib: etree._Element, resource: str, node: str) -> Prospect:
     return _answer(cib, Loss(resource=resource, node=node))
 
 
-def _answer(cib: etree._Element, loss: Loss, lease: LeaseView | None = None) -> Prospect:
+def _answer(cib: etree._Element, loss: Loss, lease: LeaseView | None = None, ring: RingView | None = None) -> Prospect:
     now = host_now()
     present = deepcopy(cib)
     present.attrib.pop("execution-date", "")
-    survival = Survival(present, 0, now)
+    survival = Survival(present, 0, now, ring)
     if loss.resource and loss not in survival.losses:
         raise HashellError(Refused(what=f"the {loss.text()}", reason="it does not run there, or is not managed"))
     lost = survival.with_loss(loss)
@@ -70,7 +71,7 @@ def _answer(cib: etree._Element, loss: Loss, lease: LeaseView | None = None) -> 
     simulation.decide()
     simulation.execute()
     if lease is not None and outcome.quorum:
-        said += _takeovers(survival, loss.nodes, lease.under(cib))
+        said += _takeovers(survival, outcome, lease.under(cib))
     return Prospect(loss.text(), tuple(said), snapshot_of(simulation.cib, title=f"after the {loss.text()}"))
 
 
@@ -92,9 +93,10 @@ def _ended(survival: Survival, outcome: Outcome) -> Iterator[str]:
             yield f"{name} is promoted nowhere then"
 
 
-def _takeovers(survival: Survival, nodes: Collection[str], lease: LeaseView) -> Iterator[str]:
-    """For each service on these nodes whether it starts elsewhere at once, or what it waits for."""
+def _takeovers(survival: Survival, outcome: Outcome, lease: LeaseView) -> Iterator[str]:
+    """For each service on the lost nodes that can go elsewhere whether it starts at once, or what it waits for."""
     found = takeovers(survival.cib)
     for top in survival.usual.resources:
-        if top.id in found and any(at(leaf) in nodes for leaf in top.leaves()):
+        struck = any(at(leaf) in outcome.loss.nodes for leaf in top.leaves())
+        if top.id in found and struck and not outcome.has_no_place_for(top):
             yield f"{top.id} {found[top.id].text(lease)}"

@@ -48,6 +48,8 @@ def explain_node(
     case = Decided(cib, now)
     node = case.node(name)
     last = max((e for e in fencing if e.target == name and e.action != "on"), key=lambda e: e.when, default=None)
+    if last is not None and last.state == "success" and node.unclean:
+        last = None  # that of an earlier loss: who reads of it would take the node for off
     answers = [] if last is None else [_fenced(last, records, remote=node.is_pacemaker_remote())]
     host, since = connecting(case.ws, node)
     if host:

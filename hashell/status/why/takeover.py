@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.status.simulation.survive import Loss, Survival, at
 from hashell.status.takeover import takeovers
+from hashell.status.times import host_now
 from hashell.status.why.answer import Answer, Cause
 
 if TYPE_CHECKING:
@@ -20,8 +22,18 @@ def takeover_answers(cib: _Element, name: str, lease: LeaseView) -> list[Answer]
     takeover = next((found[id] for id in (name, *above) if id in found), None)
     if takeover is None:
         return []
+    if lease.spare and _has_no_other_place(cib, takeover.resource):
+        text = f"{takeover.resource} stays down when its node is lost: no other node can run it now"
+        return [Answer(question="node-lost", text=text)]
     causes = (Cause(kind="clone", text=takeover.advice()),) if takeover.advice() else ()
     return [Answer(question="node-lost", text=f"{takeover.resource} {takeover.text(lease.under(cib))}", causes=causes)]
+
+
+def _has_no_other_place(cib: _Element, name: str) -> bool:
+    survival = Survival(cib, 0, host_now())
+    top = next((top for top in survival.usual.resources if top.id == name), None)
+    nodes = {node for leaf in top.leaves() if (node := at(leaf))} if top is not None else set()
+    return top is not None and len(nodes) == 1 and survival.outcome(Loss(nodes=(*nodes,))).has_no_place_for(top)
 
 
 def _has(group: _Element, name: str) -> bool:

@@ -209,7 +209,8 @@ class PlainMonitor:
         assert cib is not None
         if verb == "fail":
             return await asyncio.to_thread(fail_resource, cib, *rest)
-        return await asyncio.to_thread(lose_node, cib, rest[0], await expected_lease(self.view.watched.source))
+        lease = await expected_lease(self.view.watched.source)
+        return await asyncio.to_thread(lose_node, cib, rest[0], lease, self.view.live.ring)
 
     # -- changes ------------------------------------------------------------------------------------------------
 
@@ -228,7 +229,7 @@ class PlainMonitor:
         name = action.subject if verb == "fence" else ""
         if self.view.live.cib is not None:
             check_possible(action, self.view.live.cib)
-        planned = planned_action(action)
+        planned = planned_action(action, self.view.live.ring)
         if await self._agreed(question, effect, planned, name):
             self._follow(command_of(action, nodes), partial(self._carry_out, self.operator, action), planned)
 
@@ -261,7 +262,7 @@ class PlainMonitor:
             self._say(f"{command} is not known here. Type help.")
             return
         meant = await meaning_of(command)
-        name, planned = meant.subject if meant.grave else "", planned_command(command, meant)
+        name, planned = meant.subject if meant.grave else "", planned_command(command, meant, self.view.live.ring)
         if meant.is_open if self._read_only else meant.tells:
             self.say(without_secrets(await operator.run(command, None)).splitlines())
         elif self._read_only:

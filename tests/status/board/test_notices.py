@@ -191,7 +191,8 @@ def test_without_quorum_that_is_the_first_problem_and_says_what_follows() -> Non
     cib = without(cluster(lost=2), "db")
     cib.set("have-quorum", "0")
     first, second, *_ = problems_of(seen(cib))
-    assert first.text == "this partition has no quorum: everything is stopped; `cluster start node2` brings a vote back"
+    said = "this partition has no quorum: everything is to be stopped"
+    assert first.text == f"{said}; `cluster start node2` brings a vote back"
     assert second.what == "db does not run, for want of quorum"
 
 
@@ -200,7 +201,7 @@ def test_who_is_cut_off_does_not_say_that_the_others_are_down() -> None:
     cib.set("have-quorum", "0")
     first, *others = problems_of(seen(dead(cib, "node3")))
     assert first.text == (
-        "this half has no quorum: everything is stopped here; node2 node3 may be serving: look there first; "
+        "this half has no quorum: everything is to be stopped here; node2 node3 may be serving: look there first; "
         "`corosync status` shows whether the nodes reach each other, and `cluster start node2` starts one that is off"
     )
     assert not [each.what for each in others if "promoted nowhere" in each.what or "cluster start" in each.remedy]
@@ -231,7 +232,7 @@ def test_who_is_cut_off_is_told_first_who_can_bring_a_vote_back() -> None:
     cib = dead(cluster(lost=3), "node2")
     cib.set("have-quorum", "0")
     assert problems_of(seen(cib))[0].text == (
-        "this half has no quorum: everything is stopped here; node2 may be serving: look there first; "
+        "this half has no quorum: everything is to be stopped here; node2 may be serving: look there first; "
         "`cluster start node3` brings a vote back"
     )
 

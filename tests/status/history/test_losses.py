@@ -193,6 +193,14 @@ def test_a_node_whose_log_nobody_has_may_have_started_what_is_missing() -> None:
     assert drawn(loss, "text").splitlines()[0].endswith("as far as is known without the logs of node3")
 
 
+def test_the_loss_of_a_voter_is_no_part_of_a_later_outage() -> None:
+    said = "2026-12-23 17:43:00,500 node1 membership[9] NOTICE: {}\n".format
+    before = said("A new membership (1.b0) was formed. Members left: 4")
+    before += said("Failed to receive the leave message. failed: 4")
+    found = losses(lines(before + OURS.partition("\n")[2]), replace(NAMES, voters={"4": "small"}))
+    assert [loss.nodes for loss in found] == [("node2",), ("small",)]
+
+
 def test_who_did_not_run_for_a_while_has_not_lost_the_others() -> None:
     said = "2026-12-23 17:45:15,500 node2 membership[9] NOTICE: {}\n".format
     formed = said("A new membership (1.cc) was formed. Members joined: 1 3 left: 1 3")

@@ -80,7 +80,8 @@ def test_a_problem_dates_from_what_was_seen_to_happen() -> None:
     new = replace(new, have_quorum=False)
     events = [*events_between(old, new, NOW - 60), *events_between(new, new, NOW)]
     since = {p.what: p.since for p in dated(problems_of(new), events)}
-    assert since["node1 is offline"] == since["this partition has no quorum: everything is stopped"] == int(NOW - 60)
+    no_quorum = "this partition has no quorum: everything is to be stopped"
+    assert since["node1 is offline"] == since[no_quorum] == int(NOW - 60)
     disabled = replace(new, stonith_enabled=False, dc="")
     since = {p.what: p.since for p in dated(problems_of(disabled), events)}
     assert since["no DC elected: no decisions are being made"] == 0
@@ -89,7 +90,11 @@ def test_a_problem_dates_from_what_was_seen_to_happen() -> None:
 
 def test_who_only_says_that_a_node_is_down_has_not_fenced_it() -> None:
     said = FencingEvent("node3", "off", "success", "a human", "node1", "stonith_admin.7", int(NOW) - 20)
-    board = build_board(cluster(lost=3), Beside((said,)), now=NOW)
+    down = cluster(lost=3)
+    stopped_since = build_board(down, Beside((said,)), now=NOW)
+    assert "node3 is offline" in [each.what for each in problems_of(stopped_since)], "it has a history again"
+    down.find("status/node_state[@uname='node3']").remove(down.find("status/node_state[@uname='node3']/lrm"))
+    board = build_board(down, Beside((said,)), now=NOW)
     (event,) = [event for event in events_of(cluster(), board) if event.kind == "fencing"]
     assert event.text == "node3 was confirmed by hand to be down, on node1: no device has switched it off"
     assert "node3 was confirmed by hand to be down, and is offline" in [each.what for each in problems_of(board)]

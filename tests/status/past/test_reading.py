@@ -55,6 +55,7 @@ def test_a_moment_is_explained(past: Past, moments: list[Moment]) -> None:
     assert "confirmed by fencing" in loss
 
 
+@pytest.mark.usefixtures("moments")
 def test_a_state_is_that_after_what_happened(past: Past) -> None:
     inputs = past.records.inputs()
     at_once = state_at(inputs, NOW - AGO - 1)

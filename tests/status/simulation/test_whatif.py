@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from hashell.model.operation.digest import operation_digest
 from hashell.model.xmltext import parse
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.ring.lease import LeaseView
+from hashell.status.ring.view import RingView, Votes
 from hashell.status.simulation.whatif import fail_resource, lose_node
 from tests.model.coverage.test_coverage import DISK, HERE, SITE, cib, history
 from tests.stack.pengine.cibs import cib as made
@@ -31,6 +34,22 @@ def test_when_quorum_goes_with_a_node_it_names_all_that_runs_no_more() -> None:
     assert not stays, "the board afterwards"
     for name in ("ip", "www", "db", "disk"):
         assert any(name in line for line in prospect.lines[1:]), name
+
+
+@pytest.mark.parametrize(("members", "said"), [((1, 2, 3), "web starts on n2"), ((1, 2), "quorum is lost")])
+def test_the_vote_of_a_voter_counts_while_it_is_there(members: tuple[int, ...], said: str) -> None:
+    ring = RingView(
+        here=1,
+        transport="knet",
+        token=0.3,
+        configured_token=0.3,
+        coefficient=0.0,
+        names={1: "n1", 2: "n2", 3: "small"},
+        members=members,
+        votes=Votes(3, len(members), 2, dict.fromkeys((1, 2, 3), 1)),
+    )
+    two = parse(made(primitive("web"), nodes=2, states=state(1, ran("web")) + state(2)))
+    assert lose_node(two, "n1", None, ring).lines[0] == said
 
 
 def test_what_only_the_lost_node_could_run_is_named() -> None:

@@ -89,3 +89,11 @@ def test_a_node_that_is_being_connected_is_offline_everywhere() -> None:
     assert explain_node(cib, "web1", now=from_epoch(WHEN + 40, 0)).lines() == [
         "web1 is offline: node1 has been trying to connect to it for 40 s."
     ]
+
+
+def test_a_node_that_is_unclean_is_not_told_as_fenced_for_an_earlier_loss() -> None:
+    cib = cluster()
+    cib.find(".//nvpair[@name='stonith-enabled']").set("value", "true")
+    lost = {"in_ccm": "false", "crmd": "offline", "join": "down", "expected": "member"}
+    cib.find("status/node_state[@uname='node1']").attrib.update(lost)
+    assert [answer.question for answer in explain_node(cib, "node1", [fenced("success")]).answers] == ["state"]

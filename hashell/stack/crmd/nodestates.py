@@ -31,8 +31,12 @@ class NodeStates:
                 state.set("expected", "member")  # it wants to stop, and runs its resources until it is told to go
         self.ctx.cib("cib_modify", "status", states, CallOption.CAN_CREATE)
         for state in glimpsed:
-            self.ctx.cib("cib_modify", "status", state)
+            self._correct(state)
         self.write_quorum()
+
+    def _correct(self, state: etree._Element) -> None:
+        """Change a state that a DC has written. One made by an attribute manager says that nobody saw the node."""
+        self.ctx.cib("cib_modify", f"/cib/status/node_state[@id='{state.get('id')}'][@in_ccm]", state, CallOption.XPATH)
 
     def of_all(self, origin: str) -> tuple[etree._Element, list[etree._Element]]:
         """A `<status>` with the state of every known node, and the states of those only glimpsed, one by one.
@@ -64,7 +68,10 @@ class NodeStates:
         known = ("expected",) if peer.expected in ("down", "member") else ()
         fields = ("cluster", "peer", "join", *known)
         state = node_state(peer, "peer_update_callback", *fields)
-        self.ctx.cib("cib_modify", "status", state, 0 if peer.glimpsed else CallOption.CAN_CREATE)
+        if peer.glimpsed:
+            self._correct(state)
+        else:
+            self.ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE)
 
     def purge_attributes(self, peer: Peer) -> None:
         """The transient attributes of a node end with it (section 3.5).

@@ -266,9 +266,9 @@ def test_a_node_that_was_only_glimpsed_is_never_written_down_as_safely_gone() ->
     assert [s.get("uname") for s in states] == ["n1", "n3"] and [s.get("uname") for s in glimpsed] == ["n2"]
     context.out.clear()
     written.write_all()
-    asked = [e for e in context.out if isinstance(e, AskCib) and e.section == "status"]
+    asked = [e for e in context.out if isinstance(e, AskCib) and "status" in e.section]
     made = [e for e in asked if e.options & CallOption.CAN_CREATE]
-    kept = [e for e in asked if not e.options]
+    kept = [e for e in asked if e.options == CallOption.XPATH]
     assert not any(n.get("uname") == "n2" for e in made for n in e.element) and [
         e.element.get("uname") for e in kept
     ] == ["n2"]

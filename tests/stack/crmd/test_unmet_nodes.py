@@ -229,3 +229,16 @@ def test_a_listed_node_without_a_name_is_missed_but_not_made_up() -> None:
     peers.set_members([(1, "n1"), (2, "n2")], 2)
     peers.set_online([(1, "n1"), (2, "n2")], 2, 2)
     assert peers.all_here()
+
+
+def test_a_node_of_which_the_cib_has_only_attributes_is_not_taken_for_down() -> None:
+    """Its history went with the CIB managers of the others, and the attribute manager has written all that it knows."""
+    world = world_of()
+    world.cib.find("status").append(etree.fromstring('<node_state id="3"><transient_attributes id="3"/></node_state>'))
+    dc = int(world.dc()[1:])
+    world.crash(dc, machine=False)
+    world.start(dc)
+    world.run(30)
+    world.configure("resources", RESOURCES)
+    world.run_until(lambda: world.holders("a") != [], 60)
+    assert "n3" in fenced(world)

@@ -12,7 +12,8 @@ from prometheus_client.core import GaugeMetricFamily
 
 from hashell.model.scores import score
 from hashell.status.board.notices import notices_of
-from hashell.status.board.problems import Problem, problems_of
+from hashell.status.board.problem import Problem
+from hashell.status.board.problems import problems_of
 from hashell.status.metrics import Metrics, metrics_of
 
 if TYPE_CHECKING:

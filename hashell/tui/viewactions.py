@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, TypeVar
 from textual.widgets import Input, TabbedContent
 
 from hashell.model.diagnostics import HashellError
-from hashell.status.board.problems import Problem
+from hashell.status.board.problem import Problem
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.ring.lease import expected_lease
 from hashell.status.simulation.whatif import Prospect, fail_resource, lose_node

@@ -12,7 +12,8 @@ from hashell.client.fencing import FencingEvent
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.session import Session
 from hashell.shell.topics import topic
-from hashell.status.board.problems import Problem, missing_voters, problems_of
+from hashell.status.board.problem import Problem
+from hashell.status.board.problems import missing_voters, problems_of
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.board.views import Board
 from hashell.status.ring.lease import LeaseView

@@ -11,7 +11,8 @@ from hashell.model.ids import base_name
 from hashell.model.operation import TransitionKey
 from hashell.model.operation.history import is_failure
 from hashell.model.values import integer
-from hashell.status.board.problems import MAINTENANCE, NO_DC, NO_QUORUM, Problem
+from hashell.status.board.problem import Problem
+from hashell.status.board.problems import MAINTENANCE, NO_DC, NO_QUORUM
 from hashell.status.board.views import Board, ResourceView, failure_text
 
 if TYPE_CHECKING:

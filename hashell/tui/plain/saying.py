@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from hashell.grammar.sentences.links import sentences_in
 from hashell.model.dates import stamp
-from hashell.status.board.problems import Problem
+from hashell.status.board.problem import Problem
 from hashell.status.board.starting import coming
 from hashell.status.board.views import Board, ResourceView
 from hashell.status.live.events import Event, matter_of

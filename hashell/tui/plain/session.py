@@ -15,7 +15,7 @@ from hashell.client.login import person
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import without_secrets
 from hashell.status.board.notices import count_of
-from hashell.status.board.problems import Problem
+from hashell.status.board.problem import Problem
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.ring.lease import expected_lease
 from hashell.status.simulation.whatif import Prospect, fail_resource, lose_node

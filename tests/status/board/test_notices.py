@@ -12,7 +12,8 @@ from hashell.client.fencing import FencingEvent
 from hashell.status.board.build import build_board
 from hashell.status.board.failures import _blamed
 from hashell.status.board.notices import count_of, in_one_list, notices_of, signed
-from hashell.status.board.problems import Problem, problems_of
+from hashell.status.board.problem import Problem
+from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.board.views import Board
 from hashell.status.live.events import Event, dated, events_between

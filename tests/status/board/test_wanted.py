@@ -10,7 +10,8 @@ from lxml import etree
 
 from hashell.model.xmltext import pretty
 from hashell.status.board.build import build_board, read_status
-from hashell.status.board.problems import Problem, problems_of
+from hashell.status.board.problem import Problem
+from hashell.status.board.problems import problems_of
 from hashell.status.metrics import metrics_of
 from tests.hashellcommand import Hashell
 from tests.stack.pengine.cibs import cib, clone, primitive, ran, state

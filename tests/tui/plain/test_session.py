@@ -14,7 +14,7 @@ import pytest
 
 from hashell.client.source import FileSource
 from hashell.lightclass import replace
-from hashell.status.board.problems import Problem
+from hashell.status.board.problem import Problem
 from hashell.tui import ways
 from hashell.tui.action import Action
 from hashell.tui.plain import session

@@ -9,17 +9,20 @@ from __future__ import annotations
 
 import os
 import time
+from copy import deepcopy
 
 import pytest
+from lxml.etree import SubElement
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.document import CallOption
 from hashell.ra.agent import AgentId, AgentJob, FenceResult
 from hashell.stack.attrd.resuming import values_path
+from hashell.stack.effects import AskCib
 from hashell.stack.wire.cib import messages
 from tests.simulation.agreement import MARK, attributes_differ
 from tests.simulation.breeding import Herd, failures
-from tests.simulation.cluster import Violation
+from tests.simulation.cluster import Cluster, Violation
 from tests.simulation.cluster_scenario import KINDS, ClusterScenario, configuration, run_seed
 
 ONE = os.environ.get("HASHELL_SEED")
@@ -112,6 +115,21 @@ def test_attributes_outlive_their_manager_and_that_of_the_cib_together(calm: Clu
     calm.net.run(15.0)
     assert node.processes["attrd"].core.table.get(MARK).text(node.name) == before
     assert not attributes_differ(cluster)
+
+
+def test_old_attributes_go_that_come_with_the_cib_of_another_node(calm: ClusterScenario) -> None:
+    cluster = calm.cluster
+    cib = deepcopy(cluster.nodes[1].processes["cib"].core.document)
+    cib.set("num_updates", str(int(cib.get("num_updates")) + 1))
+    SubElement(cib.find("status/node_state[@id='2']/transient_attributes/*"), "nvpair", id="o", name="old", value="1")
+    cluster.nodes[1].processes["crmd"].perform([AskCib(10**6, "cib_replace", None, cib, 0)])
+    assert calm.net.run_until(lambda: _has_old(cluster), 1.0)
+    calm.net.run(2.0)
+    assert not _has_old(cluster) and not attributes_differ(cluster)
+
+
+def _has_old(cluster: Cluster) -> bool:
+    return cluster.nodes[2].processes["cib"].core.document.find(".//nvpair[@name='old']") is not None
 
 
 def test_a_lost_address_speaks_elsewhere_long_before_the_device_has_answered() -> None:

@@ -60,6 +60,7 @@ class Attribute:
 class AttributeTable:
     def __init__(self) -> None:
         self._attributes: dict[str, Attribute] = {}
+        self.complete = True  #: False: our node has run on without its manager, and its values could not be had
 
     def __iter__(self) -> Iterator[Attribute]:
         return iter(list(self._attributes.values()))

@@ -68,7 +68,7 @@ class CibWrites:
     def sweep(self, host: str) -> list[Effect]:
         """Delete the values of our node of which the table knows nothing; any manager may, not only the writer."""
         self._sweeps = host
-        if not self._connected:
+        if not self._connected or not self._table.complete:
             return []
         self._last += 1
         self._sweep, self._spared = self._last, self._table.names_of(host)

@@ -8,8 +8,8 @@ Rules of the house (docs/reference/daemons.md 4):
 - A node is right about itself: who tells us another value for our own node is told ours.
 - The writer sends all values when a node joins. When it is lost the others elect a new one, which sends all
   values to all and writes them all. The values of a node that leaves are forgotten.
-- A deletion that was meant for a lost node may reach the CIB when the node is back. Its controller sees that and asks
-  for a `refresh` with the node's name.
+- A deletion that was meant for a lost node may reach the CIB when the node is back, and so may values of its
+  former life. Its controller sees that and asks for a `refresh` with the node's name.
 - A list of values is old when it arrives: updates may stand between its making and its delivery. Its sender therefore
   notes what changed meanwhile and, seeing its own list come back, sends those values after it.
 
@@ -63,7 +63,6 @@ class AttrdCore:
         self.table = AttributeTable()
         self.members: dict[str, str] = {}  #: node id by name of the active members
         self.writer: str | None = None
-        self.resumes = False  #: the node has run on while its manager was away: its values in the CIB are no leftovers
         self.stopping = False  #: this daemon ends: nothing but elections concerns it
         self.election = Election(node_id, node, "attrd", self._reference)
         self._cpu = cpu
@@ -77,7 +76,7 @@ class AttrdCore:
             "query": self._client_query,
             "clear-failure": lambda ack, element, _now: [ack, self._send(element)],
             "peer-remove": self._client_remove,
-            "refresh": lambda ack, element, now: [ack, *self._refresh(now, wiped=element.get("attr_host") == node)],
+            "refresh": self._client_refresh,
         }
 
     def know(self, known: Mapping[str, str]) -> None:
@@ -102,6 +101,10 @@ class AttrdCore:
             text = f"refused a request with the unknown task {quoted(task)}"
             return [LogLine("warning", text), AckClient(client_id, request_id, ExitCode.INVALID_PARAM)]
         return handler(AckClient(client_id, request_id, ExitCode.INDETERMINATE), element, now)
+
+    def _client_refresh(self, ack: AckClient, element: etree._Element, now: float) -> list[Effect]:
+        own = element.get("attr_host") == self.node
+        return [ack, *(self._writes.sweep(self.node) if own else ()), *self._refresh(now, wiped=own)]
 
     def _refresh(self, now: float, *, wiped: bool) -> list[Effect]:
         """Peers have no message for "write again", but whoever wins an election does: the original, too."""
@@ -286,7 +289,7 @@ class AttrdCore:
         if task == "update-delay":
             return effects
         host = part.get("attr_host") or outer.get("attr_host")
-        if name == FEATURE_SET and host == self.node and attribute.text(host) is None and not self.resumes:
+        if name == FEATURE_SET and host == self.node and attribute.text(host) is None:
             attribute.entry(host)  # it has joined, so its CIB is the cluster's
             effects += self._writes.sweep(host)
         changed = False

@@ -89,7 +89,7 @@ class AttrdDaemon(Daemon[AttrdCore]):
     async def _end_former_life(self) -> None:
         """Take over the node's values when only this manager had died; else delete them, done when all nodes have."""
         path, core = resuming.values_path(self.link.name), self.core
-        core.resumes, tries = self.settings.resumes, resuming.TRIES
+        core.table.complete, tries = not self.settings.resumes, resuming.TRIES
         while True:
             client = CibClient(self.settings, "pacemaker-attrd")
             try:
@@ -102,7 +102,7 @@ class AttrdDaemon(Daemon[AttrdCore]):
             except CibError as error:
                 if error.rc != Rc.ENXIO:
                     log.warning("our old transient attributes could not be had: %s", error)
-                if not (core.resumes and (tries := tries - 1)):
+                if not (self.settings.resumes and (tries := tries - 1)):
                     return
                 await asyncio.sleep(resuming.PAUSE)
             except (IpcError, TimeoutError) as error:

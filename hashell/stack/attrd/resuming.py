@@ -35,6 +35,7 @@ def leftovers_path(host: str, names: Iterable[str]) -> str:
 
 def take_over(table: AttributeTable, host: str, node_id: str, found: etree._Element) -> None:
     """Put the values of the node, as `values_path` finds them, into the table."""
+    table.complete = True
     for kind in (INSTANCE, UTILIZATION):
         for block in found.iter(kind):
             set_id = block.get("id", "")

@@ -125,6 +125,20 @@ def wipes_attributes(diff: etree._Element, node_id: str) -> bool:
     return any(c.get("operation") == "delete" and c.get("path") in wholes for c in diff.iterchildren("change"))
 
 
+def brings_attributes(diff: etree._Element, node_id: str) -> bool:
+    """True when transient attributes of a node were made that were not there."""
+    for change in diff.iterchildren("change"):
+        path, element = change.get("path", ""), _element(change)
+        if change.get("operation") != "create" or element is None:
+            continue
+        if within := _NODE.search(path):
+            if within[1] == node_id and "/transient_attributes" in f"{path}/{element.tag}":
+                return True
+        elif element.xpath("descendant-or-self::node_state[@id=$id]/transient_attributes", id=node_id):
+            return True
+    return False
+
+
 def touches_history(diff: etree._Element, node_id: str) -> bool:
     """True when a change lies in what a node has done, and not merely in its attributes."""
     for change in diff.iterchildren("change"):

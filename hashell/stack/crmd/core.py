@@ -32,7 +32,7 @@ from hashell.model.featureset import TRANSACTIONS, knows, told_by
 from hashell.model.operation import Operation
 from hashell.model.values import integer_of
 from hashell.ra.agent import AgentId
-from hashell.stack.crmd.aborts import findings, forgotten, touches, touches_history, wipes_attributes
+from hashell.stack.crmd.aborts import brings_attributes, findings, forgotten, touches, touches_history, wipes_attributes
 from hashell.stack.crmd.clearance import HELD, MUTED
 from hashell.stack.crmd.clearance import TIMER as CLEARANCE_TIMER
 from hashell.stack.crmd.context import CIB_TIMER, CibCallback
@@ -59,6 +59,8 @@ from hashell.stack.wire.pacemaker.envelope import is_envelope
 _TIMED_OUT = -110
 #: Seconds from which on a pause of this process is no everyday matter.
 _LONG_PAUSE = 0.5
+
+_CONTROLLERS = ("crmd", "pacemaker-controld")
 
 
 class Controller(StateMachine):
@@ -181,7 +183,10 @@ class Controller(StateMachine):
             busy = bool(self.te.graph.pending())
             self.results.take(findings(diff, self._expected_down, busy=busy))
         renewed = notification.get("cib_op") in ("cib_replace", "cib_erase")
-        if wipes_attributes(diff, str(self.ctx.node_id)) and not self.ctx.shutting_down:
+        own = str(self.ctx.node_id)
+        # The CIB of a node that was away may have the values of our former life.
+        brought = renewed and notification.get("cib_clientname") in _CONTROLLERS and brings_attributes(diff, own)
+        if (brought or wipes_attributes(diff, own)) and not self.ctx.shutting_down:
             self.ctx.emit(AttrdRefresh(self.ctx.name))
         elif renewed and touches(diff, "status"):
             self.ctx.emit(AttrdRefresh())
@@ -392,7 +397,7 @@ class Controller(StateMachine):
 
         A manager does so where copies differ. The one that has counted more changes may know less of what runs.
         """
-        own = notification.get("cib_clientname") in ("crmd", "pacemaker-controld")
+        own = notification.get("cib_clientname") in _CONTROLLERS
         return not own and touches(diff, "status", "nodes")
 
     def _forgot_members(self, diff: etree._Element) -> bool:

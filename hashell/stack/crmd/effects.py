@@ -189,7 +189,8 @@ class AttrdPurge(Effect):
 class AttrdRefresh(Effect):
     """Have the attribute manager write all that it knows into the CIB again, if it is the one that writes.
 
-    With `host`, which is this node, it has the writer do so wherever that is.
+    With `host`, which is this node, it has the writer do so wherever that is, and deletes the values of this node
+    that it does not know.
     """
 
     host: str | None = None

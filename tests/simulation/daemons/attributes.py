@@ -31,7 +31,7 @@ class AttributeManager(Process):
         node = self.node
         known = {other.name: str(other.id) for other in self.world.nodes.values()}
         self.core = AttrdCore(node.name, str(node.id), lambda: node.cpu_time(self), known)
-        self.core.resumes = self._resumes
+        self.core.table.complete = not self._resumes
         self.link = PeerLink(
             self,
             lambda sender, element: self.perform(self.core.peer_message(sender, element, self.now())),

@@ -468,9 +468,9 @@ def test_a_new_value_that_was_taken_for_a_leftover_comes_back(net, monkeypatch):
     assert net.written("new") == {"2": "1"}
 
 
-def test_a_manager_that_alone_was_started_anew_deletes_nothing(net):
+def test_a_manager_that_could_not_take_its_values_over_deletes_nothing(net):
     """It may have asked a CIB manager that knew nothing yet."""
     _left_over(net, "master-db")
-    net["n2"].core.resumes = True
+    net["n2"].core.table.complete = False
     net["n2"].set(FEATURE_SET, "3.20.0")
     assert net.written("master-db") == {"2": "9"}

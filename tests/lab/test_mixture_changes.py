@@ -409,3 +409,21 @@ def test_attributes_end_with_their_node_where_the_newest_release_leads(lab: None
         mixture.stop(last)
         wait_for("its end", lambda: not ask(first, *of_last), 60)
         assert mixture.dc() == first
+
+
+def test_attributes_come_back_that_the_original_deletes_when_our_controller_dies(lab: None) -> None:
+    with Mixture.up((NEW, OURS, OURS)) as mixture:
+        begin(mixture)
+        first, _, last = mixture.hosts
+        of_last = ("cibadmin", "--query", "--xpath", f"//node_state[@uname='{last.name}']/transient_attributes")
+        _run(first, "crm_attribute --type crm_config --name stonith-enabled --update false")
+        _run(first, f"crm_attribute --node {last.name} --name colour --lifetime reboot --update red")
+        wait_for("the attribute", lambda: "red" in ask(first, *of_last), 60)
+        since = uptime()
+        before = ask(last, "pgrep", "-x", "hashelld-crmd").strip()
+        last.run("kill", "-9", before, check=True)
+        wait_for(
+            "another controller", lambda: ask(last, "pgrep", "-x", "hashelld-crmd").strip() not in ("", before), 60
+        )
+        mixture.settle(since, watched=False)
+        wait_for("the attribute again", lambda: "red" in ask(first, *of_last), 60)

@@ -17,11 +17,11 @@ from hashell.model.operation.history import was_active
 from hashell.model.version import COUNTERS, counter
 from hashell.model.xmltext import literal
 from hashell.stack.crmd.context import Context, compatible
-from hashell.stack.crmd.effects import AttrdUpdate
+from hashell.stack.crmd.effects import AttrdRefresh, AttrdUpdate
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.lrmstate import ExecutorState
 from hashell.stack.crmd.nodestates import node_state, nodes_element
-from hashell.stack.crmd.peers import JoinPhase, Peer, set_phase
+from hashell.stack.crmd.peers import THEIRS, JoinPhase, Peer, set_phase
 from hashell.stack.effects import CancelTimer, Exit, SetTimer
 from hashell.stack.wire.attrd.messages import FEATURE_SET
 from hashell.stack.wire.pacemaker.envelope import payload
@@ -288,6 +288,7 @@ class Joiner:
     def __init__(self, context: Context, executor: ExecutorState) -> None:
         self.ctx = context
         self.executor = executor
+        self._joined = False
         self._query = 0
 
     def begin(self) -> None:
@@ -365,6 +366,10 @@ class Joiner:
         if (remotes := message.find("nodes")) is not None:
             self.ctx.remotes.learn(remotes, self.ctx.now)
         self.ctx.emit(AttrdUpdate(self.ctx.name, ((FEATURE_SET, self.ctx.feature_set),)))
+        if not self._joined and any(other.make == THEIRS for other in self.ctx.peers.active()):
+            # The original deletes the attributes of a node whose controller dies, and our manager still has them.
+            self.ctx.emit(AttrdRefresh(self.ctx.name))
+        self._joined = True
         peer = self.ctx.peers.get(self.ctx.name)
         if peer is None:
             return

@@ -35,7 +35,13 @@ class LocalExecutor(NodeExecutor):
         self.unsure = UnsureResults()
         self.told_stopped: frozenset[str] = frozenset()  #: resources of which the DC will hear only that they are
         self._connect = connect
+        self._told_pending: set[str] = set()  #: keys of the starts that were under way when this node joined last
         self._taken_over: dict[int, str] = {}  #: running starts that the DC has ordered since, and its keys
+
+    def confirm(self) -> None:
+        """The node tells its history to a DC."""
+        self.unsure.begin()
+        self._told_pending = {op.transition_key for op in self.state.running.values() if op.action == "start"}
 
     def invoke(self, message: etree._Element) -> None:
         if message.get("crm_sys_from") == "tengine":
@@ -76,7 +82,8 @@ class LocalExecutor(NodeExecutor):
         fresh = not under_way and not resource.recurring
 
         def is_done(begun: Operation) -> bool:
-            unknown = by_standing_order(begun) or (fresh and not begun.failed and _of_two_transitions(begun, op))
+            unheard = _of_two_controllers(begun, op) or begun.transition_key in self._told_pending
+            unknown = by_standing_order(begun) or (fresh and not begun.failed and unheard)
             return unknown and _same_start(begun, op)
 
         for done, _ in self._awaited.get(resource.agent, []):
@@ -145,11 +152,9 @@ class LocalExecutor(NodeExecutor):
         super()._finish(token, done)
 
 
-def _of_two_transitions(one: Operation, other: Operation) -> bool:
+def _of_two_controllers(one: Operation, other: Operation) -> bool:
     first, second = (TransitionKey.parse(op.transition_key) for op in (one, other))
-    return (
-        first is not None and second is not None and (first.uuid, first.transition) != (second.uuid, second.transition)
-    )
+    return first is not None and second is not None and first.uuid != second.uuid
 
 
 def _same_start(begun: Operation, ordered: Operation) -> bool:

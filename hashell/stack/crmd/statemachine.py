@@ -246,7 +246,7 @@ class StateMachine:
     def _confirm(self, message: etree._Element) -> None:
         """Tell the DC what runs here: from now on it decides."""
         self.standing.end()
-        self.lrm.unsure.begin()
+        self.lrm.confirm()
         self.joiner.result(message)
 
     def _join_confirm(self, message: Any) -> None:

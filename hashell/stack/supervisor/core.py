@@ -282,6 +282,7 @@ class Supervisor:
             if child.waiting:
                 child.waiting = False
                 effects.append(CancelTimer(f"respawn {name}"))
+                effects += [Spawn(name)] if self._runs(CONTROLLER) and self._may_help(child) else []
         return effects + self._stop_next()
 
     def stop_now(self) -> list[Effect]:
@@ -301,8 +302,7 @@ class Supervisor:
 
     def resumes(self, name: str) -> bool:
         """Whether a daemon that is started now finds a node that has gone on without it."""
-        controller = self.children.get(CONTROLLER)
-        return self.children[name].again or bool(controller and controller.pid)
+        return self.children[name].again or self._runs(CONTROLLER)
 
     # -- rules --------------------------------------------------------------------------------------------
 
@@ -312,12 +312,19 @@ class Supervisor:
     def _helps_to_stop(self, child: _Child, now: float) -> bool:
         """Is it needed once more? A controller that moves everything away would wait for its scheduler for ever, and
         for the attribute manager, by which the others learn that the node wants to go."""
-        if child.terminating or child.spec.name in (MEMBERSHIP, CONTROLLER):
-            return False
-        if child.spec.on_ring and not self.children[MEMBERSHIP].pid:
+        if not self._may_help(child):
             return False
         child.quick_deaths = child.quick_deaths + 1 if now - child.started < QUICK_DEATH_SECONDS else 0
-        return bool(self.children[CONTROLLER].pid) and not self._delay(child)
+        return self._runs(CONTROLLER) and not self._delay(child)
+
+    def _may_help(self, child: _Child) -> bool:
+        if child.terminating or child.spec.name in (MEMBERSHIP, CONTROLLER):
+            return False
+        return not child.spec.on_ring or self._runs(MEMBERSHIP) or MEMBERSHIP not in self.children
+
+    def _runs(self, name: str) -> bool:
+        """A voter has no controller, and a node on Corosync no ring daemon."""
+        return name in self.children and bool(self.children[name].pid)
 
     def _respawn(self, child: _Child) -> list[Effect]:
         delay = self._delay(child)

@@ -26,9 +26,9 @@ def place(world: PerfectWorld, score: int) -> None:
     )
 
 
-def starting(world: PerfectWorld | None = None) -> PerfectWorld:
+def starting() -> PerfectWorld:
     """The DC n1 has just had the service started on n2."""
-    world = world or SlowStart(3, {1: 2, 2: 1, 3: 0}, listed=True, scheduler=decide)
+    world = SlowStart(3, {1: 2, 2: 1, 3: 0}, listed=True, scheduler=decide)
     world.start(*world.machines)
     world.run_until(world.settled, 60)
     world.configure(
@@ -62,14 +62,17 @@ def test_a_start_that_ends_while_the_next_dc_decides_is_not_repeated(left: int) 
     assert world.hosts[2].operations.count("a_start_0") == 1
 
 
-def test_nor_one_that_the_same_dc_orders_again_after_an_election() -> None:
-    """It was told of a start that is under way, and has not heard of its end."""
-    world = PerfectWorld(3, {1: 2, 2: 1, 3: 0}, listed=True, scheduler=decide)
-    starting(world).run(1)
+@pytest.mark.parametrize("joins", [True, False])
+def test_nor_one_that_the_same_dc_orders_again_after_a_join(joins: bool) -> None:
+    """It was told of a start that is under way, and has not heard of its end. Else it has its reasons."""
+    world = starting()
+    if joins:
+        world.hosts[2].core.lrm.confirm()
+    world.run(4)
     order = next(each for _, _, each in world.trace if each.find(".//rsc_op[@operation='start']") is not None)
     action = order.find(".//rsc_op")
     key = TransitionKey.parse(action.get("transition-key"))
     action.set("transition-key", str(key._replace(transition=key.transition + 1)))
     world.send_peer(1, order, "n2")
     world.run(1)
-    assert world.hosts[2].operations.count("a_start_0") == 1
+    assert world.hosts[2].operations.count("a_start_0") == (1 if joins else 2)

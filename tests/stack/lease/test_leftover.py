@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +13,7 @@ from hashell.settings import NodeSettings
 from hashell.stack import hashelld
 from hashell.stack.lease import forgetting, leftover
 from hashell.stack.lease.filter import OPEN
+from tests.model.coverage.test_coverage import HERE, cib, history
 
 
 class Left:
@@ -80,8 +82,8 @@ def test_an_address_is_forgotten_only_if_nobody_else_may_have_it(
     referred = '<nodes><a id="shared"><nvpair name="ip" value="10.0.0.9"/></a></nodes>'
     status = '<status><lrm_resource id="changed"/><lrm_resource id="deleted"/></status>'
     resources = f'<resources>{pairs}<primitive id="changed"/></resources>'
-    cib = etree.fromstring(f"<cib><configuration>{referred}{resources}</configuration>{status}</cib>")
-    monkeypatch.setattr(forgetting, "present_cib", lambda _settings: cib)
+    root = etree.fromstring(f"<cib><configuration>{referred}{resources}</configuration>{status}</cib>")
+    monkeypatch.setattr(forgetting, "present_cib", lambda _settings: root)
     assert hashelld.main(["--forget", address]) == bool(refusal) and refusal in capsys.readouterr().err
     assert left.dropped == ([] if refusal else ["10.0.0.7"])
     assert (settings.address_dir / "10.0.0.7").exists() == bool(refusal)
@@ -93,3 +95,14 @@ def test_nor_where_no_node_says_what_is_configured(
     settings = NodeSettings(state_dir=tmp_path, run_dir=tmp_path, embedded=True)
     monkeypatch.setattr(hashelld, "load_settings", lambda _arguments: settings)
     assert hashelld.main(["--forget", "10.0.0.7"]) == 1 and "start the node first" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("maintained", [True, False])
+def test_nor_one_whose_resource_got_another_while_nothing_is_done_about_that(
+    maintained: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(leftover.Filter, "find", lambda _folder: None)
+    (tmp_path / "10.0.0.7").write_text("eth0\nip")
+    text = f"primitive ip IPaddr2 params ip=10.0.0.8\nproperty maintenance-mode={str(maintained).lower()}"
+    with pytest.raises(forgetting.Kept, match="refresh ip") if maintained else nullcontext():
+        forgetting.forget("10.0.0.7", cib(text, HERE, history("ip")), tmp_path)

@@ -225,6 +225,15 @@ def test_stop_cancels_a_waiting_start():
     assert node.log == ["term schedulerd"] and not node.timers.get("respawn crmd")
 
 
+def test_but_not_that_of_a_daemon_which_the_controller_needs_to_leave():
+    node = Node()
+    for _ in range(3):
+        node.exit("attrd")
+    node.log.clear()
+    node.apply(node.core.stop())
+    assert node.log == ["+attrd", "term crmd"]
+
+
 def test_stop_now_kills_everything():
     node = Node()
     node.log.clear()

@@ -20,8 +20,9 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.status.board.silence import ANSWER_SECONDS, with_silent
 from hashell.status.board.snapshot import Snapshot
-from hashell.status.live.frames import Frames, Silent, fencing_of, silent_in
+from hashell.status.live.frames import Frames, Silent, fencing_of, ring_in, silent_in
 from hashell.status.live.reader import Reader
+from hashell.status.ring.view import RingView
 
 PREFIX = "ssh:"
 #: Half a second between signs of life: a monitor that hears none for a second says so. Meanwhile the DC is asked if it
@@ -54,6 +55,7 @@ class RemoteShots:
         self._cib: etree._Element | None = None
         self._fencing: tuple[FencingEvent, ...] = ()
         self._silent: Silent | None = None
+        self._ring: RingView | None = None
         self._asked = 0.0, ""  #: when the DC was asked last, in epoch seconds, and who that was
         self._came = asyncio.Event()
         self._pulse = asyncio.Event()
@@ -69,7 +71,7 @@ class RemoteShots:
 
     async def snapshot(self) -> Snapshot:
         assert self._cib is not None
-        shot = await asyncio.to_thread(self._reader.read, self._cib, self._fencing)
+        shot = await asyncio.to_thread(self._reader.read, self._cib, self._fencing, self._ring)
         return shot if self._silent is None else replace(shot, board=with_silent(shot.board, *self._silent))
 
     def on_change(self, callback: Callable[[], None]) -> None:
@@ -117,7 +119,7 @@ class RemoteShots:
             case _:
                 self._fencing = fencing_of(frame)
                 if frame.tag == "fence_history":  # of hashell, which asks the DC itself
-                    self._silent = silent_in(frame)
+                    self._silent, self._ring = silent_in(frame), ring_in(frame)
 
     def _dc(self) -> str:
         """The name of the DC according to the CIB, or ""."""

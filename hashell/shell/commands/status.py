@@ -6,6 +6,7 @@ import argparse
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, NoReturn
 
+from hashell.client.diagnostics import failed
 from hashell.lightclass import replace
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError, Severity
@@ -95,6 +96,8 @@ def verify(session: Session, words: list[str]) -> ExitCode:
 def why(session: Session, words: list[str]) -> None:
     """In words of the policy engine's ledger, why a resource is where it is, or a node as it is."""
     from hashell.shell.lease import ring_lease
+    from hashell.status.board.partial import is_partial
+    from hashell.status.board.problems import STARTING
     from hashell.status.history.replay import replay_of
     from hashell.status.ring.services import voters_of
     from hashell.status.why import explain, written
@@ -107,6 +110,8 @@ def why(session: Session, words: list[str]) -> None:
             WrongArguments(command="why", problem=f"'{' '.join(words)}' is no resource and node", usage=usage)
         )
     cib = session.run(session.cluster().cib())
+    if not session.is_file and not is_partial(cib) and cib.find("status/node_state[@in_ccm]") is None:
+        raise failed(STARTING, "ask again when `status` names a DC")
     if len(names) == 1 and is_node(cib, names[0]):
         records = None if session.is_file else replay_of(session.cluster().source).records
         explanation = explain_node(cib, names[0], session.board().fencing, records=records)

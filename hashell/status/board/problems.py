@@ -26,6 +26,7 @@ _UNHEARD = (
 _BACK = ": {} brings it back"
 _AGAIN = "; it comes back by itself once its machine runs, and {} looks for it at once"
 _RING = "; {} shows whether the nodes reach each other"
+STARTING = "no node has joined yet: the cluster is starting, waits a while for all nodes, and fences who stays away"
 #: States that problems, notices and events have in common, besides those of nodes.
 NO_DC, NO_QUORUM, MAINTENANCE, STANDBY = "no DC", "no quorum", "maintenance", "standby"
 
@@ -253,6 +254,9 @@ def _fencing(board: Board) -> Iterator[Problem]:
     last = {event.target: event for event in reversed(newest_first)}
     pending = {event.target: event for event in reversed(board.fencing) if event.state == "pending"}
     unclean = [node.name for node in board.nodes if node.state == "UNCLEAN"]
+    if unclean and not (board.dc or pending) and all(n.name in unclean for n in board.nodes if n.kind == "member"):
+        yield Problem(STARTING, "corosync status", _RING)
+        return
     for name in dict.fromkeys((*unclean, *pending)):
         event, condition = pending.get(name), "if that does not end, "
         if not board.have_quorum and board.no_quorum != "ignore":

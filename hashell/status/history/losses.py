@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from enum import StrEnum
 
 from lxml import etree
@@ -96,6 +96,11 @@ class Loss:
                 total, since, where = total + step.after - since, step.after, step.who
         return total
 
+    def quorum_gone(self) -> Step | None:
+        """The loss of quorum after which nothing was up again."""
+        last = next((step for step in reversed(self.steps) if step.event in (*_UP, Event.NO_QUORUM)), None)
+        return last if last is not None and last.event is Event.NO_QUORUM else None
+
     def proofs(self) -> list[str]:
         """By what it was certain of all lost nodes that they did nothing any more."""
         silent = {name for step in self.steps if step.event is Event.SILENT for name in step.about.split(JOINT)}
@@ -135,8 +140,9 @@ class Names:
     def of_ids(self, ids: str) -> tuple[str, ...]:
         return tuple(self.nodes.get(id) or self.voters.get(id) or f"node {id}" for id in ids.split())
 
-    def only_vote(self, names: Iterable[str]) -> bool:
-        return {*names} <= {*self.voters.values()}
+    def only_vote(self, ids: str) -> bool:
+        """Whether the CIB has nodes, and none of these."""
+        return bool(self.nodes) and self.nodes.keys().isdisjoint(ids.split())
 
 
 _FORMED = re.compile(r"A new membership \((\S+)\) was formed")
@@ -201,7 +207,7 @@ def losses(lines: list[LogLine], names: Names) -> Iterator[Loss]:
     """What happened at each loss that lines in order of time tell of, the last one first."""
     rings = sorted(_rings(lines), key=lambda ring: ring.when)
     rings = [ring for ring in rings if not any(_cut_off(ring, other, names) for other in rings)]
-    rings = [ring for ring in rings if not _was_away(ring, lines) and not names.only_vote(ring.formed)]
+    rings = [ring for ring in rings if not _was_away(ring, lines) and ring.formed.keys() - names.voters.values()]
     while rings:
         outage = [rings.pop()]
         while rings and not _is_over(lines, rings[-1], outage[0], names):
@@ -233,7 +239,7 @@ def _rest(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names) -> fl
 
     Where nobody has the log of the DC, it is over when a node is back. For a voter nothing is to be done.
     """
-    if names.only_vote(names.of_ids(ring.ids)):
+    if names.only_vote(ring.ids):
         soon = (line for when, line in moments if ring.when <= when < ring.when + _TOLD)
         if not any((found := _QUORUM.search(line.text)) and found[1] == "lost" for line in soon):
             return ring.when + _TOLD

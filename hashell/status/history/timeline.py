@@ -79,6 +79,8 @@ def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
     up = loss.taken_over(resources)
     end = up[-1].after if up else 0.0
     lines = [_headline(loss, up), ""]
+    if gone := loss.quorum_gone():
+        lines.insert(1, f"the quorum was lost after {gone.after:.2f} s, and nothing came up since: see `status`")
     width = max(len(step.who) for step in loss.steps)
     texts = [_text(step) for step in loss.steps]
     room = max(len(text) for text in texts)

@@ -1,8 +1,8 @@
 """Looks at a cluster on the way from one machine to another: XML texts with a NUL behind each.
 
 A frame is a CIB, a list of fencing actions as `stonith_admin --history='*' --output-as=xml` prints it, or empty: a sign
-of life. That list says of a controller that does not answer, too, in attributes of ours. XML cannot contain a NUL, so a
-shell loop around the original's tools can write frames as well.
+of life. That list says of a controller that does not answer and of the ring's votes, too, in words of ours. XML cannot
+contain a NUL, so a shell loop around the original's tools can write frames as well.
 """
 
 from __future__ import annotations
@@ -15,13 +15,15 @@ from lxml import etree
 from hashell.client.diagnostics import Refused
 from hashell.client.fencing import FencingEvent
 from hashell.model.diagnostics import HashellError
-from hashell.model.values import in_calendar, integer
+from hashell.model.values import in_calendar, integer, integer_of
 from hashell.model.xmltext import parse
 from hashell.status.crm_mon.fencing import fence_event
+from hashell.status.ring.view import RingView, Votes
 
 #: A frame that is longer is no look at a cluster.
 MOST_BYTES = 64 * 1024 * 1024
 SIGN_OF_LIFE = b"\0"
+_TIMES = ("token", "configured_token", "coefficient")  #: of a ring, sent in milliseconds
 
 Silent = tuple[str, int]  #: a node, and since when in epoch seconds, 0 = unknown
 
@@ -30,7 +32,7 @@ def cib_frame(cib: etree._Element) -> bytes:
     return etree.tostring(cib) + b"\0"
 
 
-def fencing_frame(events: Iterable[FencingEvent], silent: Silent | None = None) -> bytes:
+def fencing_frame(events: Iterable[FencingEvent], silent: Silent | None = None, ring: RingView | None = None) -> bytes:
     """silent: the controller that does not answer."""
     root = etree.Element("fence_history")
     if silent is not None:
@@ -39,7 +41,41 @@ def fencing_frame(events: Iterable[FencingEvent], silent: Silent | None = None) 
     for event in events:
         moment = datetime.datetime.fromtimestamp(in_calendar(event.when), datetime.UTC)
         root.append(fence_event(event, f"{moment:%Y-%m-%d %H:%M:%S}.{event.microseconds:06d}Z"))
+    if ring is not None and ring.votes is not None:
+        root.append(_ring_element(ring, ring.votes))
     return etree.tostring(root) + b"\0"
+
+
+def _ring_element(ring: RingView, votes: Votes) -> etree._Element:
+    counts = {"here": ring.here, "expected": votes.expected, "total": votes.total, "quorum": votes.quorum}
+    counts |= {name: round(1000 * getattr(ring, name)) for name in _TIMES}
+    element = etree.Element("ring", {name: str(count) for name, count in counts.items()}, transport=ring.transport)
+    for number, name in ring.names.items():
+        flags = {"member": number in ring.members, "voter": name in ring.voters}
+        node = etree.SubElement(element, "node", id=str(number), name=name, votes=str(votes.of.get(number, 0)))
+        node.attrib.update({flag: "1" for flag, given in flags.items() if given})
+    return element
+
+
+def ring_in(root: etree._Element) -> RingView | None:
+    """The members and votes of the sender's ring, without its links, according to a list of fencing actions."""
+    ring = root.find("ring")
+    if ring is None:
+        return None
+    nodes = {integer_of(node, "id"): node for node in ring.iterchildren("node")}
+    token, configured, coefficient = (integer_of(ring, name) / 1000 for name in _TIMES)
+    of = {number: integer_of(node, "votes") for number, node in nodes.items()}
+    return RingView(
+        here=integer_of(ring, "here"),
+        names={number: node.get("name", "") for number, node in nodes.items()},
+        transport=ring.get("transport", ""),
+        token=token,
+        configured_token=configured,
+        coefficient=coefficient,
+        members=tuple(number for number, node in nodes.items() if node.get("member")),
+        votes=Votes(integer_of(ring, "expected"), integer_of(ring, "total"), integer_of(ring, "quorum"), of),
+        voters={node.get("name", ""): bool(node.get("member")) for node in nodes.values() if node.get("voter")},
+    )
 
 
 def silent_in(root: etree._Element) -> Silent | None:

@@ -78,7 +78,7 @@ def _summary(ranked: list[Outcome], nothing: str) -> str:
     lost = sum(1 for outcome in ranked if outcome.loss.nodes)
     most = max((len(outcome.loss.nodes) for outcome in ranked), default=0)
     down = sum(1 for outcome in ranked if outcome.down)
-    nodes = f"losses of up to {most} nodes" if most > 1 else "losses of one node"
+    nodes = f"losses of up to {most} nodes" if most > 1 else "loss of a node" if lost == 1 else "losses of one node"
     verdict = f"in {down} of them something is down" if down else f"{nothing} is down in any of them"
     failures = len(ranked) - lost
     resources = "failure of a resource" if failures == 1 else "failures of one resource each"

@@ -9,7 +9,7 @@ from hashell.lightclass import replace
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
 from hashell.model.ids import base_name
-from hashell.status.history.losses import Names, fencing_seconds, losses
+from hashell.status.history.losses import JOINT, Event, Loss, Names, fencing_seconds, losses
 from hashell.status.history.records import read_input
 from hashell.status.simulation.effects import listed
 from hashell.status.simulation.plans import plan_of
@@ -49,15 +49,23 @@ def story_of(event: FencingEvent, records: Records | None) -> list[str]:
             said.append(f"before that, this had been seen: {reason}")
         before = (loss for loss in losses(lines, Names.of(cib)) if loss.when <= moment + _LATER)
         loss = next((loss for loss in before if event.target in loss.nodes), None)
+        if loss is not None and _was_back(loss, event.target, moment - _LATER):
+            loss = None  # an earlier one: a node that does not come when the cluster starts is fenced without any
         up = loss.taken_over() if loss is not None else []
         away = {step.about: f"{step.about} on {step.who} after {loss.away(step.about):.1f} s" for step in up if loss}
         led = "was then to be promoted on {}" if is_done else "had to wait for it, to be promoted on {}"
         said += [f"{name} {led.format(target)}" for name, target in promoted.items() if name not in away]
         said += _services(gone, away, is_done)
     seconds = fencing_seconds([line for line in lines if line.when <= moment + _LATER], event.target)
-    if seconds is not None and is_done:
+    if seconds is not None and is_done and not event.by_hand:
         said.append(f"from the request to its end it took {seconds:.1f} s")
     return said
+
+
+def _was_back(loss: Loss, node: str, before: float) -> bool:
+    """Whether a loss had been dealt with by then: the node was known to be down, and had come again."""
+    own = [step.event for step in loss.steps if node in step.about.split(JOINT) and loss.when + step.after < before]
+    return Event.BACK in own and (Event.FENCED in own or Event.CONFIRMED in own)
 
 
 def _asked(event: FencingEvent) -> str:

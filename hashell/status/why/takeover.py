@@ -22,7 +22,7 @@ def takeover_answers(cib: _Element, name: str, lease: LeaseView) -> list[Answer]
     takeover = next((found[id] for id in (name, *above) if id in found), None)
     if takeover is None:
         return []
-    if lease.spare and _has_no_other_place(cib, takeover.resource):
+    if lease.spare and lease.under(cib).held and _has_no_other_place(cib, takeover.resource):
         text = f"{takeover.resource} stays down when its node is lost: no other node can run it now"
         return [Answer(question="node-lost", text=text)]
     causes = (Cause(kind="clone", text=takeover.advice()),) if takeover.advice() else ()

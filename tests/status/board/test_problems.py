@@ -244,3 +244,12 @@ def test_a_node_whose_health_keeps_services_off_is_told_with_what_ends_that() ->
     assert said.text == "n1 takes no services" and said.causes[0].remedy == told.remedy
     ignored = build_board(fromstring(text.replace("migrate-on-red", "none")))
     assert not [problem for problem in problems_of(ignored) if problem.kind == "node"]
+
+
+def test_nodes_that_have_not_joined_yet_do_not_wait_to_be_fenced() -> None:
+    cib = cluster()
+    cib.find(".//nvpair[@name='stonith-enabled']").set("value", "true")
+    cib.find("status").clear()
+    del cib.attrib["dc-uuid"]
+    said = [problem.what for problem in problems_of(snapshot_of(cib, when=NOW).board)]
+    assert any("the cluster is starting" in each for each in said) and not any("UNCLEAN" in each for each in said)

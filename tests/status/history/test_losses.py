@@ -201,6 +201,13 @@ def test_the_loss_of_a_voter_is_no_part_of_a_later_outage() -> None:
     assert [loss.nodes for loss in found] == [("node2",), ("small",)]
 
 
+def test_an_outage_that_goes_on_for_want_of_quorum_is_not_told_as_over() -> None:
+    loss = only(lines(OURS))
+    assert "quorum" not in drawn(loss, "text")
+    later = replace(loss.steps[-1], after=20.0, event=Event.NO_QUORUM)
+    assert "quorum was lost after 20.00 s" in drawn(replace(loss, steps=(*loss.steps, later)), "text").splitlines()[1]
+
+
 def test_who_did_not_run_for_a_while_has_not_lost_the_others() -> None:
     said = "2026-12-23 17:45:15,500 node2 membership[9] NOTICE: {}\n".format
     formed = said("A new membership (1.cc) was formed. Members joined: 1 3 left: 1 3")

@@ -8,7 +8,8 @@ from lxml import etree
 from hashell.client.fencing import FencingEvent
 from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import parse
-from hashell.status.live.frames import SIGN_OF_LIFE, Frames, cib_frame, fencing_frame, fencing_of
+from hashell.status.live.frames import SIGN_OF_LIFE, Frames, cib_frame, fencing_frame, fencing_of, ring_in
+from hashell.status.ring.view import RingView, Votes
 from tests.status.clusters import cluster
 
 EVENTS = (
@@ -43,3 +44,19 @@ def test_the_original_s_list_of_fencing_is_understood() -> None:
 def test_what_is_no_frame_is_refused_with_its_beginning() -> None:
     with pytest.raises(HashellError, match="db1 sends was refused: it is no look at a cluster: Welcome to db1"):
         list(Frames("db1").feed(b"Welcome to db1!\n<cib/>\0"))
+
+
+def test_the_votes_of_the_ring_are_told_with_the_fencing() -> None:
+    ring = RingView(
+        here=1,
+        transport="knet",
+        token=0.3,
+        configured_token=0.3,
+        coefficient=0.0,
+        names={1: "n1", 2: "n2", 3: "small"},
+        members=(1, 2),
+        votes=Votes(3, 2, 2, dict.fromkeys((1, 2, 3), 1)),
+        voters={"small": False},
+    )
+    told, without = Frames("db1").feed(fencing_frame(EVENTS, None, ring) + fencing_frame(EVENTS))
+    assert (ring_in(told), fencing_of(told), ring_in(without)) == (ring, EVENTS, None)

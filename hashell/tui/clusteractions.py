@@ -171,10 +171,8 @@ class ClusterActions(MonitorBase):
         elif meant.name == _EDITOR:
             self._lend_terminal(command)
         else:
-            question, foresee = (
-                f"Run `{told(command)}`?",
-                self.foreseen(planned_command(command, meant, view.live.ring)),
-            )
+            question = f"Run `{told(command)}`?"
+            foresee = self.foreseen(planned_command(command, meant, view.live.ring))
             named = TypeName(question, meant.grave, meant.subject, foresee) if meant.grave else None
             self.push_screen(named or Confirm(question, effect_of(meant), foresee), lambda yes: run() if yes else None)
 

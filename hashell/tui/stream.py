@@ -47,9 +47,8 @@ async def _looks(shots: ShotSource) -> str:
         if shot.cib is not None:
             _write(cib_frame(shot.cib))
         hang = [(node, since) for node, daemon, since in shot.board.silent if daemon == CONTROLLER]
-        frame = fencing_frame(
-            shot.board.fencing, hang[-1] if hang else None, shot.ring
-        )  # those before it are in the CIB
+        last = hang[-1] if hang else None  # those before it are in the CIB
+        frame = fencing_frame(shot.board.fencing, last, shot.ring)
         if frame != fencing:
             fencing = frame
             _write(frame)

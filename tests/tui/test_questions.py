@@ -92,7 +92,7 @@ async def test_what_the_configuration_does_not_allow_is_not_asked_about() -> Non
 async def test_a_question_waits_for_no_plan(monkeypatch: pytest.MonkeyPatch) -> None:
     stage, computed = Stage(), threading.Event()
 
-    def slow(*_: Any) -> list[str]:
+    def slow(*_: Any, **__: Any) -> list[str]:
         computed.wait(60)
         return ["web-server stops, too"]
 

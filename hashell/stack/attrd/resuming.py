@@ -30,7 +30,8 @@ def values_path(host: str) -> str:
 
 def leftovers_path(host: str, names: Iterable[str]) -> str:
     """The XPath of a node's values that have none of these names."""
-    return f"{values_path(host)}/*/nvpair" + "".join(f"[@name!={literal(name)}]" for name in names)
+    spared = literal("|".join(("", *names, "")))  # thousands of predicates are more than an XPath can have
+    return f"{values_path(host)}/*/nvpair[not(contains({spared}, concat('|', @name, '|')))]"
 
 
 def take_over(table: AttributeTable, host: str, node_id: str, found: etree._Element) -> None:

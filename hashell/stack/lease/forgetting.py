@@ -10,10 +10,10 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.model.coverage.agents import ADDRESSES
-from hashell.model.coverage.use import left_alone
 from hashell.model.ids import base_name
+from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import was_active
-from hashell.model.values import is_true
+from hashell.model.parameters import parameters
 from hashell.settings import NodeSettings
 from hashell.stack.lease.filter import Filter, key_of, own_folder
 from hashell.stack.lease.register import read_note
@@ -79,11 +79,12 @@ def _is_configured(address: str, cib: etree._Element) -> bool:
 
 
 def _is_remembered(resource: str, cib: etree._Element) -> bool:
-    """Whether a history may still mean the address: its resource was deleted, or changed while nothing is done about
-    that. If the change were taken back, nobody would look for the address."""
+    """Whether a history may still mean the address: its resource was deleted, or runs with parameters that it no longer
+    has. If the change were taken back, nobody would look for the address."""
     histories = [each for each in cib.iterfind("status//lrm_resource") if each.get("id") == resource]
-    if any(each.get("id") == base_name(resource) for each in cib.iterfind("configuration//primitive")):
-        options = cib.iterfind("configuration/crm_config//nvpair[@name='maintenance-mode']")
-        waits = left_alone(cib) is not None or any(is_true(option.get("value")) for option in options)
-        return waits and any(map(was_active, histories))
-    return bool(histories)
+    configured = (each for each in cib.iterfind("configuration//primitive") if each.get("id") == base_name(resource))
+    if (primitive := next(configured, None)) is None:
+        return bool(histories)
+    present = operation_digest(parameters(primitive), recurring=False)
+    last = (op for each in histories if was_active(each) for op in each if op.get("id") == f"{resource}_last_0")
+    return any(op.get("op-digest") != present for op in last)

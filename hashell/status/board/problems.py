@@ -254,7 +254,8 @@ def _fencing(board: Board) -> Iterator[Problem]:
     last = {event.target: event for event in reversed(newest_first)}
     pending = {event.target: event for event in reversed(board.fencing) if event.state == "pending"}
     unclean = [node.name for node in board.nodes if node.state == "UNCLEAN"]
-    if unclean and not (board.dc or pending) and all(n.name in unclean for n in board.nodes if n.kind == "member"):
+    nobody = unclean and all(node.name in unclean for node in board.nodes if node.kind == "member")
+    if nobody and board.have_quorum and not (board.dc or pending):
         yield Problem(STARTING, "corosync status", _RING)
         return
     for name in dict.fromkeys((*unclean, *pending)):

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 from lxml import etree
 
+from hashell.model.operation.digest import operation_digest
 from hashell.settings import NodeSettings
 from hashell.stack import hashelld
 from hashell.stack.lease import forgetting, leftover
@@ -97,12 +98,13 @@ def test_nor_where_no_node_says_what_is_configured(
     assert hashelld.main(["--forget", "10.0.0.7"]) == 1 and "start the node first" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("maintained", [True, False])
-def test_nor_one_whose_resource_got_another_while_nothing_is_done_about_that(
-    maintained: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("runs_with", ["10.0.0.7", "10.0.0.8"])
+def test_nor_one_whose_resource_got_another_and_still_runs_with_it(
+    runs_with: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(leftover.Filter, "find", lambda _folder: None)
     (tmp_path / "10.0.0.7").write_text("eth0\nip")
-    text = f"primitive ip IPaddr2 params ip=10.0.0.8\nproperty maintenance-mode={str(maintained).lower()}"
-    with pytest.raises(forgetting.Kept, match="refresh ip") if maintained else nullcontext():
-        forgetting.forget("10.0.0.7", cib(text, HERE, history("ip")), tmp_path)
+    root = cib("primitive ip IPaddr2 params ip=10.0.0.8", HERE, history("ip"))
+    root.find(".//lrm_rsc_op").set("op-digest", operation_digest({"ip": runs_with}, recurring=False))
+    with pytest.raises(forgetting.Kept, match="refresh ip") if runs_with == "10.0.0.7" else nullcontext():
+        forgetting.forget("10.0.0.7", root, tmp_path)

@@ -36,7 +36,7 @@ COLUMNS: dict[str, tuple[tuple[str, ...], str]] = {
     "ring": (("Ring", "State", "", ""), "the ring's services do not answer here"),
     "operations": (
         ("Agent", "Operation", "Runs", "Median", "Slowest", "Of the timeout", "Slowest was", "Newest runs"),
-        "no agent was ever called",
+        "no call of an agent is known on this machine",
     ),
 }
 

@@ -36,3 +36,10 @@ def test_who_counts_on_the_vote_of_a_voter_looks_whether_it_is_there() -> None:
         wait_for("quorum", lambda: "the ring has quorum" in voter.run("hashell", "cluster", "health").stdout, 60)
         refused = voter.run("hashell", "cluster", "stop")
         assert refused.returncode and "the other nodes have no quorum" in refused.stderr, refused.stderr
+        wait_for("the service", lambda: lab.active() is one, 60)
+        one.run("hashell", "maintenance", "on", check=True)
+        assert "is not started elsewhere" in one.run("hashell", "why", "ip").stdout
+        voter.kill()
+        wait_for("no quorum", lambda: "no quorum" in one.run("hashell", "status").stdout, 60)
+        refused = one.run("hashell", "maintenance", "off")
+        assert refused.returncode and "services would stop" in refused.stderr, refused.stderr

@@ -113,3 +113,8 @@ def test_status_speaks_of_leases_when_one_is_missed() -> None:
 def test_nothing_is_promised_of_a_service_that_no_other_node_can_run() -> None:
     bound = f"{ALL}\nlocation only site rule -inf: #uname ne n1"
     assert "site stays down when its node is lost" in "\n".join(explain(cib(bound, HERE, STARTED), "web", lease=LEASE))
+
+
+def test_nor_in_maintenance() -> None:
+    said = explain(cib(f"{ALL}\nproperty maintenance-mode=true", HERE, STARTED), "web", lease=LEASE)
+    assert "site is not started elsewhere" in "\n".join(said)

@@ -69,6 +69,16 @@ def agree_to_change(session: Session, edit: Callable[[Cib], object], *, agreed: 
         _agree(session, changed(session.cib().root, edit))
 
 
+def agree_to_end_maintenance(session: Session) -> None:
+    """Ask where it is all that keeps services running without quorum. Raises HashellError unless somebody agreed."""
+    if _has_agreed(session) or session.is_file or session.cib().root.get("have-quorum") != "0":
+        return
+    board = session.board()
+    kept = any(view.kind == "primitive" and view.serves and not view.managed for view in board.resources)
+    if kept and board.no_quorum not in ("ignore", "freeze"):
+        session.confirm("There is no quorum: services would stop when their maintenance ends. Do it all the same")
+
+
 def agree_to_address(session: Session, edit: Callable[[Cib], object]) -> None:
     """Ask before a remote node becomes another machine, if its services would run twice. Raises HashellError unless
     somebody agreed."""

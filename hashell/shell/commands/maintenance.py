@@ -12,6 +12,7 @@ from hashell.grammar.edit.roles import in_maintenance
 from hashell.grammar.edit.values import set_option
 from hashell.model.commandcodes import ExitCode
 from hashell.model.values import is_true
+from hashell.shell.commands.leaving import agree_to_end_maintenance
 from hashell.shell.commands.resource import change, set_meta
 from hashell.shell.session import Session
 from hashell.stack.interpreter import python_command
@@ -32,6 +33,7 @@ def on(session: Session, words: list[str]) -> None:
 
 
 def off(session: Session, words: list[str]) -> None:
+    agree_to_end_maintenance(session)
     _switch(session, words, "false")
     session.note(f"the maintenance of {''.join(words) or 'the cluster'} is ended")
 

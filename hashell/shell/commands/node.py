@@ -15,7 +15,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.nodekinds import NodeKind, RemoteNode
 from hashell.model.nodenames import hint
 from hashell.model.selffencing import waiting_ms
-from hashell.shell.commands.leaving import agree_to_change, agree_to_standby, also_lost
+from hashell.shell.commands.leaving import agree_to_change, agree_to_end_maintenance, agree_to_standby, also_lost
 from hashell.shell.commands.resource import change
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
@@ -124,6 +124,7 @@ def maintenance(session: Session, words: list[str]) -> None:
 
 
 def ready(session: Session, words: list[str]) -> None:
+    agree_to_end_maintenance(session)
     names = _end(session, words, "maintenance")
     for name in names:
         session.note(f"the maintenance of {name} is ended")

@@ -10,7 +10,7 @@ from hashell.grammar.edit import placement, roles, tracing, values
 from hashell.grammar.tree import RESOURCES
 from hashell.model.diagnostics import HashellError
 from hashell.model.nodekinds import ADDRESS
-from hashell.shell.commands.leaving import agree_to_address, agree_to_change
+from hashell.shell.commands.leaving import agree_to_address, agree_to_change, agree_to_end_maintenance
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
@@ -75,6 +75,7 @@ def demote(session: Session, words: list[str]) -> None:
 
 def manage(session: Session, words: list[str]) -> None:
     """Let the cluster manage resources, which ends their maintenance as well."""
+    agree_to_end_maintenance(session)
     set_meta(session, words[0], "is-managed", "true")
     cib = session.cib()
     if roles.contradicting(cib, words[0], "maintenance", "false", itself=True):
@@ -100,6 +101,8 @@ def maintenance(session: Session, words: list[str]) -> None:
                 problem=f"'{value}' is neither on nor off",
             )
         )
+    if value == "off":
+        agree_to_end_maintenance(session)
     set_meta(session, words[0], "maintenance", "true" if value == "on" else "false")
     ends = f"is in maintenance; `resource maintenance {words[0]} off` ends it"
     session.note(f"{words[0]} {ends}" if value == "on" else f"the maintenance of {words[0]} is ended")

@@ -24,6 +24,8 @@ _AGREED = 0.1
 _FORMING = 60.0
 #: Seconds within which a controller has heard of a new ring.
 _TOLD = 1.0
+#: Seconds after which a cluster that has all its nodes again counts as at rest.
+_SETTLED = 20.0
 #: Seconds after which whatever still happens belongs to something else.
 _LONGEST = 600.0
 
@@ -206,7 +208,7 @@ class _Ring:
 def losses(lines: list[LogLine], names: Names) -> Iterator[Loss]:
     """What happened at each loss that lines in order of time tell of, the last one first."""
     rings = sorted(_rings(lines), key=lambda ring: ring.when)
-    rings = [ring for ring in rings if not any(_cut_off(ring, other, names) for other in rings)]
+    rings = [ring for ring in rings if not any(_cut_off(ring, other, lines, names) for other in rings)]
     rings = [ring for ring in rings if not _was_away(ring, lines) and ring.formed.keys() - names.voters.values()]
     while rings:
         outage = [rings.pop()]
@@ -231,7 +233,21 @@ def fencing_seconds(lines: list[LogLine], node: str) -> float | None:
 
 def _is_over(lines: list[LogLine], ring: _Ring, following: _Ring, names: Names) -> bool:
     """Whether the cluster was at rest between two losses."""
-    return following.when - ring.when > _LONGEST or _rest(_of_members(lines, [ring]), ring, names) < following.when
+    if following.when - ring.when > _LONGEST:
+        return True
+    moments = _of_members(lines, [ring])
+    return min(_rest(moments, ring, names), _whole(moments, ring) + _SETTLED) < following.when
+
+
+def _whole(moments: list[tuple[float, LogLine]], ring: _Ring) -> float:
+    """When all that were lost were back. One of them may be the DC then, and those who stayed log no rest."""
+    away = set(ring.ids.split())
+    for when, line in moments:
+        if when >= ring.when and (back := _BACK.search(line.text)):
+            away.difference_update(back["about"].split())
+            if not away:
+                return when
+    return math.inf
 
 
 def _rest(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names) -> float:
@@ -269,10 +285,16 @@ def _sure(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names) -> fl
     return sure
 
 
-def _cut_off(ring: _Ring, other: _Ring, names: Names) -> bool:
-    """A node that was cut off has lost all the others, in its own eyes. They are more, and have lost it."""
-    together = abs(ring.when - other.when) < _FORMING and len(other.formed) > len(ring.formed)
-    return together and set(ring.formed) <= set(names.of_ids(other.ids))
+def _cut_off(ring: _Ring, other: _Ring, lines: list[LogLine], names: Names) -> bool:
+    """A node that was cut off has lost all the others, in its own eyes. They have lost it, and are more, or as many and
+    have fenced it."""
+    if abs(ring.when - other.when) >= _FORMING or not set(ring.formed) <= set(names.of_ids(other.ids)):
+        return False
+    if len(other.formed) != len(ring.formed) or not set(other.formed) <= set(names.of_ids(ring.ids)):
+        return len(other.formed) > len(ring.formed)
+    after = (line for line in lines if 0 < line.when - other.when < _LONGEST)
+    fenced = (down["about"] for line in after if (down := _DOWN.search(line.text)))
+    return next(fenced, "") in ring.formed
 
 
 def _was_away(ring: _Ring, lines: list[LogLine]) -> bool:

@@ -47,7 +47,7 @@ def fencing_frame(events: Iterable[FencingEvent], silent: Silent | None = None, 
 
 
 def _ring_element(ring: RingView, votes: Votes) -> etree._Element:
-    counts = {"here": ring.here, "expected": votes.expected, "total": votes.total, "quorum": votes.quorum}
+    counts = {"expected": votes.expected, "total": votes.total, "quorum": votes.quorum}
     counts |= {name: round(1000 * getattr(ring, name)) for name in _TIMES}
     element = etree.Element("ring", {name: str(count) for name, count in counts.items()}, transport=ring.transport)
     for number, name in ring.names.items():
@@ -66,7 +66,7 @@ def ring_in(root: etree._Element) -> RingView | None:
     token, configured, coefficient = (integer_of(ring, name) / 1000 for name in _TIMES)
     of = {number: integer_of(node, "votes") for number, node in nodes.items()}
     return RingView(
-        here=integer_of(ring, "here"),
+        here=0,  # it is read on another machine
         names={number: node.get("name", "") for number, node in nodes.items()},
         transport=ring.get("transport", ""),
         token=token,

@@ -22,18 +22,24 @@ def takeover_answers(cib: _Element, name: str, lease: LeaseView) -> list[Answer]
     takeover = next((found[id] for id in (name, *above) if id in found), None)
     if takeover is None:
         return []
-    if lease.spare and lease.under(cib).held and _has_no_other_place(cib, takeover.resource):
-        text = f"{takeover.resource} stays down when its node is lost: no other node can run it now"
-        return [Answer(question="node-lost", text=text)]
+    if said := _not_taken_over(cib, takeover.resource, spare=lease.spare):
+        return [Answer(question="node-lost", text=f"{takeover.resource} {said}")]
     causes = (Cause(kind="clone", text=takeover.advice()),) if takeover.advice() else ()
     return [Answer(question="node-lost", text=f"{takeover.resource} {takeover.text(lease.under(cib))}", causes=causes)]
 
 
-def _has_no_other_place(cib: _Element, name: str) -> bool:
+def _not_taken_over(cib: _Element, name: str, *, spare: bool) -> str:
+    """Why nobody would take it over, however soon its node is known to be down; "" when somebody would."""
     survival = Survival(cib, 0, host_now())
     top = next((top for top in survival.usual.resources if top.id == name), None)
     nodes = {node for leaf in top.leaves() if (node := at(leaf))} if top is not None else set()
-    return top is not None and len(nodes) == 1 and survival.outcome(Loss(nodes=(*nodes,))).has_no_place_for(top)
+    if top is None or len(nodes) != 1:
+        return ""
+    if not any(leaf.managed for leaf in top.leaves()):
+        return "is not started elsewhere when its node is lost, for as long as it is left alone"
+    if spare and survival.outcome(Loss(nodes=(*nodes,))).has_no_place_for(top):
+        return "stays down when its node is lost: no other node may take it now"
+    return ""
 
 
 def _has(group: _Element, name: str) -> bool:

@@ -208,6 +208,29 @@ def test_an_outage_that_goes_on_for_want_of_quorum_is_not_told_as_over() -> None
     assert "quorum was lost after 20.00 s" in drawn(replace(loss, steps=(*loss.steps, later)), "text").splitlines()[1]
 
 
+def _said(*events: tuple[str, str, str]) -> list[LogLine]:
+    """Minute and second, node, text."""
+    return lines("".join(f"2026-12-23 17:{at},000 {node} x[9] NOTICE: {text}\n" for at, node, text in events))
+
+
+def _lost(at: str, node: str, ring: str, gone: str) -> list[tuple[str, str, str]]:
+    formed = f"A new membership ({ring}) was formed. Members left: {gone}"
+    return [(at, node, formed), (at, node, f"Failed to receive the leave message. failed: {gone}")]
+
+
+def test_of_two_that_lose_each_other_that_one_is_lost_which_is_fenced() -> None:
+    fenced = ("45:20", "node1", "reboot of node2 by node1 for crmd.5@node1 succeeded")
+    split = _said(*_lost("45:00", "node1", "1.a", "2"), *_lost("45:00", "node2", "2.a", "1"), fenced)
+    assert only(split).nodes == ("node2",)
+
+
+def test_a_loss_is_over_when_the_node_has_been_back_for_a_while() -> None:
+    decided = ("45:01", "node1", "transition 7 with 3 actions")
+    back = ("45:10", "node1", "A new membership (1.b) was formed. Members joined: 2")
+    twice = _said(*_lost("45:00", "node1", "1.a", "2"), decided, back, *_lost("46:10", "node1", "1.c", "2"))
+    assert len(list(losses(twice, NAMES))) == 2
+
+
 def test_who_did_not_run_for_a_while_has_not_lost_the_others() -> None:
     said = "2026-12-23 17:45:15,500 node2 membership[9] NOTICE: {}\n".format
     formed = said("A new membership (1.cc) was formed. Members joined: 1 3 left: 1 3")

@@ -48,7 +48,7 @@ def test_what_is_no_frame_is_refused_with_its_beginning() -> None:
 
 def test_the_votes_of_the_ring_are_told_with_the_fencing() -> None:
     ring = RingView(
-        here=1,
+        here=0,
         transport="knet",
         token=0.3,
         configured_token=0.3,

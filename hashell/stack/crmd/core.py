@@ -344,8 +344,10 @@ class Controller(StateMachine):
             if self.ctx.state is State.PEN:
                 self.joiner.announce()
         elif name == CIB_TIMER:
-            for call_id, callback in self.ctx.overdue():
-                self.ctx.log("warning", f"CIB request {call_id} was not answered in time")
+            if overdue := self.ctx.overdue():
+                more = f", nor were {len(overdue) - 1} more" if len(overdue) > 1 else ""
+                self.ctx.log("warning", f"CIB request {overdue[0][0]} was not answered in time{more}")
+            for call_id, callback in overdue:
                 self._answered(callback, call_id, _TIMED_OUT, None)
             self.scheduling.own_changes_done()
         elif name == AGAIN_TIMER:

@@ -337,6 +337,7 @@ class Fencer(Operations):
         data = find_data(call.element, "st_target")
         target = (data.get("st_target") or "") if data is not None else ""
         if call.options & CallOption.CLEANUP:
+            self.history.clean(target)  # whoever has the answer may look before the group has told it
             message = historysync.cleanup_message(target)
             return [self._answer(call, messages.reply(call.element, SUCCESS)), SendPeer(message)]
         if call.options & CallOption.BROADCAST:

@@ -416,6 +416,8 @@ def test_attributes_come_back_that_the_original_deletes_when_our_controller_dies
         begin(mixture)
         first, _, last = mixture.hosts
         of_last = ("cibadmin", "--query", "--xpath", f"//node_state[@uname='{last.name}']/transient_attributes")
+        # Else their DC fences the node, or starts elsewhere what still runs there.
+        _run(first, "crm_attribute --type crm_config --name maintenance-mode --update true")
         _run(first, "crm_attribute --type crm_config --name stonith-enabled --update false")
         _run(first, f"crm_attribute --node {last.name} --name colour --lifetime reboot --update red")
         wait_for("the attribute", lambda: "red" in ask(first, *of_last), 60)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from lxml import etree
 
+from hashell.status.ring.view import RingView, Votes
+
 _CIB = """\
 <cib crm_feature_set="3.20.0" validate-with="pacemaker-4.0" admin_epoch="0" epoch="7" num_updates="3" have-quorum="1"
      dc-uuid="1" cib-last-written="Tue Nov 14 22:00:00 2023">
@@ -111,3 +113,18 @@ def cluster(
         block = etree.SubElement(node, "instance_attributes", id=f"n{standby}")
         etree.SubElement(block, "nvpair", id=f"n{standby}-standby", name="standby", value="on")
     return root
+
+
+def ring_with_voter(*members: int) -> RingView:
+    """n1, n2 and a voter, as another machine is told of them; `members` are the ids of those in the ring."""
+    return RingView(
+        here=0,
+        transport="knet",
+        token=0.3,
+        configured_token=0.3,
+        coefficient=0.0,
+        names={1: "n1", 2: "n2", 3: "small"},
+        members=members,
+        votes=Votes(3, len(members), 2, dict.fromkeys((1, 2, 3), 1)),
+        voters={"small": 3 in members},
+    )

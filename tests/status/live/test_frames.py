@@ -9,8 +9,7 @@ from hashell.client.fencing import FencingEvent
 from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import parse
 from hashell.status.live.frames import SIGN_OF_LIFE, Frames, cib_frame, fencing_frame, fencing_of, ring_in
-from hashell.status.ring.view import RingView, Votes
-from tests.status.clusters import cluster
+from tests.status.clusters import cluster, ring_with_voter
 
 EVENTS = (
     FencingEvent("node2", "reboot", "success", "node1", "node3", "crmd.7", 1_700_000_090, "", 123456),
@@ -47,16 +46,6 @@ def test_what_is_no_frame_is_refused_with_its_beginning() -> None:
 
 
 def test_the_votes_of_the_ring_are_told_with_the_fencing() -> None:
-    ring = RingView(
-        here=0,
-        transport="knet",
-        token=0.3,
-        configured_token=0.3,
-        coefficient=0.0,
-        names={1: "n1", 2: "n2", 3: "small"},
-        members=(1, 2),
-        votes=Votes(3, 2, 2, dict.fromkeys((1, 2, 3), 1)),
-        voters={"small": False},
-    )
+    ring = ring_with_voter(1, 2)
     told, without = Frames("db1").feed(fencing_frame(EVENTS, None, ring) + fencing_frame(EVENTS))
     assert (ring_in(told), fencing_of(told), ring_in(without)) == (ring, EVENTS, None)

@@ -8,12 +8,11 @@ from hashell.model.operation.digest import operation_digest
 from hashell.model.xmltext import parse
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.ring.lease import LeaseView
-from hashell.status.ring.view import RingView, Votes
 from hashell.status.simulation.whatif import fail_resource, lose_node
 from tests.model.coverage.test_coverage import DISK, HERE, SITE, cib, history
 from tests.stack.pengine.cibs import cib as made
 from tests.stack.pengine.cibs import primitive, ran, state
-from tests.status.clusters import cluster
+from tests.status.clusters import cluster, ring_with_voter
 
 NOW = 1_700_000_100.0
 
@@ -38,16 +37,7 @@ def test_when_quorum_goes_with_a_node_it_names_all_that_runs_no_more() -> None:
 
 @pytest.mark.parametrize(("members", "said"), [((1, 2, 3), "web starts on n2"), ((1, 2), "quorum is lost")])
 def test_the_vote_of_a_voter_counts_while_it_is_there(members: tuple[int, ...], said: str) -> None:
-    ring = RingView(
-        here=1,
-        transport="knet",
-        token=0.3,
-        configured_token=0.3,
-        coefficient=0.0,
-        names={1: "n1", 2: "n2", 3: "small"},
-        members=members,
-        votes=Votes(3, len(members), 2, dict.fromkeys((1, 2, 3), 1)),
-    )
+    ring = ring_with_voter(*members)
     two = parse(made(primitive("web"), nodes=2, states=state(1, ran("web")) + state(2)))
     assert lose_node(two, "n1", None, ring).lines[0] == said
 

@@ -90,7 +90,7 @@ class Machine:
     def ends(self, resource: str) -> None:
         """It ends by itself; an address is gone from its card by that."""
         self.active.pop(resource, None)
-        self.filter.drop(resource)
+        self.filter.vanish(resource)
 
     def executor_gone(self) -> None:
         """The agents that run are ended; what they were about stays as it is."""

@@ -17,7 +17,8 @@ class Filter:
         self._node = node
         self.deadline: float | None = None  #: by the node's clock; None = the filter is open
         self.addresses: dict[str, int] = {}  #: on the cards, each with the epoch in which it was started
-        self._epoch = 1  #: when the node was left out last, in nanoseconds
+        self._gone: dict[str, int] = {}  #: the same of those that have left their card without a stop
+        self.epoch = 1  #: when the node was left out last, in nanoseconds
 
     def until(self, end: float | None) -> None:
         node = self._node
@@ -26,22 +27,28 @@ class Filter:
             self._node.world.judge.listen()
 
     def left_out(self) -> None:
-        self._epoch = max(self._epoch + 1, self._node.nanoseconds)
+        self.epoch = max(self.epoch + 1, self._node.nanoseconds)
 
     def put(self, address: str, ordered_at: int) -> None:
-        self.addresses[address] = min(ordered_at, self._epoch)
+        self._gone.pop(address, None)
+        self.addresses[address] = min(ordered_at, self.epoch)
         self._node.world.judge.listen()
 
     def drop(self, address: str) -> None:
         self.addresses.pop(address, None)
+        self._gone.pop(address, None)
+
+    def vanish(self, address: str) -> None:
+        if address in self.addresses:
+            self._gone[address] = self.addresses.pop(address)
 
     def speaks(self, address: str) -> bool:
-        return self.addresses.get(address) == self._epoch and not self.late
+        return self.addresses.get(address) == self.epoch and not self.late
 
     @property
     def mute(self) -> bool:
         """Whoever relies on this machine's addresses does not reach it."""
-        return self.late or self.stale
+        return self.late or bool(self.stale)
 
     @property
     def may_speak(self) -> bool:
@@ -49,13 +56,13 @@ class Filter:
         return not self.late and (self.deadline is not None or any(map(self.speaks, self.addresses)))
 
     @property
-    def stale(self) -> bool:
-        """Was this node left out since one of its addresses was started?"""
-        return any(map(self.is_silenced, self.addresses))
+    def stale(self) -> list[str]:
+        """The addresses that were started before this node was left out, and not stopped since."""
+        return [address for address, epoch in (self.addresses | self._gone).items() if epoch != self.epoch]
 
     def is_silenced(self, address: str) -> bool:
         """Until it is started anew. Its recurring monitor says so."""
-        return self.addresses.get(address, self._epoch) != self._epoch
+        return self.addresses.get(address, self.epoch) != self.epoch
 
     @property
     def late(self) -> bool:

@@ -55,7 +55,8 @@ class Clearance:
         self._waiting: list[str] = []  #: the first of them is being stopped
         self._answer: etree._Element | None = None  #: the DC's, which waits for our confirmation
         self.put_off = False  #: does the DC go on without us, as if nothing of that ran here any more?
-        self._taken: frozenset[str] | None = None  #: what may have been taken from us, as long as we are mute
+        self._taken: frozenset[str] = frozenset()  #: what may have been taken from us during the last absence
+        self._clearing = False  #: that is known, and the node is still mute
         self._met: set[str] = set()  #: resources of which we know what became of them here
         self._found: dict[str, Operation] = {}  #: by resource the probe that waits until it is stopped
 
@@ -75,7 +76,7 @@ class Clearance:
         """What the ring says once the node is among the others. What is started later is not mute: once is enough."""
         before, self._mute = self._mute, mute
         if not mute:
-            self._taken, self._early = None, False
+            self._clearing = self._early = False
         elif not before:
             self._begin()
 
@@ -98,8 +99,11 @@ class Clearance:
             self._next()
 
     def result(self, done: Operation) -> None:
-        """Pass the result of an operation on; that of a probe that has found something mute is another."""
-        if self._taken is not None and done.resource not in self._met:
+        """Pass the result of an operation on; that of a probe that has found something mute is another.
+
+        The node is not mute any more once the probe of its address has ended, and that of the service may come later.
+        """
+        if (self._clearing or done.resource in self._taken) and done.resource not in self._met:
             self._met.add(done.resource)
             token, resource = self.lrm.state.find(done), self.lrm.state.resources.get(done.resource)
             probed = done.action == "monitor" and not done.interval_ms and done.result.rc == OcfCode.OK
@@ -121,7 +125,7 @@ class Clearance:
         self._reading = False
         active, begun = set(self.lrm.state.active()), set(self.lrm.state.begun())
         taken = self._may_be_taken(cib)
-        self._taken = frozenset(taken)
+        self._taken, self._clearing = frozenset(taken), True
         self._met = {resource.id for resource in self.lrm.state.resources.values() if resource.last is not None}
         mute = [id for id in reversed(taken) if id in begun]
         # Something may still be stopping since an earlier absence, and comes first: it is not stopped twice.
@@ -138,7 +142,7 @@ class Clearance:
     def _chosen_again(self, _rc: int, cib: etree._Element | None) -> None:
         """What the lease has come to cover while this node was away."""
         self._reading = False
-        if self._taken is not None:
+        if self._clearing:
             more = [id for id in reversed(self._may_be_taken(cib)) if id not in self._taken]
             self._taken, begun = self._taken.union(more), set(self.lrm.state.begun())
             if mute := [id for id in more if id in begun and id not in self._waiting]:

@@ -15,6 +15,7 @@ from hashell.stack.lease.core import Lease, silence_for
 from hashell.stack.lease.filter import OPEN, Filter, check_clock, own_folder
 from hashell.stack.lease.keeper import CardKeeper
 from hashell.stack.lease.leftover import put_away
+from hashell.stack.lease.muteness import Muteness
 from hashell.stack.membership.host import RingHost
 from hashell.stack.membership.terms.core import KEYS, RingLease
 from hashell.stack.membership.votequorum.arithmetic import VoteConfig
@@ -59,7 +60,8 @@ class LeaseHolder:
         self._timer: asyncio.TimerHandle | None = None
         self._seen = (-1, -1)  #: changes of the addresses, and the epoch
         self._old: list[str] = []  #: addresses started before this node was left out last
-        self._stale: list[str] = []  #: those of them that are still here
+        self._stale: list[str] = []  #: those of them for which it is mute
+        self._muteness = Muteness()
         self._elsewhere: dict[str, float] = {}  #: addresses, and when another node had them last
         config = host.node.config.totem
         self._timing = host.node.timing
@@ -192,8 +194,13 @@ class LeaseHolder:
             self._seen = found.changes, found.epoch
             self._old = found.stale()
             self.ring.addresses = tuple(found.started())
-        known, cards = bool(self._stale), self._cards
-        self._stale = [address for address in self._old if cards is not None and cards.has(address)]
+        known, until = bool(self._stale), self.ring.lease.until()
+        leased, now = until is None or until > not_before_now(), self.host.now()
+        self._stale = (
+            self._muteness.addresses(self._old, self._cards.has, epoch=self._seen[1], leased=leased, now=now)
+            if self._cards
+            else []
+        )
         if self._stale and not known:
             log.warning("this node was left out: %s silent here until started anew", ", ".join(self._stale))
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from hashell.stack.effects import Effect
 from hashell.stack.lease.core import Lease, silence_for
+from hashell.stack.lease.muteness import Muteness
 from hashell.stack.membership.terms.core import KEYS, RingLease
 from hashell.stack.membership.totem.config import TotemConfig
 from tests.simulation.daemons.process import Process
@@ -31,6 +32,7 @@ class RingProcess(Process):
         lease = Lease(node.id, totem.members, silence_for(totem.brisk().bridge), closed=closed)
         self._lease = RingLease(ring, lease, gate, lambda effects: net.apply(node.id, effects), self.number)
         self._told: tuple[str, frozenset[int]] = ("", frozenset())
+        self._muteness = Muteness()
         self._timing: TotemConfig | None = None
         self.ready = True
         self._tick()
@@ -93,7 +95,9 @@ class RingProcess(Process):
     def leases(self) -> tuple[str, frozenset[int]]:
         """The state of our own, and which lost nodes are silent, as the keys of the ring's map say."""
         gate, prefix = self.node.machine.filter, f"{KEYS}silent."
-        state = "none" if self._lease.lease.until() is None else "muted" if gate.stale else "held"
+        on_card, now = gate.addresses.__contains__, self.node.monotonic
+        mute = self._muteness.addresses(gate.stale, on_card, epoch=gate.epoch, leased=not gate.late, now=now)
+        state = "none" if self._lease.lease.until() is None else "muted" if mute else "held"
         keys = self._lease.node.cmap.values
         return state, frozenset(n for n in self.world.nodes if f"{prefix}{n}" in keys)
 

@@ -94,6 +94,8 @@ class Daemon(Generic[Core]):
 
     #: Attributes that every acknowledgement of the daemon has.
     acknowledgement: ClassVar[Mapping[str, str]] = MappingProxyType({})
+    #: Its exit code when it is told to stop before it has started.
+    stopped_early: ClassVar[int] = ExitCode.OK
 
     def __init__(
         self, settings: NodeSettings, stop: asyncio.Event, name: str, clock: Callable[[], Any] = time.time
@@ -183,7 +185,7 @@ class Daemon(Generic[Core]):
                 if not self.ended.done():
                     self.shutdown()
             else:
-                self.end(ExitCode.OK)
+                self.end(self.stopped_early)
             return await self.ended
         finally:
             for task in (starting, stopping):

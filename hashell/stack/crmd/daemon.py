@@ -56,6 +56,9 @@ _DC_VERSION = f"3.0.0-{OUR_MARK}"
 
 
 class ControllerDaemon(Daemon[Controller]):
+    #: It has moved nothing away then. The supervisor knows whether there may have been something.
+    stopped_early = ExitCode.NOT_RUNNING
+
     def __init__(self, settings: NodeSettings, stop: asyncio.Event) -> None:
         super().__init__(settings, stop, "crmd", clock=time.monotonic)
         self._pulse = Pulse(time.monotonic())

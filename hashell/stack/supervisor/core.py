@@ -14,6 +14,8 @@ Rules:
   its file or took its port may yet mend that.
 - The node has stopped in order once its controller has, which moves everything away first. Otherwise the watchdog stays
   armed behind it: the others count on that.
+- A controller that has died has left its resources behind. So one is started for the stop, too, and has the time to
+  connect before it is told to end.
 - When membership dies, the daemons that live on the ring end by themselves or are killed; then membership and they
   start again in order. The executor stays, so resources go on being served.
 """
@@ -33,6 +35,9 @@ RING_GRACE_SECONDS = 1.0
 _FREE_RESPAWNS = 2
 _LONGEST_DELAY_SECONDS = 10.0
 _FORK_AGAIN_SECONDS = 1.0
+CONNECT_SECONDS = 3.0
+#: With this a controller ends that was told to before it had connected: it has moved nothing away.
+STOPPED_EARLY = ExitCode.NOT_RUNNING
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,6 +160,7 @@ class _Child:
     waiting: bool = False  #: for its respawn timer
     terminating: bool = False
     again: bool = False  #: it has ended while the node stayed in the ring
+    connecting: bool = False  #: it is not told to end yet
 
 
 @dataclass
@@ -164,6 +170,8 @@ class Supervisor:
     exit_code: int = ExitCode.OK
     ring_lost: bool = False
     served: bool = False  #: the ring has answered once
+    abandoned: bool = False  #: a controller has died, and resources may have outlived it
+    stop_respawns: int = _FREE_RESPAWNS  #: how many controllers may still be started for the stop
     children: dict[str, _Child] = field(init=False)
 
     def __post_init__(self) -> None:
@@ -182,10 +190,14 @@ class Supervisor:
         """The fork that Spawn asked for has been made."""
         child = self.children[name]
         child.pid, child.started, child.waiting, child.terminating = pid, now, False, False
-        return []
+        child.connecting = name == CONTROLLER and self.abandoned
+        return [SetTimer(f"connected {name}", CONNECT_SECONDS)] if child.connecting else []
 
     def not_spawned(self, name: str, reason: str) -> list[Effect]:
         """The system has no process, memory or descriptor to spare for the daemon that Spawn asked for."""
+        if self.phase is Phase.STOPPING:
+            self.children[name].connecting = False
+            return [LogLine("error", f"{name} cannot be started for the stop: {reason}"), *self._stop_next()]
         self.children[name].waiting = True
         return [
             LogLine("error", f"{name} cannot be started now and is tried again: {reason}"),
@@ -199,7 +211,7 @@ class Supervisor:
         """
         for name, child in self.children.items():
             child.pid = running.get(name, 0)
-            child.waiting = child.waiting and not child.pid
+            child.waiting, child.connecting = child.waiting and not child.pid, False
         if self.phase is Phase.STOPPING:
             for child in self.children.values():
                 child.terminating = False
@@ -224,13 +236,13 @@ class Supervisor:
     def exited(self, name: str, code: int, words: str, now: float) -> list[Effect]:
         """A daemon ended with `code` (negative: signal number); `words` is the error it gave up with, or ''."""
         child = self.children[name]
-        child.pid = 0
+        child.pid, child.connecting = 0, False
+        if name == CONTROLLER and code == STOPPED_EARLY and not self.abandoned:
+            code = ExitCode.OK
+        self.abandoned |= name == CONTROLLER and (code != ExitCode.OK or self.phase is Phase.RUNNING)
         effects: list[Effect] = [self._log_exit(name, code, words)]
         if self.phase is Phase.STOPPING:
-            if self._helps_to_stop(child, now):
-                return [*effects, Spawn(name)]
-            complete = [TellState(COMPLETE)] if name == CONTROLLER and code == ExitCode.OK else []
-            return [*effects, CancelTimer(f"kill {name}"), *complete, *self._stop_next()]
+            return effects + self._exited_in_stop(child, code, now)
         if code == ExitCode.PANIC:
             return [*effects, Panic(f"{name} asks for it")]
         if name == MEMBERSHIP and code == ExitCode.OK:
@@ -268,7 +280,11 @@ class Supervisor:
         if verb == "respawn" and self.phase is Phase.RUNNING and not child.pid and child.waiting:
             child.waiting = False
             return [Spawn(rest)]
+        if verb == "connected" and child.connecting:
+            child.connecting = False
+            return self._stop_next() if self.phase is Phase.STOPPING else []
         if verb == "kill" and child.pid:
+            self.stop_respawns = 0
             return [LogLine("warning", f"{rest} does not end and is killed"), Kill(rest)]
         return []
 
@@ -278,19 +294,21 @@ class Supervisor:
             return []
         self.phase, self.exit_code, self.ring_lost = Phase.STOPPING, exit_code, False
         effects: list[Effect] = [TellState(STOPPING), CancelTimer("ring grace")]
+        controller = self._controller_for_stop()
         for name, child in self.children.items():
             if child.waiting:
                 child.waiting = False
                 effects.append(CancelTimer(f"respawn {name}"))
-                effects += [Spawn(name)] if self._runs(CONTROLLER) and self._may_help(child) else []
-        return effects + self._stop_next()
+                effects += [Spawn(name)] if self._controller_works() and self._may_help(child) else []
+        return effects + (controller or self._stop_next())
 
     def stop_now(self) -> list[Effect]:
         """Kill what runs; the orderly stop takes too long for whoever asked."""
+        self.stop_respawns = 0
         effects = self.stop()
         running = [child for child in self.children.values() if child.pid]
         for child in running:
-            child.terminating = True
+            child.terminating, child.connecting = True, False
         return effects + [Kill(child.spec.name) for child in running]
 
     def unresponsive(self, name: str) -> list[Effect]:
@@ -309,6 +327,37 @@ class Supervisor:
     def _on_ring(self) -> list[_Child]:
         return [child for child in self.children.values() if child.spec.on_ring]
 
+    def _exited_in_stop(self, child: _Child, code: int, now: float) -> list[Effect]:
+        name = child.spec.name
+        if self._helps_to_stop(child, now):
+            return [Spawn(name)]
+        effects: list[Effect] = [CancelTimer(f"kill {name}")]
+        if name != CONTROLLER:
+            return effects + self._stop_next()
+        if code == ExitCode.OK:
+            return [*effects, TellState(COMPLETE), *self._stop_next()]
+        if code not in (ExitCode.FATAL, ExitCode.PANIC) and (controller := self._controller_for_stop()):
+            return effects + controller
+        warning = LogLine("error", "the node ends without a controller: its resources may go on until it is fenced")
+        return [*effects, warning, *self._stop_next()]
+
+    def _controller_for_stop(self) -> list[Effect]:
+        """Start one that moves away what a dead one has left, if it can; nothing otherwise."""
+        controller = self.children.get(CONTROLLER)
+        if controller is None or controller.pid or not self.abandoned or not self.stop_respawns:
+            return []
+        if self.exit_code != ExitCode.OK or not self._has_ring():
+            return []
+        self.stop_respawns -= 1
+        controller.connecting = True
+        return [Spawn(CONTROLLER)]
+
+    def _controller_works(self) -> bool:
+        return self._runs(CONTROLLER) or (CONTROLLER in self.children and self.children[CONTROLLER].connecting)
+
+    def _has_ring(self) -> bool:
+        return self._runs(MEMBERSHIP) or MEMBERSHIP not in self.children
+
     def _helps_to_stop(self, child: _Child, now: float) -> bool:
         """Is it needed once more? A controller that moves everything away would wait for its scheduler for ever, and
         for the attribute manager, by which the others learn that the node wants to go."""
@@ -320,7 +369,7 @@ class Supervisor:
     def _may_help(self, child: _Child) -> bool:
         if child.terminating or child.spec.name in (MEMBERSHIP, CONTROLLER):
             return False
-        return not child.spec.on_ring or self._runs(MEMBERSHIP) or MEMBERSHIP not in self.children
+        return not child.spec.on_ring or self._has_ring()
 
     def _runs(self, name: str) -> bool:
         """A voter has no controller, and a node on Corosync no ring daemon."""
@@ -358,10 +407,10 @@ class Supervisor:
     def _stop_next(self) -> list[Effect]:
         for name in reversed(self.children):
             child = self.children[name]
+            if child.connecting or (child.pid and child.terminating):
+                return []
             if not child.pid:
                 continue
-            if child.terminating:
-                return []
             child.terminating = True
             return [Terminate(name), SetTimer(f"kill {name}", child.spec.stop_seconds)]
         self.phase = Phase.STOPPED
@@ -381,7 +430,9 @@ class Supervisor:
         if self.phase is Phase.STOPPED:
             assert not any(child.pid for child in self.children.values())
         if self.phase is Phase.STOPPING:
-            assert sum(1 for child in self.children.values() if child.pid and child.terminating) == 1
+            assert (
+                sum(1 for child in self.children.values() if child.pid and (child.terminating or child.connecting)) == 1
+            )
         if self.ring_lost:
             assert self.phase is Phase.RUNNING
             assert not self.children[MEMBERSHIP].pid

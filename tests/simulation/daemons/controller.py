@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
+from hashell.model.commandcodes import ExitCode
 from hashell.model.values import integer_of
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd import effects as fx
@@ -100,7 +101,7 @@ class ControllerProcess(Process):
         if self.ready:
             self.perform(self.core.shutdown(self.now()))
         else:
-            self.end(0)
+            self.end(ExitCode.NOT_RUNNING)
 
     def end(self, code: int) -> None:
         super().end(code)

@@ -230,3 +230,14 @@ async def test_the_ring_daemon_may_be_killed(stage: Stage) -> None:
     await until("the page served again", served)
     await watch.stop()
     assert stage.servers() == 1
+
+
+@pytest.mark.timeout(600)
+async def test_a_node_that_is_stopped_as_its_controller_dies_moves_its_services_away(stage: Stage) -> None:
+    node = await stage.active()
+    (pid,) = stage.pids(node, "crmd")
+    log = stage.nodes.node_settings(node).log_dir / "hashell.log"
+    before = len(log.read_text())
+    os.kill(pid, signal.SIGKILL)
+    await stage.nodes.stop_node(node)
+    assert f"result of site_stop_0 on {node}: rc=0" in log.read_text()[before:]

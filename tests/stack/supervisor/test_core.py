@@ -11,9 +11,11 @@ from hypothesis import strategies as st
 from hashell.stack.effects import CancelTimer, Exit, LogLine, SetTimer
 from hashell.stack.supervisor.core import (
     COMPLETE,
+    CONNECT_SECONDS,
     DAEMONS,
     QDEVICE,
     RESPAWN_LIMIT,
+    STOPPED_EARLY,
     DaemonSpec,
     Kill,
     Panic,
@@ -105,10 +107,49 @@ def test_a_stop_is_complete_only_if_the_controller_has_left_in_order():
     """The watchdog stays armed behind any other one."""
     node = Node()
     node.apply(node.core.stop())
+    assert node.exit("crmd", -9) == node.exit("crmd", -9) == ["+crmd"]
     for name in reversed(NAMES):
         node.exit(name, -9 if name == "crmd" else 0)
         assert node.state == "shutting_down"
     assert node.core.phase is Phase.STOPPED
+
+
+@pytest.mark.parametrize("died", [False, True])
+def test_a_controller_that_had_not_connected_has_left_in_order_only_if_it_was_the_first(died):
+    node = Node()
+    if died:
+        node.exit("crmd", -9)
+    node.apply(node.core.stop())
+    node.run_timers(CONNECT_SECONDS)
+    assert node.exit("crmd", STOPPED_EARLY) == (["+crmd"] if died else ["term schedulerd"])
+    assert (node.state == COMPLETE) is not died
+
+
+@pytest.mark.parametrize("deaths", [1, 3])
+def test_what_a_dead_controller_has_left_is_moved_away_by_the_next(deaths):
+    node = Node()
+    for _ in range(deaths):
+        node.exit("crmd")
+    node.log.clear()
+    node.apply(node.core.stop())
+    assert node.log == (["+crmd"] if deaths == 3 else []) and not node.timers.get("respawn crmd")
+    assert node.run_timers(CONNECT_SECONDS) == ["term crmd"]
+    assert node.exit("crmd", 0) == ["term schedulerd"] and node.state == COMPLETE
+
+
+def test_no_controller_is_started_for_one_that_was_too_slow_or_is_not_wanted():
+    slow, fenced = Node(), Node()
+    for node in (slow, fenced):
+        node.apply(node.core.stop())
+    assert slow.run_timers(2000.0) == ["kill crmd"]
+    assert slow.exit("crmd", -9) == fenced.exit("crmd", 100) == ["term schedulerd"]
+
+
+def test_a_stop_goes_on_without_a_controller_that_cannot_be_forked():
+    node = Node()
+    node.apply(node.core.stop())
+    assert Spawn("crmd") in node.core.exited("crmd", -9, "", 0.0)
+    assert Terminate("schedulerd") in node.core.not_spawned("crmd", "no memory")
 
 
 @pytest.mark.parametrize("name", ["schedulerd", "attrd", "stonithd"])
@@ -219,7 +260,9 @@ def test_stop_while_the_ring_is_being_restarted():
 def test_stop_cancels_a_waiting_start():
     node = Node()
     for _ in range(3):
-        node.exit("crmd")
+        node.exit("membership")
+        for name in ("crmd", "attrd", "stonithd", "cib"):
+            node.exit(name, 102)
     node.log.clear()
     node.apply(node.core.stop())
     assert node.log == ["term schedulerd"] and not node.timers.get("respawn crmd")

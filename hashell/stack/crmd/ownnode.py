@@ -19,7 +19,7 @@ from hashell.model.operation.history import NO_UUID, by_standing_order
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, ExecuteOperation, ExecutorEffect
-from hashell.stack.crmd.lrm import NodeExecutor, requested
+from hashell.stack.crmd.lrm import Asker, NodeExecutor, requested
 from hashell.stack.crmd.lrmstate import CONNECTION, Resource
 from hashell.stack.crmd.unsure import UnsureResults
 
@@ -37,6 +37,7 @@ class LocalExecutor(NodeExecutor):
         self._connect = connect
         self._told_pending: set[str] = set()  #: keys of the starts that were under way when this node joined last
         self._taken_over: dict[int, str] = {}  #: running starts that the DC has ordered since, and its keys
+        self._behind_stop: dict[str, list[tuple[Operation, Asker]]] = {}  #: monitors, by resource
 
     def confirm(self) -> None:
         """The node tells its history to a DC."""
@@ -63,6 +64,14 @@ class LocalExecutor(NodeExecutor):
             return False
         self._begin(target, op, None)
         return True
+
+    def _execute(self, target: etree._Element, op: Operation, asker: Asker) -> None:
+        """A DC that has heard this node's history during a stop takes the resource for running, and orders its monitor.
+        That would fail. It is refused when the stop has ended, since the DC would only order it again before."""
+        if op.interval_ms and any(other.action == "stop" for _, other in self.state.operations_of(op.resource)):
+            self._behind_stop.setdefault(op.resource, []).append((op, asker))
+        else:
+            super()._execute(target, op, asker)
 
     def _take_over(self, op: Operation) -> bool:
         """The DC orders a start that is under way here, was done by standing order, or has just ended for a
@@ -150,6 +159,8 @@ class LocalExecutor(NodeExecutor):
             resource.remember(done)  # at once, for a DC may be asking what runs here
         done.transition_key = self._taken_over.pop(token, done.transition_key)
         super()._finish(token, done)
+        for op, asker in self._behind_stop.pop(done.resource, ()) if done.action == "stop" else ():
+            self._refuse(op, asker)
 
 
 def _of_two_controllers(one: Operation, other: Operation) -> bool:

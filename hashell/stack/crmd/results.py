@@ -140,8 +140,8 @@ class Results:
         node = self.ctx.identity("", node_id)
         if rc == key.target_rc or element.get("crm-debug-origin") == "build_active_RAs" or node is None:
             return
-        if integer(element.get("op-status"), 0) == ExecStatus.CANCELLED:
-            return
+        if integer(element.get("op-status"), 0) in (ExecStatus.CANCELLED, ExecStatus.INVALID):
+            return  # a node that would not try it has not failed
         task, interval = element.get("operation", ""), element.get("interval", "0")
         if interval == "0" and task not in ("promote", "demote", "start", "stop") and not outside:
             return

@@ -610,9 +610,10 @@ def test_refused_starts_do_not_keep_the_dc_busy_and_a_lost_wish_to_stop_is_told_
     world = cluster(1, "a")
     host = world.hosts[1]
     deaf_until = world.now + 20
-    attributes = host._attributes
+    attributes, told = host._attributes, list[str]()
 
     def late(effect):  # type: ignore[no-untyped-def]
+        told.extend(name for name, _ in effect.values)
         if world.now >= deaf_until:
             attributes(effect)
 
@@ -624,6 +625,7 @@ def test_refused_starts_do_not_keep_the_dc_busy_and_a_lost_wish_to_stop_is_told_
     started = [line for line in host.log[before:] if "with" in line and "transition" in line]
     refused = [line for line in host.log[before:] if "refused b_start_0" in line]
     assert host.alive and 5 <= len(refused) <= len(started) <= 30, host.log[-10:]
+    assert not [name for name in told if name.startswith("fail-count")], "what was not tried has not failed"
     world.run_until(lambda: not host.alive, 30)
     assert host.exit_code == 0 and world.holders("a") == []
 

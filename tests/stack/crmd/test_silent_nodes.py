@@ -449,6 +449,38 @@ def test_a_controller_that_forgot_all_while_it_was_away_puts_down_what_it_finds(
     assert [world.hosts[2].operations.count(f"{id}_stop_0") for id in ("ip", "web", "door", "disk")] == [1, 1, 1, 0]
 
 
+def test_a_service_is_put_down_though_the_probe_of_its_address_has_ended_the_muteness() -> None:
+    world = SlowDevice()
+    world.freeze(2)
+    world.tell(2)
+    world.run_until(lambda: len(world.holders("web")) == 2, 2)
+    world.run(1)
+    (host,) = set(world.holders("web")) - {2}
+    world.start(2)
+    world.tell(mute=2)
+    world.run_until(lambda: "ip_monitor_0" in world.hosts[2].operations, 30)
+    world.tell()
+    world.run(30)
+    assert world.holders("web") == [host] and "web_stop_0" not in world.hosts[host].operations
+
+
+def test_a_node_that_joins_during_a_stop_is_not_told_that_its_monitor_failed(monkeypatch: pytest.MonkeyPatch) -> None:
+    world = SlowDevice()
+    monkeypatch.setattr(world, "operation_time", lambda: 30.0)
+    world.configure("constraints", PREFERENCE.replace('rsc="site" node="n2"', 'rsc="site" node="n3"'))
+    world.run_until(lambda: "web_stop_0" in world.hosts[2].operations, 20)
+    monkeypatch.undo()
+    before = world.hosts[2].operations.count("web_monitor_10000")
+    world.configure("constraints", PREFERENCE)
+    world.crash(1, machine=False)
+    world.start(1)
+    world.run(10)
+    assert world.hosts[2].operations.count("web_monitor_10000") == before, "it would run when the stop has ended"
+    world.run(40)
+    assert world.holders("web") == [2] and world.settled()
+    assert "fail-count" not in etree.tostring(world.questions[-1], encoding="unicode")
+
+
 def test_what_was_started_after_the_return_is_not_put_down_again() -> None:
     """One address may stay mute for long, and the ring says so each time that its members change."""
     world = SlowDevice()

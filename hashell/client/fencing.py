@@ -5,12 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
+from hashell.stack.wire.crmd.names import CONTROLLER_NAMES
 
 if TYPE_CHECKING:
     from hashell.stack.wire.stonithd.operation import FenceOp
 
-#: Of both makes.
-_CONTROLLERS = ("crmd", "pacemaker-controld")
 _STATES = {0: "pending", 1: "pending", 2: "success", 3: "pending", 4: "failed"}
 
 
@@ -43,7 +42,7 @@ class FencingEvent:
     @property
     def by_cluster(self) -> bool:
         """Whether the cluster itself asked for it, as the policy engine had decided it, and no user."""
-        return self.client.partition(".")[0] in _CONTROLLERS
+        return self.client.partition(".")[0] in CONTROLLER_NAMES
 
     @property
     def done(self) -> str:

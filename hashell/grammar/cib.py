@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterator
 
 from lxml import etree
 
-from hashell.grammar.diagnostics import ChangeNote, NoSuchObject, ObjectFault
+from hashell.grammar.diagnostics import ChangeNote, NoNode, NoSuchObject, ObjectFault
 from hashell.grammar.ids import IdStore
 from hashell.grammar.tree import CONTAINERS, DEFAULT_SET_IDS, RESOURCES, keyword_of
 from hashell.model.clusteroptions import newer_name
@@ -24,6 +24,11 @@ Element = etree._Element
 def fault(message: str, hint: str = "") -> HashellError:
     """The error of a change that does not fit the configuration."""
     return HashellError(ObjectFault(message=message, hint=hint))
+
+
+def no_node(name: str, helps: str) -> HashellError:
+    """The error of whoever names a node that the CIB does not have."""
+    return HashellError(NoNode(node=name, message=f"node {name} does not exist", hint=helps))
 
 
 def object_id(element: Element) -> str:
@@ -197,7 +202,7 @@ class Cib:
         if found is not None:
             return found
         if name not in self.node_names():
-            raise fault(f"node {name} does not exist", hint(name, self.node_names()))
+            raise no_node(name, hint(name, self.node_names()))
         return etree.Element("node", id=name, type="remote", uname=name)
 
     def remote_node(self, name: str) -> RemoteNode | None:

@@ -113,6 +113,12 @@ class ObjectFault(WordedFault):
     code: ClassVar[str] = "H210"
 
 
+class NoNode(ObjectFault):
+    """A node is named that the CIB does not have."""
+
+    node: str
+
+
 class NoSuchObject(SourceDiagnostic):
     """An id that no object of the configuration has."""
 

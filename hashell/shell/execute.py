@@ -59,7 +59,9 @@ def guarded(session: Session, work: Callable[[], ExitCode]) -> ExitCode:
     try:
         return work()
     except HashellError as error:
-        session.tell(*error.diagnostics)
+        from hashell.shell.voters import knowing_voters
+
+        session.tell(*knowing_voters(session, error.diagnostics))
         return error.exit_code if error.exit_code is not ExitCode.OK else ExitCode.ERROR
     except BrokenPipeError:
         return ExitCode.ERROR

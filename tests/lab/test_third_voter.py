@@ -26,11 +26,13 @@ def test_who_counts_on_the_vote_of_a_voter_looks_whether_it_is_there() -> None:
     with VisitedLab.up(Ring(), voters=(3,)) as lab:
         lab.wait_idle()
         one, two, voter = lab.hosts
+        assert "node3 only votes" in one.run("hashell", "node", "standby", "node3").stderr
         assert "no quorum" not in one.run("hashell", "simulate", "--survive", "1").stdout
         voter.kill()
         wait_for("the voter missed", lambda: "Voter node3: OFFLINE" in one.run("hashell", "status").stdout, 60)
         assert "no quorum" in one.run("hashell", "simulate", "--survive", "1").stdout
         assert "node3 was lost" in one.run("hashell", "history", "failover").stdout
+        assert "node3 was lost" in one.run("hashell", "history", "events").stdout
         two.kill()
         lab.boot(voter)
         wait_for("quorum", lambda: "the ring has quorum" in voter.run("hashell", "cluster", "health").stdout, 60)

@@ -13,7 +13,7 @@ from hashell.shell.commandtable.root import root_level
 from hashell.shell.session import Session
 from hashell.shell.topics import topic
 from hashell.status.board.problem import Problem
-from hashell.status.board.problems import missing_voters, problems_of
+from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.board.views import Board
 from hashell.status.ring.lease import LeaseView
@@ -87,7 +87,9 @@ def boards() -> list[Board]:
 
 def problems() -> list[Problem]:
     found = [problem for board in boards() for problem in problems_of(board)]
-    return list({problem.text: problem for problem in [*found, *missing_voters({"node3": False})]}.values())
+    return list(
+        {problem.text: problem for problem in [*found, *problems_of(Board(voters=(("node3", False),)))]}.values()
+    )
 
 
 @pytest.mark.parametrize("problem", problems(), ids=lambda problem: problem.what[:40])

@@ -3,14 +3,10 @@
 from __future__ import annotations
 
 from hashell.client.diagnostics import failed
-from hashell.client.hosts import own_cluster
-from hashell.client.source import LiveSource
-from hashell.lightclass import replace
 from hashell.model.nodekinds import remote_nodes
 from hashell.shell.commands.answerform import form_in
-from hashell.shell.commands.history import cluster_source, period, records
+from hashell.shell.commands.history import names_of, period, records
 from hashell.shell.session import Session
-from hashell.status.history.liverecords import LiveRecords
 from hashell.status.history.losses import Loss, Names, losses
 from hashell.status.history.records import Records, read_input
 from hashell.status.history.timeline import drawn
@@ -22,9 +18,7 @@ def failover(session: Session, words: list[str]) -> None:
     found = records(session)
     inputs = found.inputs()
     last = read_input(inputs[-1].path) if inputs else None
-    names = Names.of(last) if last is not None else Names()
-    if isinstance(found, LiveRecords):
-        names = replace(names, voters=_voters(session))
+    names = names_of(session, found)
     configuration = last.find("configuration") if last is not None else None
     name = wanted[0] if wanted else ""
     if configuration is not None and name in {node.name for node in remote_nodes(configuration)}:
@@ -35,14 +29,6 @@ def failover(session: Session, words: list[str]) -> None:
         if as_it_was != names:
             loss, resources = _chosen(found, as_it_was, name)
     session.out(drawn(loss, form, resources))
-
-
-def _voters(session: Session) -> dict[str, str]:
-    """The names of the nodes that only vote, by their ids: no CIB has them. Raises HashellError."""
-    source = cluster_source(session)
-    text = own_cluster(source.settings) if isinstance(source, LiveSource) else None
-    nodes = text.nodes() if text is not None else []
-    return {node.get("nodeid", ""): node.get("name", "") for node in nodes if node.get("only_ring") == "yes"}
 
 
 def _chosen(found: Records, names: Names, name: str) -> tuple[Loss, frozenset[str]]:

@@ -202,10 +202,12 @@ def _of_voter(session: Session) -> list[Finding]:
 
     found = answer(session, quorum(NodeSettings()))
     lost = [node.name for node in found.nodes if node.state != "member"]
+    if not found.quorate:  # it is more likely that this machine is cut off than that all others are down
+        what = f"this machine has no quorum, and does not hear {', '.join(lost) or 'enough votes'}"
+        helps = "`hashell status` there tells whether they serve, `corosync status` here whether they are reached"
+        return [Finding(f"{what}: {helps}", False), *_ring(session)]
     return [
-        Finding("the ring has quorum")
-        if found.quorate
-        else Finding("the ring has no quorum; `corosync status quorum` shows whose votes it has", False),
+        Finding("the ring has quorum"),
         *(Finding(f"{name} is not in the ring: `cluster start {name}` brings it back", False) for name in lost),
         *([] if lost else [Finding("all nodes are in the ring")]),
         *_ring(session),

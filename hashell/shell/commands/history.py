@@ -12,10 +12,12 @@ from lxml import etree
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.source import Source, find_source
+from hashell.lightclass import replace
 from hashell.model import patterns
 from hashell.model.dates import stamp
 from hashell.model.secrets import without_secrets
 from hashell.shell.session import Session
+from hashell.shell.voters import voters_by_id
 from hashell.status.history.gathering import Answer, Progress
 from hashell.status.history.liverecords import LiveRecords, live_records
 from hashell.status.history.logtext import LogLine
@@ -204,16 +206,17 @@ def events(session: Session, words: list[str]) -> None:
     if how == "log":
         _print(session, found.events(nodes))
         return
-    happened = happenings(found.lines(nodes), names_of(found))
+    happened = happenings(found.lines(nodes), names_of(session, found))
     session.page("\n".join(map(str, happened if how else happened[-_LAST:])) or f"nothing happened {period(found)}")
     if not how and len(happened) > _LAST:
         session.note(f"{len(happened) - _LAST} more before that: `history events all`; the logs: `history events log`")
 
 
-def names_of(found: Records) -> Names:
+def names_of(session: Session, found: Records) -> Names:
     """What the logs leave to the configuration, by its last state."""
     inputs = found.inputs()
-    return Names.of(read_input(inputs[-1].path)) if inputs else Names()
+    names = Names.of(read_input(inputs[-1].path)) if inputs else Names()
+    return replace(names, voters=voters_by_id(session)) if isinstance(found, LiveRecords) else names
 
 
 def node(session: Session, words: list[str]) -> None:

@@ -142,4 +142,4 @@ def _agree(session: Session, found: Leaving | None) -> None:
     if found is not None and found.services:
         session.confirm(f"{words[:1].upper()}{words[1:]}. Do it all the same")
     elif words:
-        session.tell(Warned(message=words, hint="nothing is running that would stop"))
+        session.tell(Warned(message=words, hint="no service stops by that"))

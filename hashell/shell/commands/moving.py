@@ -13,7 +13,7 @@ from collections.abc import Callable
 
 from hashell.client.diagnostics import failed
 from hashell.deploy.transaction import all_or_nothing, uninterrupted
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib import Cib, no_node
 from hashell.grammar.edit import placement, roles, values
 from hashell.grammar.tree import RESOURCES
 from hashell.model.commandcodes import ExitCode
@@ -49,7 +49,7 @@ class Target:
             elif word[:1] in "Pp" and any(c.isdigit() for c in word):
                 self.lifetime = word
             else:
-                raise failed(f"node {word} does not exist", f"a lifetime looks like PT10M; {hint(word, nodes)}")
+                raise no_node(word, f"a lifetime looks like PT10M; {hint(word, nodes)}")
 
     @property
     def stays(self) -> bool:

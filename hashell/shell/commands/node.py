@@ -8,7 +8,7 @@ from contextlib import suppress
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.nodeattributes import end_transient
-from hashell.grammar.cib import Cib
+from hashell.grammar.cib import Cib, no_node
 from hashell.grammar.edit import nodes
 from hashell.grammar.edit.nodetraces import also_about, delete_traces, only_about
 from hashell.model.diagnostics import HashellError
@@ -234,7 +234,7 @@ def server(session: Session, words: list[str]) -> None:
     known = cib.node_names()
     for name in words:
         if name not in known:
-            raise failed(f"node {name} does not exist", hint(name, known))
+            raise no_node(name, hint(name, known))
     addresses = ring_addresses(session)
     for name in words or known:
         remote = cib.remote_node(name)

@@ -41,7 +41,7 @@ from hashell.stack.attrd.waitlist import Waitlist
 from hashell.stack.effects import AckClient, CancelTimer, Effect, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.election.core import TIMER as ELECTION_TIMER
 from hashell.stack.election.core import Age, Election, ElectionOutcome, ElectionState, Outcome
-from hashell.stack.wire.attrd.messages import FEATURE_SET, query_reply
+from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE, query_reply
 
 _RETRY_SECONDS = 2.0
 _LONGEST_VALUE = 100_000  #: every node keeps it, and the CIB, which everybody reads as a whole
@@ -289,7 +289,7 @@ class AttrdCore:
         if task == "update-delay":
             return effects
         host = part.get("attr_host") or outer.get("attr_host")
-        if name == FEATURE_SET and host == self.node and attribute.text(host) is None:
+        if name == FEATURE_SET_ATTRIBUTE and host == self.node and attribute.text(host) is None:
             attribute.entry(host)  # it has joined, so its CIB is the cluster's
             effects += self._writes.sweep(host)
         changed = False

@@ -54,13 +54,12 @@ from hashell.stack.crmd.statemachine import StateMachine
 from hashell.stack.crmd.transitioner import ACTION_TIMER
 from hashell.stack.effects import Effect, Exit
 from hashell.stack.election.core import TIMER as ELECTION_TIMER
+from hashell.stack.wire.crmd.names import CONTROLLER_NAMES
 from hashell.stack.wire.pacemaker.envelope import is_envelope
 
 _TIMED_OUT = -110
 #: Seconds from which on a pause of this process is no everyday matter.
 _LONG_PAUSE = 0.5
-
-_CONTROLLERS = ("crmd", "pacemaker-controld")
 
 
 class Controller(StateMachine):
@@ -185,7 +184,7 @@ class Controller(StateMachine):
         renewed = notification.get("cib_op") in ("cib_replace", "cib_erase")
         own = str(self.ctx.node_id)
         # The CIB of a node that was away may have the values of our former life.
-        brought = renewed and notification.get("cib_clientname") in _CONTROLLERS and brings_attributes(diff, own)
+        brought = renewed and notification.get("cib_clientname") in CONTROLLER_NAMES and brings_attributes(diff, own)
         if (brought or wipes_attributes(diff, own)) and not self.ctx.shutting_down:
             self.ctx.emit(AttrdRefresh(self.ctx.name))
         elif renewed and touches(diff, "status"):
@@ -399,7 +398,7 @@ class Controller(StateMachine):
 
         A manager does so where copies differ. The one that has counted more changes may know less of what runs.
         """
-        own = notification.get("cib_clientname") in _CONTROLLERS
+        own = notification.get("cib_clientname") in CONTROLLER_NAMES
         return not own and touches(diff, "status", "nodes")
 
     def _forgot_members(self, diff: etree._Element) -> bool:

@@ -23,7 +23,7 @@ from hashell.stack.crmd.lrmstate import ExecutorState
 from hashell.stack.crmd.nodestates import node_state, nodes_element
 from hashell.stack.crmd.peers import THEIRS, JoinPhase, Peer, set_phase
 from hashell.stack.effects import CancelTimer, Exit, SetTimer
-from hashell.stack.wire.attrd.messages import FEATURE_SET
+from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 from hashell.stack.wire.pacemaker.envelope import payload
 
 _OLD_DATA = -205
@@ -365,7 +365,7 @@ class Joiner:
             return
         if (remotes := message.find("nodes")) is not None:
             self.ctx.remotes.learn(remotes, self.ctx.now)
-        self.ctx.emit(AttrdUpdate(self.ctx.name, ((FEATURE_SET, self.ctx.feature_set),)))
+        self.ctx.emit(AttrdUpdate(self.ctx.name, ((FEATURE_SET_ATTRIBUTE, self.ctx.feature_set),)))
         if not self._joined and any(other.make == THEIRS for other in self.ctx.peers.active()):
             # The original deletes the attributes of a node whose controller dies, and our manager still has them.
             self.ctx.emit(AttrdRefresh(self.ctx.name))

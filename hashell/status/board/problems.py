@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 
 from hashell.lightclass import replace
 from hashell.model.ids import base_name
@@ -29,16 +29,6 @@ _RING = "; {} shows whether the nodes reach each other"
 STARTING = "no node has joined yet: the cluster is starting, waits a while for all nodes, and fences who stays away"
 #: States that problems, notices and events have in common, besides those of nodes.
 NO_DC, NO_QUORUM, MAINTENANCE, STANDBY = "no DC", "no quorum", "maintenance", "standby"
-
-
-def missing_voters(voters: Mapping[str, bool]) -> list[Problem]:
-    """`voters`: the nodes that only vote, and whether each is in the ring."""
-    what = "voter {} is offline, and its vote is missing when another node is lost"
-    return [
-        Problem(what.format(name), f"cluster start {name}", _BACK, "node", name, name)
-        for name, here in voters.items()
-        if not here
-    ]
 
 
 def problems_of(board: Board) -> list[Problem]:
@@ -76,7 +66,7 @@ def problems_of(board: Board) -> list[Problem]:
     elif board.unguarded and not any(resource.agent.startswith("stonith:") for resource in board.resources):
         what = f"no watchdog resets {some(list(board.unguarded))}: what runs there waits when the node is lost"
         found.append(Problem(what, "help Fencing", "; {} tells how to set it up", grave=False))
-    found += [*missing_voters(dict(board.voters)), *(_begun(board, turn) for turn in board.turns)]
+    found += [*_missing_voters(board), *(_begun(board, turn) for turn in board.turns)]
     return sorted([*found, *_lease(board), *_other_kinds(board)], key=lambda problem: not problem.grave)
 
 
@@ -145,7 +135,7 @@ def _down(board: Board) -> Iterator[Problem]:
             continue
         current = replace(board, failures=tuple(f for f in board.failures if not f.over))
         failures = list(_alike(current, {name})) if board.have_quorum or board.no_quorum != "stop" else []
-        if not failures:
+        if not failures and not _rests_in_standby(board, name):
             waiting.append(name)
         for failed in failures:
             yield replace(failed, what=f"{name} does not run: {failed.what}", grave=True, down=True)
@@ -162,6 +152,12 @@ def _down(board: Board) -> Iterator[Problem]:
         if r.unled and not r.coming:
             where = "nowhere, and has no primary" if board.have_quorum else "on no node that can be reached"
             yield Problem(f"{r.id} is promoted {where}", f"why {r.id}", _WHY, "resource", r.id, down=True)
+
+
+def _rests_in_standby(board: Board, name: str) -> bool:
+    """A device that has only a node in standby is stopped, and that node fences with it all the same."""
+    is_device = any(r.id == name and r.agent.startswith("stonith:") for r in board.resources)
+    return is_device and board.have_quorum and any(n.kind == "member" and n.state == STANDBY for n in board.nodes)
 
 
 def _silent(board: Board) -> Iterator[Problem]:
@@ -203,6 +199,16 @@ def _offline(board: Board, node: NodeView) -> Problem:
         what, since = f"{name} {event.done}, and is offline" + f": {event.reason}" * bool(event.reason), event.when
         advice = f"; `why {name}` tells more, and {{}} brings it back" if node.can_start else _AGAIN
     return Problem(what, node.way_back(), advice, "node", name, name, since)
+
+
+def _missing_voters(board: Board) -> Iterator[Problem]:
+    """Whoever brings a vote back has the nodes fenced that nobody has heard of."""
+    what, advice = "its vote is missing when another node is lost", _BACK
+    if board.unseen:
+        what = f"with its vote {some(board.unseen)} would be fenced"
+        advice = f": `cluster start {board.unseen[0]}` first if that is only stopped, then {{}}"
+    for name in (name for name, here in board.voters if not here):
+        yield Problem(f"voter {name} is offline, and {what}", f"cluster start {name}", advice, "node", name, name)
 
 
 def _ill(node: NodeView) -> Problem:

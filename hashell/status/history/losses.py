@@ -14,6 +14,7 @@ from enum import StrEnum
 from lxml import etree
 
 from hashell.lightclass import dataclass, field, replace
+from hashell.model.operation.history import was_active
 from hashell.status.history.logtext import LogLine
 
 RING = "ring"  #: who takes the steps that all nodes take together
@@ -77,6 +78,7 @@ class Loss:
     when: float
     steps: tuple[Step, ...]
     unheard: tuple[str, ...] = ()
+    homes: Mapping[str, str] = field(default_factory=dict)  #: on which of the nodes a resource ran, where that is known
 
     def taken_over(self, resources: Collection[str] = ()) -> list[Step]:
         """The steps in which services, or these of them, were up where they could stay."""
@@ -90,7 +92,8 @@ class Loss:
     def away(self, resource: str) -> float:
         """For how many seconds in all nobody ran a resource that was started elsewhere, perhaps more than once."""
         up = (step.who for step in self.steps if step.event in _UP and step.about == resource)
-        total, since, where = 0.0, 0.0, next(up, "")  # what came back with its own node was down since that was lost
+        # What came back with its own node was down since that was lost.
+        total, since, where = 0.0, 0.0, self.homes.get(resource) or next(up, "")
         for step in self.steps:
             if step.event in (Event.LAST, Event.FORMED) and where in step.about.split(JOINT):
                 since, where = step.after, ""
@@ -120,6 +123,7 @@ class Names:
     members: Mapping[str, frozenset[str]] = field(default_factory=dict)  #: the primitives of each group and clone
     copied: frozenset[str] = frozenset()  #: the primitives that run on several nodes
     voters: Mapping[str, str] = field(default_factory=dict)  #: by their ids, as far as the ring was asked
+    running: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  #: the resources of each node
 
     @classmethod
     def of(cls, cib: etree._Element) -> Names:
@@ -129,11 +133,16 @@ class Names:
         tops = [top for top in cib.iterfind("configuration/resources/*") if top.tag != "primitive"]
         members = {top.get("id", ""): frozenset(e.get("id", "") for e in top.iter("primitive")) for top in tops}
         copied = frozenset(e.get("id", "") for top in tops if top.tag != "group" for e in top.iter("primitive"))
-        return cls(nodes, frozenset(each.get("id", "") for each in devices), members, copied)
+        running = {
+            state.get("uname", ""): tuple(each.get("id", "") for each in state.iter("lrm_resource") if was_active(each))
+            for state in cib.iterfind("status/node_state")
+        }
+        return cls(nodes, frozenset(each.get("id", "") for each in devices), members, copied, running=running)
 
     def beside(self, former: Names) -> Names:
-        """With the nodes and devices of an earlier configuration, which may be gone by now."""
-        return replace(self, nodes={**self.nodes, **former.nodes}, devices=self.devices | former.devices)
+        """With the nodes and devices of an earlier configuration, which may be gone by now, and what ran then."""
+        nodes = {**self.nodes, **former.nodes}
+        return replace(self, nodes=nodes, devices=self.devices | former.devices, running=former.running)
 
     def resources(self, name: str) -> frozenset[str]:
         """The primitives that a name stands for: itself, or what is in a group or clone."""
@@ -345,7 +354,8 @@ def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
     back = {name for step in steps[:-1] if step.event is Event.BACK for name in step.about.split(JOINT)}
     heard_of = {line.node for line in lines} | set(gone).difference(back)  # who came back may have run something
     unheard = tuple(name for name in names.nodes.values() if name not in heard_of)
-    return Loss(tuple(gone), begin, tuple(steps), unheard)
+    homes = {name: node for node in reversed(gone) for name in names.running.get(node, ())}
+    return Loss(tuple(gone), begin, tuple(steps), unheard, homes)
 
 
 def _came_back(

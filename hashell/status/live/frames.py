@@ -41,12 +41,14 @@ def fencing_frame(events: Iterable[FencingEvent], silent: Silent | None = None, 
     for event in events:
         moment = datetime.datetime.fromtimestamp(in_calendar(event.when), datetime.UTC)
         root.append(fence_event(event, f"{moment:%Y-%m-%d %H:%M:%S}.{event.microseconds:06d}Z"))
-    if ring is not None and ring.votes is not None:
-        root.append(_ring_element(ring, ring.votes))
+    add_ring(root, ring)
     return etree.tostring(root) + b"\0"
 
 
-def _ring_element(ring: RingView, votes: Votes) -> etree._Element:
+def add_ring(root: etree._Element, ring: RingView | None) -> None:
+    """Add its members and votes, where they are known, for `ring_in`."""
+    if ring is None or (votes := ring.votes) is None:
+        return
     counts = {"expected": votes.expected, "total": votes.total, "quorum": votes.quorum}
     counts |= {name: round(1000 * getattr(ring, name)) for name in _TIMES}
     element = etree.Element("ring", {name: str(count) for name, count in counts.items()}, transport=ring.transport)
@@ -54,7 +56,7 @@ def _ring_element(ring: RingView, votes: Votes) -> etree._Element:
         flags = {"member": number in ring.members, "voter": name in ring.voters}
         node = etree.SubElement(element, "node", id=str(number), name=name, votes=str(votes.of.get(number, 0)))
         node.attrib.update({flag: "1" for flag, given in flags.items() if given})
-    return element
+    root.append(element)
 
 
 def ring_in(root: etree._Element) -> RingView | None:

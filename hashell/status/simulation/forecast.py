@@ -15,6 +15,8 @@ from lxml import etree
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import parse
+from hashell.status.live.frames import ring_in
+from hashell.status.ring.view import RingView
 from hashell.status.simulation.afterwards import afterwards
 from hashell.status.simulation.forgiven import decided_in_the_end
 from hashell.status.simulation.plans import BLOCKED, plan_from, summary_of, taken_over
@@ -123,18 +125,18 @@ def forecast_of(cib: etree._Element, silent: Collection[int] = ()) -> Forecast:
     )
 
 
-def losses_of(cib: etree._Element) -> list[str]:
+def losses_of(cib: etree._Element, ring: RingView | None = None) -> list[str]:
     """The loss of each node, tried on a CIB, as a table. What starts by it runs by then, and likes to stay."""
     if cib.find("status/node_state") is None:
         cib, _ = as_if_up(cib)
-    survival = Survival(afterwards(cib), 1, host_now())
+    survival = Survival(afterwards(cib), 1, host_now(), ring)
     survival.losses = [loss for loss in survival.losses if loss.nodes]
     return table_lines(survival, rank(list(survival.outcomes())), _WIDTH)
 
 
-def answer(question: str, cib: etree._Element, silent: Collection[int]) -> object:
+def answer(question: str, cib: etree._Element, silent: Collection[int], ring: RingView | None) -> object:
     """What a face gets as JSON."""
-    return asdict(forecast_of(cib, silent)) if question == "plan" else losses_of(cib)
+    return asdict(forecast_of(cib, silent)) if question == "plan" else losses_of(cib, ring)
 
 
 def serve() -> None:
@@ -142,7 +144,8 @@ def serve() -> None:
     source, target = sys.stdin.buffer, sys.stdout.buffer
     while line := source.readline():
         asked = json.loads(line)
-        found = answer(asked["question"], parse(source.read(asked["length"])), asked["silent"])
+        cib, ring = parse(source.read(asked["length"])), ring_in(parse(asked["votes"]))
+        found = answer(asked["question"], cib, asked["silent"], ring)
         target.write(json.dumps(found).encode() + b"\n")
         target.flush()
 

@@ -16,11 +16,11 @@ if TYPE_CHECKING:
 
 
 def takeover_answers(cib: _Element, name: str, lease: LeaseView) -> list[Answer]:
-    """At most one answer, with what would make the takeover quicker."""
+    """At most one answer, with what would make the takeover quicker; none where the quorum is lost already."""
     found = takeovers(cib)
     above = [each.get("id", "") for each in cib.iterfind("configuration/resources/group") if _has(each, name)]
     takeover = next((found[id] for id in (name, *above) if id in found), None)
-    if takeover is None:
+    if takeover is None or (cib.get("have-quorum") == "0" and not lease.under(cib).spare):
         return []
     if said := _not_taken_over(cib, takeover.resource, spare=lease.spare):
         return [Answer(question="node-lost", text=f"{takeover.resource} {said}")]

@@ -11,6 +11,8 @@ from typing import Any
 from lxml import etree
 
 from hashell.stack.interpreter import python_command, with_our_code
+from hashell.status.live.frames import add_ring
+from hashell.status.ring.view import RingView
 from hashell.status.simulation.forecast import Forecast
 
 #: The longest answer, in bytes.
@@ -32,10 +34,15 @@ class Engine:
         if self._process is None:
             self._process = await _begun()
 
-    async def ask(self, question: str, cib: etree._Element, silent: Collection[int] = ()) -> Any:
+    async def ask(
+        self, question: str, cib: etree._Element, silent: Collection[int] = (), ring: RingView | None = None
+    ) -> Any:
         """The answer to `plan` or `losses`; None when the process ends over it."""
         text = await asyncio.to_thread(etree.tostring, cib)
-        head = json.dumps({"question": question, "length": len(text), "silent": list(silent)}).encode()
+        votes = etree.Element("votes")
+        add_ring(votes, ring)
+        about = {"silent": list(silent), "votes": etree.tostring(votes, encoding="unicode")}
+        head = json.dumps({"question": question, "length": len(text), **about}).encode()
         try:
             await self.begin()
             assert self._process is not None

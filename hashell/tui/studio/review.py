@@ -212,7 +212,8 @@ class Review(Asking, Screen[None]):
     async def _lose(self) -> None:
         self._say("losing each node in turn …")
         async with self._asking:
-            lines = await self._engine.ask("losses", as_it_would_run(self._findings, self._desk.picture.config))
+            cib = as_it_would_run(self._findings, self._desk.picture.config)
+            lines = await self._engine.ask("losses", cib, ring=self._view.live.ring)
         self._say("")
         if self.is_current:  # nobody wants to read it who has gone on
             self.app.push_screen(Page("If a node were lost after this change", lines or ["nobody can tell"]))

@@ -8,7 +8,7 @@ import pytest
 
 from hashell.model.xmltext import compact, parse
 from hashell.stack.attrd.attributes import expand, failure_pattern, seconds
-from hashell.stack.wire.attrd.messages import FEATURE_SET
+from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 from tests.stack.attrd.network import Network
 
 
@@ -437,22 +437,22 @@ def test_a_node_that_joins_has_no_values_of_its_former_life(net):
     net["n2"].set("early", "1")
     _left_over(net, "master-db")
     writers = net.writers()
-    net["n2"].set(FEATURE_SET, "3.20.0")
+    net["n2"].set(FEATURE_SET_ATTRIBUTE, "3.20.0")
     assert (net.written("master-db"), net.written("early")) == ({"1": "5"}, {"2": "1"})
-    assert net.written(FEATURE_SET) == {"2": "3.20.0"} and net.writers() == writers
+    assert net.written(FEATURE_SET_ATTRIBUTE) == {"2": "3.20.0"} and net.writers() == writers
 
 
 def test_what_somebody_wrote_into_the_cib_himself_stays_at_later_joins(net):
-    net["n2"].set(FEATURE_SET, "3.20.0")
+    net["n2"].set(FEATURE_SET_ATTRIBUTE, "3.20.0")
     _left_over(net, "mine")
-    net["n2"].set(FEATURE_SET, "3.20.0")
+    net["n2"].set(FEATURE_SET_ATTRIBUTE, "3.20.0")
     assert net.written("mine") == {"2": "9"}
 
 
 def test_leftovers_go_when_the_cib_manager_is_back(net):
     _left_over(net, "old")
     net["n2"].run(net["n2"].core.cib_lost(net.now))
-    net["n2"].set(FEATURE_SET, "3.20.0")
+    net["n2"].set(FEATURE_SET_ATTRIBUTE, "3.20.0")
     net["n2"].run(net["n2"].core.cib_connected(net.now))
     assert net.written("old") == {}
 
@@ -460,7 +460,7 @@ def test_leftovers_go_when_the_cib_manager_is_back(net):
 def test_a_new_value_that_was_taken_for_a_leftover_comes_back(net, monkeypatch):
     late, commit = [], net.commit
     monkeypatch.setattr(net, "commit", lambda *asked: late.append(asked) if asked[1].section else commit(*asked))
-    net["n2"].set(FEATURE_SET, "3.20.0")
+    net["n2"].set(FEATURE_SET_ATTRIBUTE, "3.20.0")
     net["n2"].set("new", "1")
     commit(*late.pop())
     assert net.written("new") == {}
@@ -472,5 +472,5 @@ def test_a_manager_that_could_not_take_its_values_over_deletes_nothing(net):
     """It may have asked a CIB manager that knew nothing yet."""
     _left_over(net, "master-db")
     net["n2"].core.table.complete = False
-    net["n2"].set(FEATURE_SET, "3.20.0")
+    net["n2"].set(FEATURE_SET_ATTRIBUTE, "3.20.0")
     assert net.written("master-db") == {"2": "9"}

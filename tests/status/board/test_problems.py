@@ -13,8 +13,9 @@ from hashell.client.fencing import FencingEvent
 from hashell.model.silentdaemons import ATTRIBUTE, written
 from hashell.model.turns import Turn
 from hashell.status.board.build import build_board
-from hashell.status.board.problems import missing_voters, problems_of
+from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of
+from hashell.status.board.views import Board, NodeView, ResourceView
 from hashell.status.crm_mon.facts import facts_of
 from hashell.status.crm_mon.report import full_report, status_report
 from hashell.status.listing.display import Display
@@ -113,8 +114,23 @@ def test_a_daemon_that_hangs_is_a_problem_and_nobody_says_that_all_is_well(hashe
 
 
 def test_a_voter_that_is_gone_is_a_problem() -> None:
-    (problem,) = missing_voters({"node3": False, "node4": True})
+    (problem,) = problems_of(Board(dc="node1", have_quorum=True, voters=(("node3", False), ("node4", True))))
     assert problem.text.endswith("its vote is missing when another node is lost: `cluster start node3` brings it back")
+
+
+def test_nobody_is_told_to_bring_the_vote_that_has_a_stopped_node_fenced() -> None:
+    board = Board(dc="node1", nodes=(NodeView("node2", "2", "UNCLEAN"),), voters=(("node3", False),))
+    said = problems_of(board)[-1].text
+    assert (
+        "node2 would be fenced: `cluster start node2` first if that is only stopped, then `cluster start node3`" in said
+    )
+
+
+@pytest.mark.parametrize(("agent", "told"), [("stonith:fence_ipmilan", False), ("ocf:heartbeat:Dummy", True)])
+def test_a_device_that_rests_with_its_node_in_standby_is_no_problem(agent: str, told: bool) -> None:
+    resource = ResourceView("p1", "p1", "primitive", 0, agent, "Stopped", idle=True)
+    board = Board(dc="node1", have_quorum=True, nodes=(NodeView("node2", "2", "standby"),), resources=(resource,))
+    assert bool(problems_of(board)) is told
 
 
 _TO_HASHELL, _UPGRADE = "`cluster migrate --to hashell`", "`cluster upgrade` on node3"

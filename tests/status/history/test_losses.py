@@ -267,6 +267,14 @@ def test_a_second_loss_before_the_first_is_over_is_the_same_outage(when: str, aw
     assert "new ring without node3" in text and "later" not in text
 
 
+def test_what_ran_on_the_node_that_was_lost_second_was_down_since_then() -> None:
+    second = lines(SECOND.format("19,5"))
+    told = [*(line for line in lines(OURS) if line.when < second[0].when), *second]
+    told = [replace(line, text=line.text.replace("web-ip", "db")) if line in second else line for line in told]
+    (loss,) = losses(told, replace(NAMES, running={"node2": ("web-ip",), "node3": ("db",)}))
+    assert (loss.away("web-ip"), loss.away("db")) == pytest.approx((0.481, 12.915), abs=0.002)
+
+
 def test_several_nodes_are_spoken_of_as_several() -> None:
     both = [line for line in lines(OURS.replace(": 2\n", ": 2 3\n")) if line.node == "node1"]
     text = drawn(only(both), "text")

@@ -8,7 +8,7 @@ from lxml import etree
 
 #: What we speak, told with each acknowledgement and to the peers.
 PROTOCOL = "7"
-FEATURE_SET = "#feature-set"  #: the attribute that a controller sets whenever its node joins
+FEATURE_SET_ATTRIBUTE = "#feature-set"  #: the attribute that a controller sets whenever its node joins
 
 
 def request(task: str, source: str, **attributes: str | None) -> etree._Element:

@@ -9,10 +9,9 @@ from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.commandcodes import ExitCode
+from hashell.stack.wire.crmd.names import CONTROLLER_NAMES
 
 A_HUMAN = "a human"
-#: The names by which controllers register, ours and the original's.
-_CONTROLLERS = ("crmd", "pacemaker-controld")
 
 
 class State(IntEnum):
@@ -95,4 +94,4 @@ class FenceOp:
     @property
     def by_controller(self) -> bool:
         """Did the cluster itself ask for it, and no user?"""
-        return self.client_name.partition(".")[0] in _CONTROLLERS
+        return self.client_name.partition(".")[0] in CONTROLLER_NAMES

@@ -1,0 +1,37 @@
+"""Nodes that only vote are in no CIB. Whoever names one is told what it is, and not that it does not exist."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING
+
+from hashell.client.hosts import own_cluster
+from hashell.client.source import LiveSource, find_source
+from hashell.grammar.diagnostics import NoNode
+from hashell.lightclass import replace
+from hashell.model.diagnostics import Diagnostic, HashellError
+
+if TYPE_CHECKING:
+    from hashell.shell.session import Session
+
+
+def voters_by_id(session: Session) -> dict[str, str]:
+    """Their names by their node ids, as corosync.conf has them; none where that cannot be read."""
+    try:
+        source = find_source(session.base_environ(), session.options.node)
+        text = own_cluster(source.settings) if isinstance(source, LiveSource) else None
+    except HashellError:
+        return {}
+    if text is None:
+        return {}
+    return {node.get("nodeid", ""): name for name, node in zip(text.names(), text.nodes()) if name in text.voters()}
+
+
+def knowing_voters(session: Session, told: Iterable[Diagnostic]) -> Iterator[Diagnostic]:
+    """The same diagnostics, but for those that deny a voter."""
+    for one in told:
+        if isinstance(one, NoNode) and one.node in voters_by_id(session).values():
+            message = f"{one.node} only votes: it runs no resources, and is never fenced"
+            yield replace(one, message=message, hint=f"`cluster stop {one.node}` takes it out of the ring")
+        else:
+            yield one

@@ -50,7 +50,7 @@ from hashell.stack.crmd.peers import JoinPhase
 from hashell.stack.crmd.routing import HOLD_TIMER
 from hashell.stack.crmd.scheduling import RETRY_TIMER
 from hashell.stack.crmd.standing.preparing import QUIET_TIMER
-from hashell.stack.crmd.statemachine import StateMachine
+from hashell.stack.crmd.statemachine import WISH_TIMER, StateMachine
 from hashell.stack.crmd.transitioner import ACTION_TIMER
 from hashell.stack.effects import Effect, Exit
 from hashell.stack.election.core import TIMER as ELECTION_TIMER
@@ -357,6 +357,8 @@ class Controller(StateMachine):
             self.scheduling.retry()
         elif name == CLEARANCE_TIMER:
             self.clearance.no_doubt()
+        elif name == WISH_TIMER:
+            self._look_for_wish()
         elif name == QUIET_TIMER:
             self.preparation.quiet()
         elif name == QUORUM_TIMER:

@@ -10,6 +10,8 @@ from typing import Any
 
 from lxml import etree
 
+from hashell.model.document import CallOption, Rc
+from hashell.model.xmltext import literal
 from hashell.stack.crmd.clearance import Clearance
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.dcrole import DcRole
@@ -35,6 +37,7 @@ from hashell.stack.election.core import Age, Election, ElectionState
 #: Seconds to wait for a DC's offer when every node of the node list is here: nobody else can come. An election ends the
 #: round of a DC that is only slow, so each one after which no offer came in time doubles the wait.
 _ALL_HERE_WAIT = 1.0
+WISH_TIMER, _WISH_SECONDS = "wish-to-stop", 10.0
 _STATE_TIMERS = {State.INT: "integration", State.FIN: "finalization", State.PEN: "dc-deadtime", State.IDLE: "recheck"}
 
 
@@ -261,6 +264,20 @@ class StateMachine:
 
     def _request_shutdown(self, _: Any) -> None:
         self.ctx.send(self.ctx.request("req_shutdown", "crmd", "crmd", origin="do_shutdown_req"))
+        self.ctx.emit(SetTimer(WISH_TIMER, _WISH_SECONDS))
+
+    def _look_for_wish(self) -> None:
+        """The DC notes a wish to stop as an attribute, and an attribute manager that was just started may drop that.
+        Nobody would move our resources away then."""
+
+        def found(rc: int, _output: etree._Element | None) -> None:
+            if rc == Rc.ENXIO and self.ctx.state in (State.NDC, State.IDLE) and not self.clearance.put_off:
+                self._request_shutdown(None)
+            else:
+                self.ctx.emit(SetTimer(WISH_TIMER, _WISH_SECONDS))
+
+        wish = f"//node_state[@uname={literal(self.ctx.name)}]//nvpair[@name='shutdown' and @value!='0']"
+        self.ctx.cib("cib_query", wish, None, CallOption.XPATH, found)
 
     def check_invariants(self) -> None:
         """Raises AssertionError when the state contradicts itself."""

@@ -630,6 +630,20 @@ def test_refused_starts_do_not_keep_the_dc_busy_and_a_lost_wish_to_stop_is_told_
     assert host.exit_code == 0 and world.holders("a") == []
 
 
+def test_a_wish_to_stop_that_an_attribute_manager_has_dropped_is_told_again() -> None:
+    world = cluster(2, "a")
+    host = next(host for host in world.hosts.values() if not host.core.ctx.is_dc)
+    for each in world.hosts.values():
+        each._attributes = lambda effect: None  # type: ignore[method-assign]
+    host.do(lambda core: core.shutdown(world.now))
+    world.run(5)
+    for each in world.hosts.values():
+        del each._attributes
+    assert host.alive
+    world.run_until(lambda: not host.alive, 30)
+    assert host.exit_code == 0
+
+
 @pytest.mark.parametrize("path", ["/cib/status/node_state", "/cib/status/node_state[@uname='n1']", "/cib/status"])
 def test_a_state_that_somebody_removed_comes_back_and_the_node_can_stop(path: str) -> None:
     world = cluster(3, "a")

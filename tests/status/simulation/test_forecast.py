@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import subprocess
 
+import pytest
 from lxml import etree
 
 from hashell.grammar.configuration import Configuration
@@ -14,10 +15,11 @@ from hashell.status.simulation.forecast import Forecast, forecast_of, losses_of
 from hashell.status.simulation.record import as_if_up
 from hashell.status.simulation.run import Request, Simulation
 from hashell.status.times import host_now
+from hashell.tui.studio.engine import Engine
 from hashell.tui.studio.reviewtext import review_text
 from tests.grammar.sentences.constraints import configured
 from tests.stack.pengine.cibs import cib, primitive, ran, state
-from tests.status.clusters import cluster
+from tests.status.clusters import cluster, ring_with_voter
 
 
 def drawing(*nodes: str) -> etree._Element:
@@ -97,7 +99,8 @@ def test_a_fence_device_that_the_draft_deletes_fences_nobody() -> None:
 
 def test_a_process_answers_one_question_after_the_other() -> None:
     text = etree.tostring(drawing("paris"))
-    asked = [json.dumps({"question": kind, "length": len(text), "silent": []}).encode() for kind in ("plan", "losses")]
+    about = {"length": len(text), "silent": [], "votes": "<votes/>"}
+    asked = [json.dumps({"question": kind, **about}).encode() for kind in ("plan", "losses")]
     done = subprocess.run(
         python_command("hashell.status.simulation.forecast"),
         input=b"".join(head + b"\n" + text for head in asked),
@@ -164,3 +167,14 @@ def test_who_switches_fencing_on_is_told_of_the_nodes_that_no_device_is_for() ->
     for nodes, before, is_told in (("n1", "false", True), ("n1 n2", "false", False), ("n1", "true", False)):
         shown = review_text(written(nodes, before).root, written(nodes, "true"), Forecast(), (), (), {}).plain
         assert ("nothing fences n2, and fencing is switched on" in shown) == is_told
+
+
+@pytest.mark.parametrize(("members", "quorum"), [((1, 2, 3), True), ((1, 2), False)])
+async def test_the_table_of_losses_counts_the_vote_of_a_voter(members: tuple[int, ...], quorum: bool) -> None:
+    two = etree.fromstring(cib(primitive("web"), nodes=2, states=state(1, ran("web")) + state(2)).encode())
+    engine = Engine()
+    try:
+        lines = await engine.ask("losses", two, ring=ring_with_voter(*members))
+    finally:
+        await engine.end()
+    assert ("no quorum" not in "".join(lines)) is quorum, lines

@@ -122,6 +122,26 @@ class Interference(Mishaps):
         self._address_is_taken_over()
         self._cluster.power.hanging = 0.0
 
+    def loss_behind_a_slow_action(self) -> None:
+        """The node with the address is hit while the DC waits for another one, and no standing orders hold. As the
+        DC makes others, something more may happen."""
+        holder = self._holder(self._address) or self._other()
+        busy = next((node for name in self._resources if (node := self._holder(name)) not in (None, holder)), None)
+        if busy is None:
+            return
+        self._note(f"{busy.name} goes to standby slowly, and {holder.name} is hit meanwhile")
+        self._cluster.slow = 1.0
+        self._cluster.judge.touch(busy.id)
+        self._cluster.set_standby(busy, True)
+        self._net.run_until(lambda: bool(busy.machine.changing), 3.0)
+        self._cluster.slow = self._pick.choice((0.0, 1.0))
+        self._pick.choice((self._power_off, self._cut_off, self._freeze))(holder)
+        self._wait_for_the_loss(holder, busy)
+        self._net.run(self._pick.uniform(0.0, 0.2))
+        if blow := self._pick.choice((None, self._kill_one, self._freeze)):
+            blow(self._pick.choice((self._dc(), self._other(holder))))
+        self._net.run(3.0)
+
     def loss_before_the_answer(self) -> None:
         """The device says that it has fenced a node when that is back, has started something and perhaps is cut off
         once more. What runs there now goes on, or has to wait for another fencing, which is refused."""

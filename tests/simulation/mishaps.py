@@ -87,7 +87,7 @@ class Mishaps(Teller):
         self._cluster.power.delay = 2.0
         name, lost = self._lose_for_good()
         self._die(self._other(lost), "stonithd")
-        self._expect(40.0, lambda: self._holder(name), f"{name} is not taken over from {lost.name}")
+        self._is_taken_over(name, lost)
 
     def dead_controller(self) -> None:
         """While a lost node is being fenced, the DC's controller dies. The next DC has to learn how it ends, perhaps
@@ -98,7 +98,11 @@ class Mishaps(Teller):
         self._die(self._dc(), "crmd")
         self._net.run_until(lambda: any(op.outcome for op in self._fencings()), 30.0)
         self._cluster.power.failing = self._cluster.power.delay = 0.0
-        self._expect(40.0, lambda: self._holder(name), f"{name} is not taken over from {lost.name}")
+        self._is_taken_over(name, lost)
+
+    def _is_taken_over(self, name: str, lost: Node) -> None:
+        seconds = 40.0 + self._cluster.power.held_up
+        self._expect(seconds, lambda: self._holder(name), f"{name} is not taken over from {lost.name}")
 
     def _lose_for_good(self) -> tuple[str, Node]:
         """Wait until a lost node, which does not come back by itself, is being fenced. The service has to wait."""

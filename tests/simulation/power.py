@@ -25,6 +25,7 @@ class Power:
         self._world = world
         self.failing = self.hanging = 0.0
         self.delay = 0.0  #: seconds before a power switch is turned, or refuses
+        self._hangs_until = 0.0
         self.wrecks: list[Node] = []  #: machines that do not come up by themselves
         self.untold: list[Callable[[], None]] | None = None  #: if the device does not say yet what it has done: that
 
@@ -34,6 +35,7 @@ class Power:
         if job.action not in ("off", "reboot", "on"):
             by.after(0.05, lambda: done(_DONE))
         elif chance < self.hanging:
+            self._hangs_until = max(self._hangs_until, world.net.now + job.timeout)
             by.after(job.timeout, lambda: done(FenceResult(1, ExecStatus.TIMEOUT, "no answer of the device")))
         elif chance < self.hanging + self.failing:
             by.after(0.3 + self.delay, lambda: done(FenceResult(1, ExecStatus.ERROR, "the device refuses")))
@@ -56,6 +58,11 @@ class Power:
             world.at(world.random.uniform(0.1, 0.5), lambda: done(_DONE))
         else:
             self.untold.append(lambda: done(_DONE))
+
+    @property
+    def held_up(self) -> float:
+        """For how many seconds an agent may still hang, behind which the next one has to wait."""
+        return max(0.0, self._hangs_until - self._world.net.now)
 
     def tell(self) -> None:
         """Say what was done, and from now on at once."""

@@ -58,6 +58,7 @@ class Stories(Interference):
             (1, self.own_value),
             (1, self.fencing_by_a_user),
             (1, self.return_before_the_next_try),
+            (3, self.loss_behind_a_slow_action),
         )
 
     def numbers(self, name: str) -> Iterator[int]:

@@ -49,6 +49,7 @@ from hashell.stack.crmd.newcomers import TIMER as NEWCOMERS_TIMER
 from hashell.stack.crmd.peers import JoinPhase
 from hashell.stack.crmd.routing import HOLD_TIMER
 from hashell.stack.crmd.scheduling import RETRY_TIMER
+from hashell.stack.crmd.standing.belated import BELATED_TIMER
 from hashell.stack.crmd.standing.preparing import QUIET_TIMER
 from hashell.stack.crmd.statemachine import WISH_TIMER, StateMachine
 from hashell.stack.crmd.transitioner import ACTION_TIMER
@@ -145,6 +146,7 @@ class Controller(StateMachine):
         self.ctx.leases = state in (HELD, MUTED)
         self.members.silence(silent)
         self.standing.leases_told()
+        self.belated.look()
         self.preparation.settle()
         self.clearance.told(state == MUTED and self.ctx.have_quorum)
         self.scheduling.own_changes_done()
@@ -173,6 +175,7 @@ class Controller(StateMachine):
             self.ctx.keep(kept)
         if touches(diff, "configuration"):
             self.startup.read_options()
+            self.belated.look()
         if self._history_replaced(notification, diff):
             self.lrm.write_again()
         self.preparation.settle()
@@ -198,12 +201,13 @@ class Controller(StateMachine):
         """The CIB manager had this version when it saw these nodes leave the ring."""
         self._turn(now)
         self.standing.left_at(node_ids, version)
+        self.belated.look()
         return self._finish()
 
     def scheduler_reply(self, reference: str, graph: etree._Element | None, source: str, now: float) -> list[Effect]:
         """A computed transition, or None when the scheduler could not; `source` is the saved input's path."""
         self._turn(now)
-        if not self.preparation.answered(reference, graph):
+        if not (self.preparation.answered(reference, graph) or self.belated.answered(reference, graph)):
             self.scheduling.scheduled(reference, graph, source)
         return self._finish()
 
@@ -359,6 +363,8 @@ class Controller(StateMachine):
             self.clearance.no_doubt()
         elif name == WISH_TIMER:
             self._look_for_wish()
+        elif name == BELATED_TIMER:
+            self.belated.due()
         elif name == QUIET_TIMER:
             self.preparation.quiet()
         elif name == QUORUM_TIMER:

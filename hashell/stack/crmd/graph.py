@@ -235,9 +235,9 @@ class Transition:
         if completion > self.completion:
             self.completion, self.abort_reason = completion, reason
 
-    def put_in_order(self, failing: Collection[str]) -> None:
+    def put_in_order(self, failing: Collection[str], urgent: Collection[str] = ()) -> None:
         """Of what is ready, let recurring monitors and fence devices have their turn after all others, and these
-        resources at the end.
+        resources at the end. The starts of the `urgent` ones come first.
 
         While nodes are overloaded one action runs at a time: users wait for the next service, not for the first
         monitor of the last one, nor for a fence device, which fences also before it is started. And as a failure ends
@@ -247,6 +247,8 @@ class Transition:
         def turn(synapse: Synapse) -> int:
             if failing and any(action.resource_id in failing for action in synapse.actions):
                 return 2
+            if urgent and any(action.task == "start" and action.resource_id in urgent for action in synapse.actions):
+                return -1
             return int(any(action.interval_ms or action.is_fence_device for action in synapse.actions))
 
         self.synapses.sort(key=turn)

@@ -26,6 +26,7 @@ from hashell.stack.crmd.peers import JoinPhase
 from hashell.stack.crmd.results import Results
 from hashell.stack.crmd.routing import Router
 from hashell.stack.crmd.scheduling import Scheduling
+from hashell.stack.crmd.standing.belated import BelatedOrders
 from hashell.stack.crmd.standing.core import StandingOrdersOfNode
 from hashell.stack.crmd.standing.preparing import Preparation
 from hashell.stack.crmd.startup import Startup
@@ -77,6 +78,7 @@ class StateMachine:
         self.states = NodeStates(self.ctx, self.te)
         self.standing = StandingOrdersOfNode(self.ctx, self.lrm, job_limit)
         self.preparation = Preparation(self.ctx)
+        self.belated = BelatedOrders(self.ctx, self.te, self.standing)
         self.scheduling = Scheduling(self.ctx, self.te, self.fencing, self.standing)
         self.role = DcRole(self.ctx, self.join, self.te, self.fencing, self.scheduling, properties or {})
         self.unguarded = Unguarded(self.ctx)

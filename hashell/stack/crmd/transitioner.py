@@ -68,7 +68,7 @@ class Transitioner:
         assert self.graph.complete, "a transition would overtake another"
         self.graph = graph
         go_ahead(graph, len(self.ctx.peers.active()) + len(self.ctx.remotes))
-        graph.put_in_order(self.failing)
+        graph.put_in_order(self.failing, self.ctx.questions.covered if self.ctx.counted_silent else ())
         for action in self.latecomers.among(graph):
             graph.confirm(action)
             graph.fail(action)

@@ -150,6 +150,9 @@ def test_services_start_before_those_that_run_are_watched_and_before_fence_devic
     graph.put_in_order({"b"})
     fired = [action.resource_id for synapse in graph.ready(lambda _: True) for action in synapse.actions]
     assert fired == ["c", "d", "a", "power", "b"]
+    graph = unpack(root)
+    graph.put_in_order({"b"}, urgent={"a", "b", "d"})
+    assert [synapse.actions[0].resource_id for synapse in graph.ready(lambda _: True)] == ["d", "c", "a", "power", "b"]
 
 
 def test_a_fence_device_takes_no_service_its_turn() -> None:

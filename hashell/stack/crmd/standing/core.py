@@ -15,7 +15,7 @@ from hashell.model.operation import Operation
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.ownnode import LocalExecutor
-from hashell.stack.crmd.standing.orders import Order, StandingOrders, is_over
+from hashell.stack.crmd.standing.orders import Basis, Order, StandingOrders, is_over
 from hashell.stack.crmd.standing.question import mark_started
 from hashell.stack.wire.pacemaker.envelope import payload
 
@@ -45,6 +45,8 @@ class StandingOrdersOfNode:
         self._limit = job_limit  #: how many starts at once
         self._known: StandingOrders | None = None
         self._loss: _Loss | None = None
+        #: The node that was lost last, until orders or a transition count on its silence.
+        self.unserved: int | None = None
         self._leases_told = False  #: since the ring has changed
         self._waiting: list[Order] = []
         self._begun: dict[str, int] = {}  #: the order of each resource that is being started
@@ -52,9 +54,23 @@ class StandingOrdersOfNode:
 
     def told(self, message: etree._Element) -> None:
         """Our DC has new orders for us."""
-        orders = payload(message)
-        if orders is not None and self.ctx.dc and message.get("src", "").lower() == self.ctx.dc.lower():
-            self._known = StandingOrders.read(orders).added_to(self._known)
+        element = payload(message)
+        if element is None or not self.ctx.dc or message.get("src", "").lower() != self.ctx.dc.lower():
+            return
+        orders = StandingOrders.read(element)
+        if not orders.belated:
+            self._known = orders.added_to(self._known)
+            return
+        loss = self.count_on(orders)
+        if loss and self.ctx.have_quorum and Basis.of(self.ctx.peers, orders.basis.version) == orders.basis:
+            self._carry_out(loss)
+
+    def count_on(self, belated: StandingOrders) -> _Loss | None:
+        """Take these for begun, whatever was planned before: each node that becomes DC has to."""
+        self._known = self._loss = self.unserved = None
+        for node_id, plan in belated.losses.items():
+            self._loss = _Loss(node_id, belated.basis.version, self.ctx.now, plan.orders)
+        return self._loss
 
     # -- the loss --------------------------------------------------------------------------------------------
 
@@ -62,6 +78,7 @@ class StandingOrdersOfNode:
         """The CIB manager saw these nodes leave the ring when it had this version."""
         self.end()
         self._loss = _Loss(node_ids[0], version, self.ctx.now) if len(node_ids) == 1 else None
+        self.unserved = self._loss.node_id if self._loss else None
         self.look()
 
     def ring_changed(self) -> None:
@@ -80,7 +97,7 @@ class StandingOrdersOfNode:
         if loss is None or known is None or loss.orders or not self._fits(loss, known):
             return
         if loss.node_id in self.ctx.silent:  # else the ring may say so in a moment
-            loss.orders = known.losses[loss.node_id].orders
+            loss.orders, self.unserved = known.losses[loss.node_id].orders, None
             self._carry_out(loss)
 
     def _fits(self, loss: _Loss, known: StandingOrders) -> bool:
@@ -167,5 +184,7 @@ class StandingOrdersOfNode:
 
     def decided(self) -> None:
         """We are DC, and have a transition that counts with them; one from before they were begun does not."""
+        if self.unserved in self.ctx.counted_silent:
+            self.unserved = None
         if self._loss is not None and self._loss.orders:
             self._loss = None

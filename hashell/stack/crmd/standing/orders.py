@@ -13,6 +13,7 @@ from hashell.model.operation import TransitionKey
 from hashell.model.operation.history import STANDING
 from hashell.model.values import integer, integer_of
 from hashell.stack.crmd.graph import Action, Transition
+from hashell.stack.crmd.peers import PeerTable
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +60,12 @@ class Basis:
     ring: frozenset[int]
     controllers: frozenset[int]
 
+    @classmethod
+    def of(cls, peers: PeerTable, version: str) -> Basis:
+        """With the nodes as they are now."""
+        ring = frozenset(peer.node_id for peer in peers.all() if peer.member)
+        return cls(version, ring, frozenset(peer.node_id for peer in peers.active()))
+
 
 @dataclass(frozen=True, slots=True)
 class StandingOrders:
@@ -66,6 +73,7 @@ class StandingOrders:
 
     basis: Basis
     losses: Mapping[int, Plan]
+    belated: bool = False  #: made after the loss, and to be carried out at once
 
     def added_to(self, former: StandingOrders | None) -> StandingOrders:
         """These, with what was told before on the same basis: each node has a message of its own."""
@@ -76,6 +84,8 @@ class StandingOrders:
     def element(self) -> etree._Element:
         """What is sent."""
         root = etree.Element("standing_orders", version=self.basis.version)
+        if self.belated:
+            root.set("belated", "1")
         root.set("ring", _listed(self.basis.ring))
         root.set("controllers", _listed(self.basis.controllers))
         for lost, plan in self.losses.items():
@@ -89,7 +99,8 @@ class StandingOrders:
     def read(cls, root: etree._Element) -> StandingOrders:
         """What was received."""
         basis = Basis(root.get("version", ""), _numbers(root, "ring"), _numbers(root, "controllers"))
-        return cls(basis, {integer_of(loss, "node"): _plan(loss, basis.version) for loss in root.iterchildren("loss")})
+        losses = {integer_of(loss, "node"): _plan(loss, basis.version) for loss in root.iterchildren("loss")}
+        return cls(basis, losses, root.get("belated") == "1")
 
 
 def is_over(until: int, epoch: float) -> bool:

@@ -22,7 +22,7 @@ from hashell.stack.crmd.effects import InvokeScheduler
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.graph import GraphError, unpack
 from hashell.stack.crmd.standing.orders import Basis, Plan, StandingOrders, is_over, orders_of
-from hashell.stack.crmd.standing.question import after_loss, alone, depends_on_dc, worth_asking
+from hashell.stack.crmd.standing.question import MOST, after_loss, alone, depends_on_dc, histories, worth_asking
 from hashell.stack.effects import CancelTimer, SetTimer
 
 QUIET_TIMER = "quiet"
@@ -35,9 +35,6 @@ _LULL = 1.0
 #: The share of its time that a scheduler may spend on this, and how many seconds of that can be saved up.
 _SHARE = 0.01
 _SAVED = 5.0
-#: Histories of resources on nodes. Twice 1,000 take 0.05 s of the controller and 0.2 s of the scheduler for each node
-#: that may be lost, and neither hears anything else meanwhile. Larger clusters have no orders.
-_MOST = 2000
 #: Seconds after which an answer comes too late: a real question may have to wait for one of ours.
 _LONGEST = 2.0
 #: Seconds until a scheduler that had something else to do is asked again.
@@ -103,13 +100,11 @@ class Preparation:
     def _read(self, rc: int, root: etree._Element | None) -> None:
         if rc or root is None or not self._is_useful or self._round is not None:
             return
-        peers = self.ctx.peers
-        ring = frozenset(peer.node_id for peer in peers.all() if peer.member)
-        basis = Basis(str(CibVersion.of(root)), ring, frozenset(peer.node_id for peer in peers.active()))
+        basis = Basis.of(self.ctx.peers, str(CibVersion.of(root)))
         if self._last is not None and self._last[0] == basis and not is_over(self._last[1], self.ctx.epoch):
             return
         self.ctx.questions.learn(root)
-        if (size := len(root.findall("status/node_state/lrm/lrm_resources/lrm_resource"))) > _MOST:
+        if (size := histories(root)) > MOST:
             self.ctx.log("info", f"no standing orders: {size} histories are too many")
             self._rested = self.ctx.now + _LATER
             return

@@ -17,6 +17,14 @@ from hashell.stack.crmd.lrmstate import Resource, agent_of
 
 #: Values of the meta attribute `requires` with which a resource need not wait for the fencing of a lost node.
 _NEEDS_NO_FENCING = ("quorum", "nothing")
+#: Histories of resources on nodes. Twice 1,000 take 0.05 s of the controller and 0.2 s of the scheduler for each node
+#: that may be lost, and neither hears anything else meanwhile. Larger clusters have no orders.
+MOST = 2000
+
+
+def histories(cib: etree._Element) -> int:
+    """What a question costs."""
+    return len(cib.findall("status/node_state/lrm/lrm_resources/lrm_resource"))
 
 
 def after_loss(cib: etree._Element, lost: int, dc: int) -> etree._Element:

@@ -140,7 +140,8 @@ def test_a_loss_right_after_a_change_finds_new_orders() -> None:
     assert len(world.holders("vip")) == 1 and logged(world, "standing orders for the loss of")
 
 
-def test_a_service_does_not_wait_for_the_slow_start_of_another() -> None:
+def starting_slowly() -> PerfectWorld:
+    """The group runs on n1, and the DC's transition waits for fifteen more seconds for a start on n2."""
     world = cluster(on=1)
     quick = world.operation_time
     world.operation_time = lambda: 20.0  # type: ignore[method-assign]
@@ -151,11 +152,54 @@ def test_a_service_does_not_wait_for_the_slow_start_of_another() -> None:
     world.run(25)
     assert world.hosts[2].operations[-1] == "db_start_0" and not world.holders("db")
     world.operation_time = quick  # type: ignore[method-assign]
+    return world
+
+
+def test_a_service_does_not_wait_for_the_slow_start_of_another() -> None:
+    world = starting_slowly()
     lose(world, 1)
     world.run(0.03)
     assert world.holders("vip") and not world.holders("db")
     run_watched(world, 60)
     assert world.holders("db") == [2] and len(starts(world, "vip")) == len(starts(world, "web")) == 1
+
+
+def lost_after_a_change() -> PerfectWorld:
+    """There are no orders for the CIB as it is."""
+    world = starting_slowly()
+    world.configure("crm_config", FENCING.replace("x-f", "x-y").replace("stonith-enabled", "cluster-name"))
+    world.run(0.1)
+    lose(world, 1)
+    return world
+
+
+def test_nor_does_it_where_the_orders_did_not_hold() -> None:
+    world = lost_after_a_change()
+    world.run(0.03)
+    assert not world.holders("vip")
+    world.run(0.2)
+    assert world.holders("web") and not world.holders("db")
+    run_watched(world, 60)
+    assert world.holders("db") == [2] and len(starts(world, "vip")) == len(starts(world, "web")) == 1
+    assert world.hosts[3].fencing == ["n1"]
+
+
+@pytest.mark.parametrize("delay", [0.045, 0.05, 0.052, 0.055, 0.06, 0.07])
+def test_a_dc_that_dies_as_it_makes_belated_orders_has_nothing_run_twice(delay: float) -> None:
+    world = lost_after_a_change()
+    world.run(delay)
+    world.crash(3, machine=False)
+    world.start(3)
+    world.at(0.1, lambda: tell(world, 1))
+    run_watched(world, 90)
+    assert len(world.holders("web")) == 1
+
+
+def test_no_belated_orders_are_made_for_a_node_that_is_not_silent() -> None:
+    world = starting_slowly()
+    lose(world, 1, silent=False)
+    world.run(3)
+    assert not starts(world, "vip")
 
 
 def test_a_dc_that_is_left_alone_while_it_reads_the_cib_makes_no_orders() -> None:
@@ -336,7 +380,7 @@ def test_orders_are_made_when_the_ring_begins_to_give_leases() -> None:
 
 def test_a_large_cluster_has_no_orders(monkeypatch: pytest.MonkeyPatch) -> None:
     """Making them would keep its controller from hearing anything else."""
-    monkeypatch.setattr(preparing, "_MOST", 5)
+    monkeypatch.setattr(preparing, "MOST", 5)
     world = cluster()
     assert told(world) == 0 and logged(world, "histories are too many") == ["n3"]
 

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from lxml import etree
 
 from hashell.client.connectionhosts import host_of
+from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass
+from hashell.model.nodekinds import NodeKind, remote_nodes
+from hashell.model.operation.history import was_active
 from hashell.model.values import is_true
 from hashell.stack.wire.crmd.client import ResourceAgent
 
@@ -26,6 +29,7 @@ class HistoryPlace:
     node: str
     online: bool
     router: str = ""  #: the node that holds the connection to a remote one
+    left: bool = False  #: the node is away, and this is all that says that the resource may still run there
 
     @property
     def path(self) -> str:
@@ -40,6 +44,8 @@ class HistoryPlace:
 def places_of(cib: etree._Element, resource: str, node: str) -> Iterator[HistoryPlace]:
     """The histories of a resource, or of the members of a group or clone; '' stands for all."""
     wanted = _members(cib, resource) if resource else None
+    remotes = (node for part in cib.iterfind("configuration") for node in remote_nodes(part))
+    inside = {node.name for node in remotes if node.kind is not NodeKind.REMOTE}  # they end with their resource
     for state in cib.iterfind("status/node_state"):
         name = state.get("uname") or ""
         if node and name != node:
@@ -52,7 +58,22 @@ def places_of(cib: etree._Element, resource: str, node: str) -> Iterator[History
                 agent = ResourceAgent(
                     ident, entry.get("class") or "", entry.get("provider") or "", entry.get("type") or ""
                 )
-                yield HistoryPlace(agent, name, online, router)
+                left = not online and name not in inside and was_active(entry)
+                yield HistoryPlace(agent, name, online, router, left)
+
+
+def to_forget(places: Iterable[HistoryPlace], node: str) -> list[HistoryPlace]:
+    """Without those that keep the cluster from starting a resource a second time.
+
+    Raises HashellError when the `node` that somebody has named has such a one.
+    """
+    found = list(places)
+    if node and (kept := next((place for place in found if place.left), None)):
+        raise failed(
+            f"{node} is away, and {kept.agent.id} may still run there: if that were forgotten, it would run twice",
+            f"bring {node} back, or make sure that it is off and type `node clearstate {node}`",
+        )
+    return [place for place in found if not place.left]
 
 
 def _members(cib: etree._Element, resource: str) -> dict[str, None]:

@@ -23,7 +23,7 @@ from hashell.client.diagnostics import CibInvalid, Conflict, NoAnswer, NotAllowe
 from hashell.client.elsewhere import end_of_fencing
 from hashell.client.fencetest import FenceTest, ask_device
 from hashell.client.fencing import FencingEvent
-from hashell.client.histories import HistoryPlace, cleaned_up, places_of
+from hashell.client.histories import HistoryPlace, cleaned_up, places_of, to_forget
 from hashell.client.source import LiveSource, embedded_dir, embedded_nodes
 from hashell.client.underway import under_way
 from hashell.model import patchset
@@ -309,7 +309,7 @@ class LiveCluster(Cluster):
 
     async def cleanup(self, resource: str = "", node: str = "", operation: str = "", interval: str = "") -> None:
         cib = await self.cib()
-        failed = [place for place in places_of(cib, resource, node) if self._has_failed(place)]
+        failed = to_forget(filter(self._has_failed, places_of(cib, resource, node)), node)
         remote = is_remote(cib, node)
         await self._try_forgetting(failed)
         async with self._attrd() as attrd:
@@ -321,7 +321,7 @@ class LiveCluster(Cluster):
 
     async def refresh(self, resource: str = "", node: str = "") -> None:
         cib = await self.cib()
-        places = list(places_of(cib, resource, node))
+        places = to_forget(places_of(cib, resource, node), node)
         await self._try_forgetting(places)
         async with self._attrd() as attrd:
             await attrd.clear_failures(resource or None, None, None, node or None, remote=is_remote(cib, node))

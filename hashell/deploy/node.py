@@ -124,7 +124,7 @@ def stop(tell: Tell) -> None:
         os.kill(pid, signal.SIGTERM)
     except PermissionError:
         raise failed("stopping the cluster: permission denied", "run as root") from None
-    note(tell, f"waiting for the cluster to stop, at most {_STOP_SECONDS:.0f} s; resources are moved away first")
+    note(tell, f"waiting for the cluster to stop, at most {_STOP_SECONDS:.0f} s; what it manages is moved away first")
     deadline = time.monotonic() + _STOP_SECONDS
     while running_pid(settings) == pid:
         if time.monotonic() > deadline:

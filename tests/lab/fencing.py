@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import socket
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -155,7 +154,7 @@ def wire_the_machine(*addresses: str) -> None:
     for address in addresses:
         _ip("addr", "add", f"{address}/24", "dev", BRIDGE)
     _ip("link", "set", BRIDGE, "up")
-    table = str(1000 + socket.if_nametoindex(BRIDGE))
+    table = peerlab.own_table()
     for address in addresses:
         _ip("route", "replace", f"{address.rpartition('.')[0]}.0/24", "dev", BRIDGE, "table", table)
         _ip("rule", "add", "from", address, "lookup", table)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import socket
 import subprocess
 import sys
 import time
@@ -312,6 +313,17 @@ def start_ours(host: Host, *environment: str) -> None:
     host.run("sh", "-c", command, check=True)
 
 
+def own_table() -> str:
+    """The number of the routing table for this lab's bridge; "" while there is none."""
+    try:
+        return str(1000 + socket.if_nametoindex(BRIDGE))
+    except OSError:
+        return ""
+
+
 def down() -> None:
-    """Remove every host of the lab."""
+    """Remove every host of the lab, and the rules by which the machine answered them."""
+    one_rule = ["ip", "rule", "del", "lookup", own_table()]
+    while own_table() and not subprocess.run(one_rule, capture_output=True, check=False).returncode:
+        pass
     subprocess.run([str(PEERLAB), "down"], capture_output=True, timeout=600, check=False)

@@ -45,3 +45,18 @@ def test_who_counts_on_the_vote_of_a_voter_looks_whether_it_is_there() -> None:
         wait_for("no quorum", lambda: "no quorum" in one.run("hashell", "status").stdout, 60)
         refused = one.run("hashell", "maintenance", "off")
         assert refused.returncode and "services would stop" in refused.stderr, refused.stderr
+        assert "to lift it: maintenance off" in one.run("hashell", "why", "ip").stdout
+
+
+def test_what_was_left_running_on_a_stopped_node_is_not_forgotten() -> None:
+    with VisitedLab.up(Ring(), voters=(3,)) as lab:
+        lab.wait_idle()
+        holder = lab.active()
+        other = next(node for node in lab.nodes if node is not holder)
+        other.run("hashell", "maintenance", "on", check=True)
+        holder.run("hashell", "cluster", "stop", check=True)
+        wait_for("its end", lambda: "nobody knows what became of" in other.run("hashell", "status").stdout, 60)
+        other.run("hashell", "resource", "refresh", "ip", check=True)
+        assert "would run twice" in other.run("hashell", "resource", "refresh", "ip", holder.name).stderr
+        refused = other.run("hashell", "maintenance", "off")
+        assert refused.returncode and f"{holder.name} would be fenced" in refused.stderr, refused.stderr

@@ -11,6 +11,7 @@ from hashell.authoring.interruption import refuse_members
 from hashell.client.diagnostics import UnreadableFile, Warned, failed
 from hashell.grammar.cib import Cib, property_value
 from hashell.grammar.edit import objects, operations
+from hashell.grammar.edit.roles import in_maintenance
 from hashell.grammar.selection import select
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
@@ -255,6 +256,14 @@ def commit(session: Session, words: list[str]) -> None:
     space.commit(force="force" in words, replace="replace" in words)
 
 
+def _agree_to_end_of_maintenance(session: Session) -> None:
+    """One line on a terminal is committed unasked, as a script is. This one has the question of `maintenance off`."""
+    from hashell.shell.commands.leaving import agree_to_end_maintenance
+
+    if not in_maintenance(session.workspace.config) and session.board().maintenance:
+        agree_to_end_maintenance(session, whole=True)
+
+
 def _plan_only(session: Session, *, replace: bool) -> None:
     from hashell.status.simulation.forgiven import plan_in_the_end
 
@@ -304,6 +313,8 @@ def leave(session: Session) -> bool:
         with suppress(HashellError):  # the commit meets the same, and says it
             disturbing = disturbs(session)
     try:
+        if disturbing and session.terminal:
+            _agree_to_end_of_maintenance(session)
         session.workspace.commit(last=True)
         if disturbing:
             session.note("`configure rollback` takes this back, `configure rollback list` shows what was before")

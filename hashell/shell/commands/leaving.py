@@ -69,14 +69,26 @@ def agree_to_change(session: Session, edit: Callable[[Cib], object], *, agreed: 
         _agree(session, changed(session.cib().root, edit))
 
 
-def agree_to_end_maintenance(session: Session) -> None:
-    """Ask where it is all that keeps services running without quorum. Raises HashellError unless somebody agreed."""
-    if _has_agreed(session) or session.is_file or session.cib().root.get("have-quorum") != "0":
+def agree_to_end_maintenance(session: Session, *, whole: bool = False) -> None:
+    """Ask where it is all that keeps services running without quorum, or keeps a node that is away from being fenced.
+
+    whole: it is that of the cluster that ends. Raises HashellError unless somebody agreed.
+    """
+    if _has_agreed(session) or session.is_file:
         return
     board = session.board()
-    kept = any(view.kind == "primitive" and view.serves and not view.managed for view in board.resources)
-    if kept and board.no_quorum not in ("ignore", "freeze"):
+    if board.maintenance and not whole:
+        return
+    kept = [view for view in board.resources if view.kind == "primitive" and not view.managed]
+    if not board.have_quorum and board.no_quorum not in ("ignore", "freeze") and any(view.serves for view in kept):
         session.confirm("There is no quorum: services would stop when their maintenance ends. Do it all the same")
+    stopped = {node.name for node in board.nodes if node.kind == "member" and node.state == "offline"}
+    away = sorted(stopped.intersection(node for view in kept for node in view.nodes))
+    if whole and away and board.have_quorum and board.stonith_enabled:
+        session.confirm(
+            f"{' '.join(away)} would be fenced, as services were left running there; `cluster start {away[0]}` first "
+            "spares that. Do it all the same"
+        )
 
 
 def agree_to_address(session: Session, edit: Callable[[Cib], object]) -> None:

@@ -33,7 +33,7 @@ def on(session: Session, words: list[str]) -> None:
 
 
 def off(session: Session, words: list[str]) -> None:
-    agree_to_end_maintenance(session)
+    agree_to_end_maintenance(session, whole=not words)
     _switch(session, words, "false")
     session.note(f"the maintenance of {''.join(words) or 'the cluster'} is ended")
 

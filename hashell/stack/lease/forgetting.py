@@ -14,6 +14,7 @@ from hashell.model.ids import base_name
 from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import was_active
 from hashell.model.parameters import parameters
+from hashell.model.values import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.lease.filter import Filter, key_of, own_folder
 from hashell.stack.lease.register import read_note
@@ -52,7 +53,7 @@ def forget(address: str, cib: etree._Element, notes: Path) -> None:
         raise Kept("a resource has it, and another machine may answer for it; delete that resource first")
     note = notes / address
     known = note.exists()
-    if known and _is_remembered(resource := read_note(note)[1], cib):
+    if known and _is_remembered(resource := read_note(note)[1], cib, note.stat().st_mtime):
         remedy = f"`hashell resource refresh {resource}` first"
         raise Kept(f"the cluster still remembers {resource}, and stops it when the maintenance ends; {remedy}")
     if (found := Filter.find(own_folder())) is not None:
@@ -78,13 +79,16 @@ def _is_configured(address: str, cib: etree._Element) -> bool:
     return False
 
 
-def _is_remembered(resource: str, cib: etree._Element) -> bool:
+def _is_remembered(resource: str, cib: etree._Element, noted: float) -> bool:
     """Whether a history may still mean the address: its resource was deleted, or runs with parameters that it no longer
-    has. If the change were taken back, nobody would look for the address."""
+    has. If the change were taken back, nobody would look for the address. `noted`: when it was started, epoch seconds.
+    """
     histories = [each for each in cib.iterfind("status//lrm_resource") if each.get("id") == resource]
     configured = (each for each in cib.iterfind("configuration//primitive") if each.get("id") == base_name(resource))
     if (primitive := next(configured, None)) is None:
         return bool(histories)
     present = operation_digest(parameters(primitive), recurring=False)
     last = (op for each in histories if was_active(each) for op in each if op.get("id") == f"{resource}_last_0")
+    if primitive.find("instance_attributes/rule") is not None:  # only the scheduler knows which parameters it has
+        return any(integer_of(op, "last-rc-change") <= noted for op in last)
     return any(op.get("op-digest") != present for op in last)

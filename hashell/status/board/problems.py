@@ -105,8 +105,11 @@ def nobody_to_fence(board: Board, meaning: str) -> Iterator[Problem]:
 
 def _without_quorum(board: Board) -> Problem:
     meaning = {"stop": ": everything is stopped", "freeze": ": nothing is started or moved"}.get(board.no_quorum, "")
-    if board.no_quorum == "stop" and any(r.serves and r.kind == "primitive" for r in board.resources):
+    serving = [r for r in board.resources if r.serves and r.kind == "primitive"]
+    if board.no_quorum == "stop" and serving:
         meaning = ": everything is to be stopped"  # what is ordered after a lost node's service cannot be
+        if not all(r.managed for r in serving):
+            meaning = ": only what is in maintenance goes on"
     what = f"this partition has no quorum{meaning}"
     if board.unseen:
         here = f"{meaning} here" if meaning else ""

@@ -350,12 +350,24 @@ def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
         steps += _steps(told, begin, so_far, names)
     for node, lost in gone.items():
         steps += _came_back(lines, moments, (node, lost, rest), begin, steps, names)
-    steps.sort(key=lambda step: step.after)
+    steps = _without_earlier_starts(sorted(steps, key=lambda step: step.after), names)
     back = {name for step in steps[:-1] if step.event is Event.BACK for name in step.about.split(JOINT)}
     heard_of = {line.node for line in lines} | set(gone).difference(back)  # who came back may have run something
     unheard = tuple(name for name in names.nodes.values() if name not in heard_of)
     homes = {name: node for node in reversed(gone) for name in names.running.get(node, ())}
     return Loss(tuple(gone), begin, tuple(steps), unheard, homes)
+
+
+def _without_earlier_starts(steps: list[Step], names: Names) -> list[Step]:
+    """What was being started when the node was lost, and was up before anything was decided, was not taken over."""
+    decided = next((step.after for step in steps if step.event is Event.DECIDED), -math.inf) + _AGREED
+    ordered = {name for step in steps if step.event is Event.ORDERED for name in step.about.split(JOINT)}
+
+    def is_earlier(step: Step) -> bool:
+        there = step.about in names.running.get(step.who, ()) and step.about not in ordered
+        return step.event is Event.STARTED and there and step.after < decided
+
+    return [step for step in steps if not is_earlier(step)]
 
 
 def _came_back(

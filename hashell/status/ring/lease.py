@@ -27,13 +27,7 @@ _FAILURES = (IpcError, CorosyncError, TimeoutError, OSError)
 #: What the ring says where no lease is wanted: it does not know why.
 _UNWANTED = "an option is against it"
 #: Values with which a cluster has leases, of the options that can be against them.
-_IN_FAVOUR = {
-    "fencing-lease": "auto",
-    "stonith-enabled": "true",
-    "fencing-enabled": "true",
-    "maintenance-mode": "false",
-    "no-quorum-policy": "stop",
-}
+_IN_FAVOUR = {"fencing-lease": "auto", "stonith-enabled": "true", "fencing-enabled": "true", "no-quorum-policy": "stop"}
 #: These are not switched on before there is a fencing device.
 _FENCING = ("stonith-enabled", "fencing-enabled")
 
@@ -95,6 +89,8 @@ def _against(cib: _Element) -> tuple[str, str]:
     """What in a CIB keeps nodes from having a lease, and the command that ends it if it is one; "" for nothing."""
     if option := option_against(cib.find("configuration/crm_config")):
         name = option.partition("=")[0]
+        if name == "maintenance-mode":
+            return option, "maintenance off"
         refused = name in _FENCING and cib.find("configuration/resources//primitive[@class='stonith']") is None
         return option, "" if refused else f"configure property {name}={_IN_FAVOUR[name]}"
     left = left_alone(cib)

@@ -65,7 +65,7 @@ def unmanaged_causes(case: Case, rsc: Resource) -> list[Cause]:
                 kind="maintenance-mode",
                 id=case.option("maintenance-mode"),
                 text="the whole cluster is in maintenance (maintenance-mode=true)",
-                remedy="configure property maintenance-mode=false",
+                remedy="maintenance off",
             )
         )
     found += _by_meta(case, rsc)

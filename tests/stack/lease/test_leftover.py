@@ -108,3 +108,13 @@ def test_nor_one_whose_resource_got_another_and_still_runs_with_it(
     root.find(".//lrm_rsc_op").set("op-digest", operation_digest({"ip": runs_with}, recurring=False))
     with pytest.raises(forgetting.Kept, match="refresh ip") if runs_with == "10.0.0.7" else nullcontext():
         forgetting.forget("10.0.0.7", root, tmp_path)
+
+
+@pytest.mark.parametrize("later", [-1, 60])
+def test_where_rules_choose_the_parameters_it_counts_whether_it_was_looked_at_since(tmp_path: Path, later: int) -> None:
+    (tmp_path / "10.0.0.7").write_text("eth0\nip")
+    text = "primitive ip IPaddr2 params 2: rule #uname eq n1 nic=eth0 params 1: ip=10.0.0.8"
+    root = cib(text, HERE, history("ip"))
+    root.find(".//lrm_rsc_op").set("last-rc-change", str(int((tmp_path / "10.0.0.7").stat().st_mtime) + later))
+    with pytest.raises(forgetting.Kept, match="refresh ip") if later < 0 else nullcontext():
+        forgetting.forget("10.0.0.7", root, tmp_path)

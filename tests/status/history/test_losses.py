@@ -275,6 +275,12 @@ def test_what_ran_on_the_node_that_was_lost_second_was_down_since_then() -> None
     assert (loss.away("web-ip"), loss.away("db")) == pytest.approx((0.481, 12.915), abs=0.002)
 
 
+def test_a_start_that_was_under_way_at_the_loss_is_no_takeover() -> None:
+    slow = "2026-12-23 17:45:15,849 node1 crmd[5] NOTICE: result of slow_start_0 on node1: rc=0 status=0\n"
+    (loss,) = losses(lines(OURS + slow), replace(NAMES, running={"node1": ("slow",), "node3": ("web-ip",)}))
+    assert [step.about for step in loss.taken_over()] == ["web-ip"]
+
+
 def test_several_nodes_are_spoken_of_as_several() -> None:
     both = [line for line in lines(OURS.replace(": 2\n", ": 2 3\n")) if line.node == "node1"]
     text = drawn(only(both), "text")

@@ -39,7 +39,7 @@ def test_where_nothing_is_against_it_any_more_there_will_be_one() -> None:
 
 def test_the_command_that_helps_is_one_of_the_shell() -> None:
     assert lease("primitive web nginx meta is-managed=no", LeaseView("held")).remedy() == "resource manage web"
-    assert lease("property maintenance-mode=on", LeaseView("held")).remedy().endswith("maintenance-mode=false")
+    assert lease("property maintenance-mode=on", LeaseView("held")).remedy() == "maintenance off"
     assert not LeaseView("held").remedy() and not LeaseView("none", OTHER).remedy()
 
 

@@ -19,7 +19,7 @@ class Screen(io.StringIO):
 
 @pytest.fixture(autouse=True)
 def narrow(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(shutil, "get_terminal_size", lambda: os.terminal_size((50, 24)))
+    monkeypatch.setattr(shutil, "get_terminal_size", lambda **_: os.terminal_size((50, 24)))
 
 
 def test_no_word_is_broken_on_a_terminal() -> None:

@@ -197,10 +197,13 @@ class EmbeddedCluster:
     def _new_plan(self, nodes: int) -> Plan:
         return Plan(nodes, 0, layout.make_prefix(self.base, os.getuid()))
 
-    def _write(self) -> None:
-        """Write the plan and each node's files; with nobody running the port is chosen anew when it is taken."""
+    def _write(self, claims: contextlib.ExitStack | None = None) -> None:
+        """Write the plan and each node's files; with nobody running the port is chosen anew when it is taken.
+
+        Until `claims` is closed no other cluster chooses the same: it takes a second until the nodes have bound it.
+        """
         if not any(self.node_running(name) for name in self.names):
-            self.plan = replace(self.plan, port=self._free_port())
+            self.plan = replace(self.plan, port=self._free_port(claims))
             self._forget_nodes()
         path = self.base / "cluster.json"
         if not path.exists():
@@ -239,7 +242,7 @@ class EmbeddedCluster:
                 _write_file(folder / "cib.xml", first_cib(), mode=0o600)
                 folder.chmod(0o750)
 
-    def _free_port(self) -> int:
+    def _free_port(self, claims: contextlib.ExitStack | None = None) -> int:
         tries = [self.plan.port] if self.plan.port else []
         ports = list(range(_FIRST_PORT, _FIRST_PORT + _PORT_TRIES * _PORT_STEP, _PORT_STEP))
         # Clusters in other folders begin elsewhere, so that two that start at once do not choose the same.
@@ -249,7 +252,7 @@ class EmbeddedCluster:
         fault = ""
         for port in tries:
             fault = self._port_fault(port)
-            if not fault:
+            if not fault and (claims is None or _claim(port, claims)):
                 return port
         raise HashellError(NoFreePort(reason=fault))
 
@@ -276,10 +279,11 @@ class EmbeddedCluster:
 
     async def start(self) -> None:
         """Start all nodes that do not run; returns when every ring daemon answers. Raises HashellError."""
-        self._write()
-        await self._start_remotes(self.remotes.names)  # first, so that the cluster finds them
-        waiting = [name for name in self.names if not self.node_running(name)]
-        results = await asyncio.gather(*(self._launch(name) for name in waiting), return_exceptions=True)
+        with contextlib.ExitStack() as claims:
+            self._write(claims)
+            await self._start_remotes(self.remotes.names)  # first, so that the cluster finds them
+            waiting = [name for name in self.names if not self.node_running(name)]
+            results = await asyncio.gather(*(self._launch(name) for name in waiting), return_exceptions=True)
         for result in results:
             if isinstance(result, BaseException):
                 raise result
@@ -425,6 +429,15 @@ async def _alone(folder: Path) -> AsyncIterator[None]:
         yield
     finally:
         os.close(handle)
+
+
+def _claim(port: int, claims: contextlib.ExitStack) -> bool:
+    """False when somebody else is about to use it."""
+    try:
+        claims.enter_context(socket.socket(socket.AF_UNIX)).bind(f"\0hashell-embedded-port-{port}")
+    except OSError:
+        return False
+    return True
 
 
 def _write_file(path: Path, text: str, mode: int = 0o644) -> None:

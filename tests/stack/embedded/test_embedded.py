@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import os
 import socket
 import subprocess
@@ -97,6 +98,12 @@ def test_a_taken_port_is_passed_over(tmp_path):
         first = cluster._free_port()
         other.bind(("127.0.0.12", first))
         assert cluster._free_port() != first
+
+
+def test_two_clusters_that_start_at_once_choose_two_ports(tmp_path: Path) -> None:
+    cluster = EmbeddedCluster(tmp_path / "c", 1)
+    with contextlib.ExitStack() as claims:
+        assert cluster._free_port(claims) != cluster._free_port(claims)
 
 
 def test_an_unwritable_place_is_told(tmp_path):

@@ -46,20 +46,23 @@ def places_of(cib: etree._Element, resource: str, node: str) -> Iterator[History
     wanted = _members(cib, resource) if resource else None
     remotes = (node for part in cib.iterfind("configuration") for node in remote_nodes(part))
     inside = {node.name for node in remotes if node.kind is not NodeKind.REMOTE}  # they end with their resource
-    for state in cib.iterfind("status/node_state"):
+    states = cib.findall("status/node_state")
+    here = {state.get("uname") for state in states if (state.get("crmd") or "") not in ("", "0", "offline")}
+    for state in states:
         name = state.get("uname") or ""
         if node and name != node:
             continue
         router = host_of(cib, name) if is_true(state.get("remote_node")) else ""
-        online = bool(router) or (state.get("crmd") or "") not in ("", "0", "offline")
+        online = (router or name) in here
+        unknown = not online and (bool(router) or name not in inside)
         for entry in state.iterfind("lrm/lrm_resources/lrm_resource"):
             ident = entry.get("id") or ""
             if wanted is None or ident in wanted or ident.split(":")[0] in wanted:
                 agent = ResourceAgent(
                     ident, entry.get("class") or "", entry.get("provider") or "", entry.get("type") or ""
                 )
-                left = not online and name not in inside and was_active(entry)
-                yield HistoryPlace(agent, name, online, router, left)
+                left = unknown and entry.get("class") != "stonith" and was_active(entry)
+                yield HistoryPlace(agent, name, online, router if online else "", left)
 
 
 def to_forget(places: Iterable[HistoryPlace], node: str) -> list[HistoryPlace]:
@@ -74,6 +77,11 @@ def to_forget(places: Iterable[HistoryPlace], node: str) -> list[HistoryPlace]:
             f"bring {node} back, or make sure that it is off and type `node clearstate {node}`",
         )
     return [place for place in found if not place.left]
+
+
+def check_nothing_left(cib: etree._Element, node: str) -> None:
+    """Raise HashellError when a node that is to be forgotten as a whole may still run something."""
+    to_forget(places_of(cib, "", node), node)
 
 
 def _members(cib: etree._Element, resource: str) -> dict[str, None]:

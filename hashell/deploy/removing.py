@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from functools import partial
 
 from hashell.client.diagnostics import failed
+from hashell.client.histories import check_nothing_left
 from hashell.client.hosts import Host, last_line, own_of
 from hashell.client.undo.record import FORGET
 from hashell.deploy.events import Tell, note, warn
@@ -145,6 +146,7 @@ def plan(running: Running, gone: Sequence[Host], left: Sequence[Host], absent: S
     there = [host for host in gone if host not in absent]
     endings = [Step(f"delete the files of the cluster on {h.name}", partial(_delete_files, h)) for h in there]
     steps = [_stop(host) for host in there]
+    steps += [Step("", partial(_check_empty, running, host.name)) for host in gone if left]
     voters = CorosyncText(own_of(left).conf()).voters() if left else []
     # The machine that tells the others has to know the resources, which those that only vote do not.
     manager = own_of([host for host in left if host.name not in voters] or left) if left else None
@@ -184,6 +186,15 @@ def _stop(host: Host) -> Step:
 
     ran = elsewhere(host, "cluster status >/dev/null").returncode == 0
     return Step(f"stop the cluster on {host.name}", do, partial(_start_again, host) if ran else None)
+
+
+def _check_empty(running: Running, name: str, _tell: Tell) -> None:
+    """Raise HashellError when a node has left services running, as one in maintenance does."""
+    try:
+        cib = running.ask(lambda cluster: cluster.cib())
+    except HashellError:
+        return  # this machine is stopped or only votes; whoever is to forget the node looks, too
+    check_nothing_left(cib, name)
 
 
 def _start_again(host: Host) -> None:

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
+
 import pytest
 from lxml import etree
 
-from hashell.client.histories import cleaned_up, places_of, to_forget
+from hashell.client.histories import check_nothing_left, cleaned_up, places_of, to_forget
 from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import parse
 from tests.stack.pengine.cibs import cib, primitive, ran, state
@@ -37,3 +39,11 @@ def test_nobody_forgets_what_a_node_that_is_away_may_still_run() -> None:
         to_forget(places_of(root, "web", "n1"), "n1")
     root.find("status/node_state//lrm_rsc_op").set("operation", "stop")
     assert [place.node for place in to_forget(places_of(root, "web", "n1"), "n1")] == ["n1"]
+
+
+@pytest.mark.parametrize(("rc", "left"), [("0", True), ("1", True), ("5", False), ("7", False)])
+def test_a_node_is_deleted_only_if_its_probes_have_found_nothing(rc: str, left: bool) -> None:
+    root = parse(cib(primitive("web"), states=state(1, ran("web"), online=False)))
+    root.find("status//lrm_rsc_op").attrib.update({"operation": "monitor", "rc-code": rc})
+    with pytest.raises(HashellError, match="may still run") if left else nullcontext():
+        check_nothing_left(root, "n1")

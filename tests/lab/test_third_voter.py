@@ -58,5 +58,6 @@ def test_what_was_left_running_on_a_stopped_node_is_not_forgotten() -> None:
         wait_for("its end", lambda: "nobody knows what became of" in other.run("hashell", "status").stdout, 60)
         other.run("hashell", "resource", "refresh", "ip", check=True)
         assert "would run twice" in other.run("hashell", "resource", "refresh", "ip", holder.name).stderr
+        assert "would run twice" in other.run("hashell", "node", "delete", holder.name).stderr
         refused = other.run("hashell", "maintenance", "off")
         assert refused.returncode and f"{holder.name} would be fenced" in refused.stderr, refused.stderr

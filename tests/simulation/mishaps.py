@@ -171,6 +171,17 @@ class Mishaps(Teller):
         self._net.run(3.0)
         self._cluster.judge.leaving = None
 
+    def stop_that_loses_its_controller(self) -> None:
+        """The controller of a node dies during its stop. The node ends all the same, with nothing running."""
+        node = self._holder(self._pick.choice(self._resources)) or self._other()
+        self._cluster.judge.touch(*self._net.members)
+        self._note(f"{node.name} stops")
+        self._cluster.slow = 0.0
+        node.stop()
+        self._wait_a_moment()
+        self._die(node, "crmd")
+        self._expect(40.0, lambda: not node.up and not node.machine.active, f"{node.name} does not stop")
+
     def stop_that_is_cut_short(self) -> None:
         """A node that is to stop is cut off before it has done so, and perhaps the DC that knew of it dies. The device
         refuses: what still runs there has to wait elsewhere."""

@@ -40,6 +40,7 @@ class Stories(Interference):
             (1, self.dead_fencer),
             (1, self.orderly_stop),
             (1, self.stop_that_is_cut_short),
+            (1, self.stop_that_loses_its_controller),
             (1, self.pause_at_a_start),
             (1, self.differing_copy),
             (1, self.end_of_leases),

@@ -26,6 +26,8 @@ _MIGRATIONS: Final = ("migrate_to", "migrate_from")
 _FOUND: Final = (OcfCode.OK, OcfCode.NOT_RUNNING, OcfCode.PROMOTED, OcfCode.DEGRADED, OcfCode.DEGRADED_PROMOTED)
 #: Parameters taken as secret when the agent does not say.
 _USUALLY_PRIVATE: Final = frozenset({"passwd", "password"})
+#: What a probe says of a resource that does not run there, or cannot.
+_NOT_FOUND: Final = tuple(str(int(rc)) for rc in (OcfCode.NOT_RUNNING, OcfCode.NOT_INSTALLED, OcfCode.INVALID_PARAM))
 
 
 @dataclass(frozen=True)
@@ -168,6 +170,6 @@ def was_active(resource: etree._Element) -> bool:
             continue
         if op.get("interval", "0") == "0" and call >= latest:
             latest = call
-            gone = (task in ("stop", "migrate_to") and rc == "0") or (task == "monitor" and rc == "7")
-            active = not gone
+            not_found = rc in _NOT_FOUND or op.get("op-status") == str(int(ExecStatus.NOT_INSTALLED))
+            active = not ((task in ("stop", "migrate_to") and rc == "0") or (task == "monitor" and not_found))
     return active

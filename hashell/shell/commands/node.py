@@ -7,6 +7,7 @@ import time
 from contextlib import suppress
 
 from hashell.client.diagnostics import Warned, failed
+from hashell.client.histories import check_nothing_left
 from hashell.client.nodeattributes import end_transient
 from hashell.grammar.cib import Cib, no_node
 from hashell.grammar.edit import nodes
@@ -198,6 +199,7 @@ def delete(session: Session, words: list[str]) -> None:
             )
         if state not in ("", "offline"):
             raise failed(f"node {name} is {state}", "stop the cluster on it first")
+        check_nothing_left(session.cib().root, name)
     gone: list[str] = []
 
     def edit(cib: Cib) -> None:

@@ -77,10 +77,11 @@ class Controller(StateMachine):
         self.ctx.raise_input("STARTUP")
         return self._finish()
 
-    def shutdown(self, now: float) -> list[Effect]:
-        """The supervisor wants us to end: have the resources moved away, then leave."""
+    def shutdown(self, now: float, *, inherited: bool = False) -> list[Effect]:
+        """The supervisor wants us to end: have the resources moved away, then leave. `inherited`: a controller before
+        us has left some, whatever the CIB says."""
         self._turn(now)
-        self.startup.stop()
+        self.startup.stop(inherited=inherited)
         return self._finish()
 
     def peer_message(self, sender: str, message: etree._Element, now: float) -> list[Effect]:
@@ -175,6 +176,7 @@ class Controller(StateMachine):
             self.ctx.keep(kept)
         if touches(diff, "configuration"):
             self.startup.read_options()
+            self.standing.reconfigured()
             self.belated.look()
         if self._history_replaced(notification, diff):
             self.lrm.write_again()

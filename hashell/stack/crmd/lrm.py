@@ -16,7 +16,7 @@ from hashell.model.alerts import RESOURCE, AlertEvent
 from hashell.model.commandcodes import ExitCode
 from hashell.model.document import CallOption
 from hashell.model.operation import PENDING, Operation, OperationResult, TransitionKey
-from hashell.model.operation.history import NO_UUID, NOT_RECORDED, AgentTraits, node_history, record
+from hashell.model.operation.history import NO_UUID, NOT_RECORDED, AgentTraits, by_standing_order, node_history, record
 from hashell.model.values import integer, is_true
 from hashell.model.xmltext import literal
 from hashell.ra.agent import AgentId
@@ -128,7 +128,9 @@ class NodeExecutor:
             op.parameters = _as_it_runs(resource.parameters, op.parameters)
         if op.interval_ms == 0 and op.action not in ("monitor", "notify"):
             self._cancel_recurring(resource)
-        if op.action not in NOT_RECORDED and is_true(op.parameters.get("CRM_meta_record_pending", "true")):
+        # No transition waits for what a node begins by standing order: the record is all that a DC has of it.
+        wanted = by_standing_order(op) or is_true(op.parameters.get("CRM_meta_record_pending", "true"))
+        if op.action not in NOT_RECORDED and wanted:
             now = int(self.ctx.epoch)
             pending = replace(op, result=replace(PENDING, run_time=now, change_time=now))
             self._write(resource, pending, "do_lrm_rsc_op")

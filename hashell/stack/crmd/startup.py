@@ -45,7 +45,7 @@ class Startup:
 
     def _survey(self, rc: int, lrm: etree._Element | None) -> None:
         if rc == 0 and lrm is not None:
-            self._left_behind = any(was_active(resource) for resource in lrm.iter("lrm_resource"))
+            self._left_behind |= any(was_active(resource) for resource in lrm.iter("lrm_resource"))
 
     def read_options(self) -> None:
         """Read the cluster options, now and whenever they change, and whether the cluster manages everything.
@@ -83,8 +83,9 @@ class Startup:
             if self._stop_wanted:
                 self.ctx.raise_input("SHUTDOWN")
 
-    def stop(self) -> None:
-        """The supervisor wants us to end."""
+    def stop(self, *, inherited: bool = False) -> None:
+        """The supervisor wants us to end; `inherited`: resources are known to be left behind."""
+        self._left_behind |= inherited
         if self._stop_wanted:
             return
         self._stop_wanted = True

@@ -77,7 +77,7 @@ class StateMachine:
         self.fencing = Fencing(self.ctx, self.te, self.lrm.state.active)
         self.states = NodeStates(self.ctx, self.te)
         self.standing = StandingOrdersOfNode(self.ctx, self.lrm, job_limit)
-        self.preparation = Preparation(self.ctx)
+        self.preparation = Preparation(self.ctx, self.te)
         self.belated = BelatedOrders(self.ctx, self.te, self.standing)
         self.scheduling = Scheduling(self.ctx, self.te, self.fencing, self.standing)
         self.role = DcRole(self.ctx, self.join, self.te, self.fencing, self.scheduling, properties or {})

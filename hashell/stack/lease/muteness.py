@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-#: Seconds among the others in which a controller hears that its node is mute.
-HEARD_WITHIN = 5.0
+#: Seconds among the others in which a controller hears that its node is mute; one that hangs is replaced meanwhile.
+HEARD_WITHIN = 60.0
 
 
 class Muteness:
     """An address that was started before its node was left out counts as long as it is on a card.
 
-    One that has left its card counts for the first moments after the return: the services behind it still run, and may
+    One that has left its card counts for the first minute after the return: the services behind it still run, and may
     have been started elsewhere. It does not count for ever, as its resource may be gone and nobody would stop it.
     """
 

@@ -411,8 +411,8 @@ class NodeProcess:
             allow_many_files()
         main: Main = functools.partial(module.main, control=control) if control is not None else module.main
         refused, listeners = self._suspects[spec.name].refused(time.monotonic()), self._names.keep_only(spec.name)
-        resumes = self._core.resumes(spec.name)
-        settings = replace(self._settings, refused=refused, listeners=listeners, resumes=resumes)
+        resumes, leaves = self._core.resumes(spec.name), self._core.phase is core.Phase.STOPPING
+        settings = replace(self._settings, refused=refused, listeners=listeners, resumes=resumes, leaves=leaves)
         blame = functools.partial(_blame, words)
         return run_daemon(settings, spec.name, functools.partial(_guarded, main, words), blame)
 

@@ -16,6 +16,7 @@ from hashell.stack.crmd.connections.executor import dated
 from hashell.stack.crmd.core import Controller
 from hashell.stack.crmd.pulse import Pulse
 from hashell.stack.effects import AskCib, Effect, FetchMetadata
+from hashell.stack.supervisor.core import Phase
 from hashell.stack.wire.cib import messages as cib_messages
 from hashell.stack.wire.lrmd import messages as lrmd_messages
 from tests.simulation.daemons.connections import Attributes, FencerLink, LeaseLink, SchedulerLink
@@ -60,6 +61,7 @@ class ControllerProcess(Process):
             fx.FallSilent: lambda _asked: self.leases.fall_silent(),
             fx.OpenIpc: nothing,
         }
+        self._leaves = self.node.supervisor.phase is Phase.STOPPING and self.node.supervisor.abandoned
         self._executor_calls: deque[Answered | None] = deque()
         connect(self, "cib", self._cib_told, lambda: self._lost("the CIB manager"), self._cib_connected)
 
@@ -96,6 +98,8 @@ class ControllerProcess(Process):
         self.link.follow_quorum()
         self.link.join()
         self.perform(self.core.start(self.now()))
+        if self._leaves:
+            self.perform(self.core.shutdown(self.now(), inherited=True))
 
     def shutdown(self) -> None:
         if self.ready:

@@ -19,7 +19,7 @@ from hashell.stack.crmd.graph import GraphError, unpack
 from hashell.stack.crmd.standing.core import StandingOrdersOfNode
 from hashell.stack.crmd.standing.orders import Basis, Plan, StandingOrders, orders_of
 from hashell.stack.crmd.standing.preparing import TASK
-from hashell.stack.crmd.standing.question import MOST, after_loss, alone, histories, worth_asking
+from hashell.stack.crmd.standing.question import MOST, after_loss, alone, histories, unsteady, worth_asking
 from hashell.stack.crmd.transitioner import Transitioner
 from hashell.stack.effects import SetTimer
 
@@ -37,6 +37,7 @@ class _Question:
     lost: int
     basis: Basis
     running: frozenset[str]  #: what the lost node ran alone
+    barred: set[tuple[str, str]]
 
 
 class BelatedOrders:
@@ -77,7 +78,8 @@ class BelatedOrders:
         self.ctx.questions.ease(question, {lost})
         if running and worth_asking(question):
             reference = self.ctx.reference("pe_calc", _ASKER)
-            self._asked = _Question(reference, lost, Basis.of(self.ctx.peers, reference), running)
+            barred = unsteady(cib, self.te.graph.pending())
+            self._asked = _Question(reference, lost, Basis.of(self.ctx.peers, reference), running, barred)
             self.ctx.emit(InvokeScheduler(reference, question, unhurried=True))
 
     def answered(self, reference: str, element: etree._Element | None) -> bool:
@@ -95,7 +97,7 @@ class BelatedOrders:
             self.ctx.log("error", f"unusable transition graph for the loss of node {asked.lost}: {error}")
             return True
         busy = {action.resource_id for action in self.te.graph.pending()}
-        if orders := orders_of(graph, asked.running - busy):
+        if orders := orders_of(graph, asked.running - busy, asked.barred):
             sent = StandingOrders(asked.basis, {asked.lost: Plan(orders)}, belated=True).element()
             self.standing.count_on(StandingOrders.read(sent))  # the next question may come before they are back
             self.ctx.send(self.ctx.request(TASK, "dc", "crmd", payload=sent, origin="standing"))

@@ -161,6 +161,10 @@ class StandingOrdersOfNode:
             self._done.add(order)
             self._begin_next()
 
+    def reconfigured(self) -> None:
+        """What has not begun may not be wanted any more. The loss is remembered: others may have begun their part."""
+        self._waiting = []
+
     def end(self) -> None:
         """The DC decides, or will be told now what runs here: what has not begun is done when it says so."""
         self._waiting = []

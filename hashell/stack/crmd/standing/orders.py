@@ -133,10 +133,13 @@ class _Reach:
     after: frozenset[int] = frozenset()
 
 
-def orders_of(graph: Transition, resources: Collection[str]) -> tuple[Order, ...]:
+def orders_of(
+    graph: Transition, resources: Collection[str], barred: Collection[tuple[str, str]] = ()
+) -> tuple[Order, ...]:
     """The starts of these resources that their nodes can do without anybody else, in an order in which they may begin.
 
-    All that such a start waits for, pseudo actions aside, is another one on the same node.
+    All that such a start waits for, pseudo actions aside, is another one on the same node. `barred` are nodes, each
+    with a resource that is not to start there.
     """
     missing = {place: len(synapse.inputs) for place, synapse in enumerate(graph.synapses)}
     waiting: dict[int, list[int]] = {}
@@ -150,7 +153,7 @@ def orders_of(graph: Transition, resources: Collection[str]) -> tuple[Order, ...
         synapse = graph.synapses[ready.popleft()]
         reach = _together([free[number] for number in synapse.inputs])
         for action in synapse.actions:
-            if reach is None or not _possible(action, reach, resources):
+            if reach is None or not _possible(action, reach, resources) or (action.node, action.resource_id) in barred:
                 continue
             free[action.id] = reach
             if action.kind == "rsc_op":

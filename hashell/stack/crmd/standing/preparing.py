@@ -22,7 +22,16 @@ from hashell.stack.crmd.effects import InvokeScheduler
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.graph import GraphError, unpack
 from hashell.stack.crmd.standing.orders import Basis, Plan, StandingOrders, is_over, orders_of
-from hashell.stack.crmd.standing.question import MOST, after_loss, alone, depends_on_dc, histories, worth_asking
+from hashell.stack.crmd.standing.question import (
+    MOST,
+    after_loss,
+    alone,
+    depends_on_dc,
+    histories,
+    unsteady,
+    worth_asking,
+)
+from hashell.stack.crmd.transitioner import Transitioner
 from hashell.stack.effects import CancelTimer, SetTimer
 
 QUIET_TIMER = "quiet"
@@ -61,8 +70,9 @@ class _Round:
 class Preparation:
     """Makes standing orders while this node is DC."""
 
-    def __init__(self, context: Context) -> None:
+    def __init__(self, context: Context, te: Transitioner) -> None:
         self.ctx = context
+        self.te = te
         self._round: _Round | None = None
         self._rested = 0.0  #: when the next round may begin
         self._paid = 0.0  #: when all that was computed will have been no more than the share
@@ -156,7 +166,7 @@ class Preparation:
             return True
         if graph.recheck_by:
             current.until = min(current.until or graph.recheck_by, graph.recheck_by)
-        if orders := orders_of(graph, current.running[lost]):
+        if orders := orders_of(graph, current.running[lost], unsteady(current.cib, self.te.graph.pending())):
             self._tell(current.basis, lost, Plan(orders, graph.recheck_by))
         self._ask_next()
         return True

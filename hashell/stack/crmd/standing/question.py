@@ -2,21 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
+from hashell.model.coverage.chains import Chains
 from hashell.model.document import copy_tree
+from hashell.model.ids import base_name
 from hashell.model.operation import PENDING
 from hashell.model.operation.history import AgentTraits, node_history, record, was_active
 from hashell.model.values import integer_of
+from hashell.stack.crmd.graph import Action
 from hashell.stack.crmd.lrm import requested
 from hashell.stack.crmd.lrmstate import Resource, agent_of
 
 #: Values of the meta attribute `requires` with which a resource need not wait for the fencing of a lost node.
 _NEEDS_NO_FENCING = ("quorum", "nothing")
+_GOING = ("stop", "demote", "migrate_to")
 #: Histories of resources on nodes. Twice 1,000 take 0.05 s of the controller and 0.2 s of the scheduler for each node
 #: that may be lost, and neither hears anything else meanwhile. Larger clusters have no orders.
 MOST = 2000
@@ -77,6 +81,17 @@ def alone(cib: etree._Element) -> dict[int, frozenset[str]]:
         if len(nodes) == 1:
             found.setdefault(next(iter(nodes)), set()).add(name)
     return {node: frozenset(names) for node, names in found.items()}
+
+
+def unsteady(cib: etree._Element, pending: Iterable[Action]) -> set[tuple[str, str]]:
+    """Nodes with the resources that must not be started there now, as something that they are tied to is going down.
+
+    The scheduler takes that for running until it is down.
+    """
+    going = {(action.node, base_name(action.resource_id)) for action in pending if action.task in _GOING}
+    configuration = cib.find("configuration")
+    chains = Chains(configuration).all() if going and configuration is not None else ()
+    return {(node, id) for own, below in chains for node, name in going if name in own or name in below for id in own}
 
 
 def _plain(cib: etree._Element) -> Iterator[str]:

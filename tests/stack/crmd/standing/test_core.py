@@ -195,6 +195,65 @@ def test_a_dc_that_dies_as_it_makes_belated_orders_has_nothing_run_twice(delay: 
     assert len(world.holders("web")) == 1
 
 
+def test_a_start_by_order_is_recorded_though_nothing_else_that_is_pending_is() -> None:
+    world = cluster(on=1)
+    pair = '<nvpair id="rp" name="record-pending" value="false"/>'
+    world.configure("op_defaults", f'<op_defaults><meta_attributes id="od">{pair}</meta_attributes></op_defaults>')
+    world.run(5)
+    world.operation_time = lambda: 20.0  # type: ignore[method-assign]
+    written, request = [], world.cib_request
+
+    def note(node_id: int, asked: AskCib) -> None:
+        ops = asked.element.iter("lrm_rsc_op") if asked.element is not None else ()
+        written.extend(op.get("operation_key") for op in ops if op.get("op-status") == "-1")
+        request(node_id, asked)
+
+    world.cib_request = note  # type: ignore[method-assign]
+    lose(world, 1)
+    world.run(1)
+    assert written == ["vip_start_0"]
+
+
+def test_orders_that_wait_are_void_when_the_configuration_changes() -> None:
+    world = starting_slowly()
+    world.operation_time = lambda: 3.0  # type: ignore[method-assign]
+    lose(world, 1)
+    world.run(1)
+    stopped = '<meta_attributes id="m"><nvpair id="t" name="target-role" value="Stopped"/></meta_attributes>'
+    db = '<primitive id="db" class="ocf" provider="heartbeat" type="Dummy"/>'
+    world.configure(
+        "resources", SERVICES.replace("<operations>", f"{stopped}<operations>").replace("<group", f"{db}<group")
+    )
+    world.run(60)
+    assert world.holders("vip") and not starts(world, "web")
+
+
+@pytest.mark.parametrize("seconds", [0.1, 3.0], ids=["belated", "standing"])
+def test_nothing_is_started_on_top_of_a_clone_that_is_stopping(seconds: float) -> None:
+    world = cluster(on=1)
+    clone = '<clone id="cs"><primitive id="c" class="ocf" provider="heartbeat" type="nginx"/></clone>'
+    world.configure("resources", SERVICES.replace("<group", f"{clone}<group"))
+    ties = """<constraints><rsc_location id="l" rsc="g" node="n1" score="100"/>
+    <rsc_location id="l2" rsc="g" node="n2" score="50"/><rsc_order id="o" first="cs" then="g"/>
+    <rsc_colocation id="with" rsc="g" with-rsc="cs" score="INFINITY"/>
+    <rsc_location id="ban" rsc="cs" node="n2" score="{}"/></constraints>"""
+    world.configure("constraints", ties.format("0"))
+    world.run(30)
+    assert world.holders("web") == [1] and len(world.holders("c")) == 3
+    quick = world.operation_time
+    world.operation_time = lambda: 12.0  # type: ignore[method-assign]
+    world.configure("constraints", ties.format("-INFINITY"))
+    world.run_until(lambda: "c_stop_0" in world.hosts[2].operations, 5)
+    world.operation_time = quick  # type: ignore[method-assign]
+    world.configure("constraints", ties.format("0"))
+    world.run(seconds)
+    lose(world, 1)
+    world.run(5)
+    assert "n2" not in starts(world, "vip")
+    run_watched(world, 60)
+    assert len(starts(world, "vip")) == 1 and world.holders("web")
+
+
 def test_no_belated_orders_are_made_for_a_node_that_is_not_silent() -> None:
     world = starting_slowly()
     lose(world, 1, silent=False)

@@ -56,6 +56,7 @@ _NOTICED_SECONDS, _LOOK_SECONDS = 5.0, 0.5
 #: Seconds after which somebody who waits is told for what.
 _TELL_SECONDS = 5.0
 _CLIENT = "hashell"  #: as the fencers know us
+_OURS_AT_BOOT = Path("/etc/systemd/system/multi-user.target.wants/hashelld.service")
 _PACEMAKERD = Path("/usr/sbin/pacemakerd")
 
 
@@ -469,6 +470,7 @@ class LiveCluster(Cluster):
                 raise HashellError(NoAnswer(daemon=daemon, seconds=seconds)) from None
             reason = "" if error.errno == errno.ECONNREFUSED else f"{daemon}: {error.strerror or error}"
             where, installed = str(self.source), not self.settings.embedded and _PACEMAKERD.exists()
+            installed = installed and not _OURS_AT_BOOT.is_symlink()
             from hashell.client.hosts import in_cluster
             from hashell.client.voter import nodes_to_ask
 

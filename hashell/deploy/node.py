@@ -6,7 +6,7 @@ import os
 import signal
 import subprocess
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from hashell.client.diagnostics import FIRST_STEP, CommandFailed, failed
@@ -31,12 +31,26 @@ def runs(settings: NodeSettings) -> bool:
     return bool(running_pid(settings)) or is_running(settings)
 
 
-def on_machines(tell: Tell, verb: str, hosts: Sequence[Host], *, agreed: bool = True) -> None:
+def on_machines(
+    tell: Tell, verb: str, hosts: Sequence[Host], *, agreed: bool = True, last: Collection[str] = ()
+) -> None:
     """`verb` (start, stop, restart) on machines. Raises HashellError with all that failed.
 
     All at once: nodes that stop together do not move resources from one to the next.
     agreed: to what is lost by that, so that a machine does not refuse because it can ask nobody.
+    last: machines that have their turn after the others, as votes must that would have a slow one fenced.
     """
+    turns = [host for host in hosts if host.name not in last], [host for host in hosts if host.name in last]
+    bad = [problem for turn in turns for problem in _together(tell, verb, turn, agreed) if problem]
+    if bad:
+        raise failed(
+            f"cluster {verb}: {'; '.join(bad)}",
+            "see there: cluster status" + ("; the others have done it" if len(bad) < len(hosts) else ""),
+        )
+
+
+def _together(tell: Tell, verb: str, hosts: Sequence[Host], agreed: bool) -> list[str]:
+    """What went wrong on each machine, "" for nothing."""
     others = [h for h in hosts if not h.local]
     fine = {"start": ExitCode.EXISTS, "stop": ExitCode.NOT_RUNNING}.get(verb)
 
@@ -54,12 +68,7 @@ def on_machines(tell: Tell, verb: str, hosts: Sequence[Host], *, agreed: bool = 
             problems.append(problem)
             if not problem:
                 note(tell, f"{host.name}: {_DONE[verb]}")
-    bad = [p for p in problems if p]
-    if bad:
-        raise failed(
-            f"cluster {verb}: {'; '.join(bad)}",
-            "see there: cluster status" + ("; the others have done it" if len(bad) < len(hosts) else ""),
-        )
+    return problems
 
 
 def _here(tell: Tell, verb: str, fine: ExitCode | None) -> str:

@@ -88,6 +88,17 @@ TOPICS = (
           "To go on without, type `configure`, `property stonith-enabled=false` and `commit --plan`, which shows what "
           "would start and stop; `commit` does it. A node that is lost then holds its services for ever, or their data "
           "is written by two nodes. If there was a device, `configure rollback list` shows what took it away."),
+    Topic("Quorum", "going on when most machines are gone",
+          "Services run only where more than half of the votes are. Nodes that are fewer cannot know whether the "
+          "others are off or only cut off, and serve. `corosync status quorum` shows the votes; `cluster start --all` "
+          "brings back those that are only stopped.\n\n"
+          "If the others are gone for days, and what is left has to serve:\n\n"
+          "- Switch the others off, and see to it that they stay off. If one of them ran services, too, it would "
+          "destroy their data.\n"
+          "- `node clearstate NODE` for each that `status` calls UNCLEAN.\n"
+          "- `configure property no-quorum-policy=ignore` lets the services start.\n"
+          "- When a majority is back: `configure property no-quorum-policy=stop`, at once. Until then, a node that is "
+          "cut off goes on serving, and fences the others."),
     Topic("Encryption", "closing a ring that is open",
           "Whoever reaches the network of an open ring can disturb the cluster. An encrypted one has transport knet, "
           "and a key that all nodes share.\n\n"

@@ -61,3 +61,17 @@ def test_what_was_left_running_on_a_stopped_node_is_not_forgotten() -> None:
         assert "would run twice" in other.run("hashell", "node", "delete", holder.name).stderr
         refused = other.run("hashell", "maintenance", "off")
         assert refused.returncode and f"{holder.name} would be fenced" in refused.stderr, refused.stderr
+        other.run("hashell", "node", "maintenance", holder.name, check=True)
+        other.run("hashell", "maintenance", "off", check=True)
+        assert f"`hashell node ready {holder.name}` ends that" in other.run("hashell", "status").stdout
+        assert f"{holder.name} would be fenced" in other.run("hashell", "node", "ready", holder.name).stderr
+
+
+def test_a_voter_is_not_started_unasked_where_its_vote_has_a_stopped_node_fenced() -> None:
+    with VisitedLab.up(Ring(), voters=(3,)) as lab:
+        one = lab.hosts[0]
+        for host in lab.hosts:
+            host.kill()
+        lab.boot(one)
+        wait_for("the hint", lambda: "cluster start --all" in one.run("hashell", "status").stdout, 60)
+        assert "node2 would be fenced" in one.run("hashell", "cluster", "start", "node3").stderr

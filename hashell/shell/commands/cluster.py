@@ -21,10 +21,11 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.nodekinds import is_connection
 from hashell.settings import NodeSettings, embedded_dir
 from hashell.shell.commands import corosync
-from hashell.shell.commands.leaving import agree_to_stop
+from hashell.shell.commands.leaving import agree_to_start_voters, agree_to_stop
 from hashell.shell.commands.running import SessionCluster
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
+from hashell.shell.voters import voters_by_id
 from hashell.shell.waiting import wait_for_startup, wait_for_transition
 from hashell.stack.supervisor.prepare import running_pid
 
@@ -114,6 +115,8 @@ def start(session: Session, words: list[str]) -> ExitCode:
     wanted = count is not None or remotes is not None or names or not _is_node()
     cluster = embedded(session, count, remotes) if wanted else None
     if cluster is None:
+        agree_to_start_voters(session, names)
+        session.end_line()
         return _on_machines(session, "start", names)
     names, began = _named(names), time.time()
     for name in names:
@@ -185,7 +188,8 @@ def _on_machines(session: Session, verb: str, names: list[str], *, agreed: bool 
         return ExitCode.OK
     for_members(session, f"resource {verb} NODE")
     if names:
-        node.on_machines(session.tell, verb, chosen_hosts(session.environ(), _named(names)), agreed=agreed)
+        hosts, voters = chosen_hosts(session.environ(), _named(names)), voters_by_id(session).values()
+        node.on_machines(session.tell, verb, hosts, agreed=agreed, last=voters if verb == "start" else ())
     elif verb == "start":
         node.start(session.tell)
     else:

@@ -12,6 +12,7 @@ from hashell.client.diagnostics import UnreadableFile, Warned, failed
 from hashell.grammar.cib import Cib, property_value
 from hashell.grammar.edit import objects, operations
 from hashell.grammar.edit.roles import in_maintenance
+from hashell.grammar.edit.values import set_option
 from hashell.grammar.selection import select
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
@@ -261,7 +262,7 @@ def _agree_to_end_of_maintenance(session: Session) -> None:
     from hashell.shell.commands.leaving import agree_to_end_maintenance
 
     if not in_maintenance(session.workspace.config) and session.board().maintenance:
-        agree_to_end_maintenance(session, whole=True)
+        agree_to_end_maintenance(session, lambda cib: set_option(cib, "maintenance-mode", "false"))
 
 
 def _plan_only(session: Session, *, replace: bool) -> None:

@@ -69,25 +69,52 @@ def agree_to_change(session: Session, edit: Callable[[Cib], object], *, agreed: 
         _agree(session, changed(session.cib().root, edit))
 
 
-def agree_to_end_maintenance(session: Session, *, whole: bool = False) -> None:
+def agree_to_end_maintenance(session: Session, edit: Callable[[Cib], object]) -> None:
     """Ask where it is all that keeps services running without quorum, or keeps a node that is away from being fenced.
 
-    whole: it is that of the cluster that ends. Raises HashellError unless somebody agreed.
+    Raises HashellError unless somebody agreed.
     """
+    from hashell.model.coverage.nodes import is_member
+    from hashell.status.simulation.leaving import set_free
+
     if _has_agreed(session) or session.is_file:
         return
-    board = session.board()
-    if board.maintenance and not whole:
+    cib = session.cib().root
+    quorate = cib.get("have-quorum") != "0"
+    if quorate and all(is_member(state) and state.get("crmd") != "0" for state in cib.iterfind("status/node_state")):
         return
-    kept = [view for view in board.resources if view.kind == "primitive" and not view.managed]
-    if not board.have_quorum and board.no_quorum not in ("ignore", "freeze") and any(view.serves for view in kept):
+    fenced, stopped = set_free(cib, edit)
+    if stopped and not quorate:
         session.confirm("There is no quorum: services would stop when their maintenance ends. Do it all the same")
-    stopped = {node.name for node in board.nodes if node.kind == "member" and node.state == "offline"}
-    away = sorted(stopped.intersection(node for view in kept for node in view.nodes))
-    if whole and away and board.have_quorum and board.stonith_enabled:
+    elif fenced:
         session.confirm(
-            f"{' '.join(away)} would be fenced, as services were left running there; `cluster start {away[0]}` first "
-            "spares that. Do it all the same"
+            f"{' '.join(fenced)} would be fenced, as services were left running there; `cluster start {fenced[0]}` "
+            "first spares that. Do it all the same"
+        )
+
+
+def agree_to_start_voters(session: Session, names: Sequence[str]) -> None:
+    """Ask before voters give a part of the cluster the quorum with which it fences the rest. Raises HashellError unless
+    somebody agreed."""
+    from hashell.shell.commands.corosync import answer
+    from hashell.shell.voters import voters_by_id
+    from hashell.status.ring.services import quorum
+
+    if _has_agreed(session) or not {*names} & {*voters_by_id(session).values()}:
+        return
+    try:
+        source = session.cluster().source
+        if not isinstance(source, LiveSource):
+            return
+        ring = answer(session, quorum(source.settings))
+        unclean = [] if ring.quorate else [node.name for node in session.board().nodes if node.state == "UNCLEAN"]
+    except HashellError:
+        return
+    away = [node.name for node in ring.nodes if node.state != "member" and node.name in unclean]
+    if left_out := [name for name in away if name not in names]:
+        session.confirm(
+            f"With that vote {' '.join(left_out)} would be fenced; `cluster start --all` spares what is only stopped. "
+            "Do it all the same"
         )
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import time
+from collections.abc import Callable
 from contextlib import suppress
 
 from hashell.client.diagnostics import Warned, failed
@@ -81,14 +82,21 @@ def standby(session: Session, words: list[str]) -> None:
         session.note(f"standby node {name}")
 
 
-def _end(session: Session, words: list[str], attribute: str) -> list[str]:
-    """Take away what keeps nodes from their work, for however long it was to last."""
+def _end(
+    session: Session,
+    words: list[str],
+    attribute: str,
+    agree: Callable[[Session, Callable[[Cib], object]], None] | None = None,
+) -> list[str]:
+    """Take away what keeps nodes from their work, for however long it was to last. `agree` asks first."""
     names = _names(session, words)
 
     def work(cib: Cib) -> None:
         for name in names:
             nodes.end_node_attribute(cib, name, attribute)
 
+    if agree is not None:
+        agree(session, work)
     change(session, work)
     for name in names:
         session.run(end_transient(session.cluster(), name, attribute))
@@ -125,8 +133,7 @@ def maintenance(session: Session, words: list[str]) -> None:
 
 
 def ready(session: Session, words: list[str]) -> None:
-    agree_to_end_maintenance(session)
-    names = _end(session, words, "maintenance")
+    names = _end(session, words, "maintenance", agree_to_end_maintenance)
     for name in names:
         session.note(f"the maintenance of {name} is ended")
     _tell_unused(session, names)

@@ -73,9 +73,19 @@ def demote(session: Session, words: list[str]) -> None:
     change(session, lambda cib: roles.set_promotion(cib, words[0], "Unpromoted"))
 
 
+def agree_to_manage(session: Session, name: str, **meta: str) -> None:
+    """Ask where these meta attributes would have services stopped or a node fenced. Raises HashellError."""
+
+    def edit(cib: Cib) -> None:
+        for attribute, value in meta.items():
+            roles.set_meta(cib, name, attribute.replace("_", "-"), value, follow=True)
+
+    agree_to_end_maintenance(session, edit)
+
+
 def manage(session: Session, words: list[str]) -> None:
     """Let the cluster manage resources, which ends their maintenance as well."""
-    agree_to_end_maintenance(session)
+    agree_to_manage(session, words[0], maintenance="false", is_managed="true")
     set_meta(session, words[0], "is-managed", "true")
     cib = session.cib()
     if roles.contradicting(cib, words[0], "maintenance", "false", itself=True):
@@ -102,7 +112,7 @@ def maintenance(session: Session, words: list[str]) -> None:
             )
         )
     if value == "off":
-        agree_to_end_maintenance(session)
+        agree_to_manage(session, words[0], maintenance="false")
     set_meta(session, words[0], "maintenance", "true" if value == "on" else "false")
     ends = f"is in maintenance; `resource maintenance {words[0]} off` ends it"
     session.note(f"{words[0]} {ends}" if value == "on" else f"the maintenance of {words[0]} is ended")

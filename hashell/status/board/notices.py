@@ -117,7 +117,7 @@ def _maintenance(board: Board) -> Iterator[Problem]:
             what = "the cluster is in maintenance: nothing is watched, and what is shown was so before"
             yield Problem(what, "maintenance off", "; {} ends that", state=MAINTENANCE)
         return
-    resting = [node.name for node in board.nodes if node.state == "maintenance"]
+    resting = [node.name for node in board.nodes if node.state == "maintenance" or node.maintenance]
     for name in resting:
         what = f"{name} is in maintenance: what runs there is not watched"
         yield Problem(what, f"node ready {name}", "; {} ends that", "node", name, name, state=MAINTENANCE)

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from hashell.lightclass import replace
 from hashell.model.ids import base_name
 from hashell.model.silentdaemons import CONTROLLER, EXECUTOR
-from hashell.model.turns import Turn
+from hashell.status.board.migrating import begun, other_kinds
 from hashell.status.board.problem import Problem
 from hashell.status.board.views import Board, FailureView, NodeView, ResourceView, failure_text
 from hashell.status.times import span
@@ -66,8 +66,8 @@ def problems_of(board: Board) -> list[Problem]:
     elif board.unguarded and not any(resource.agent.startswith("stonith:") for resource in board.resources):
         what = f"no watchdog resets {some(list(board.unguarded))}: what runs there waits when the node is lost"
         found.append(Problem(what, "help Fencing", "; {} tells how to set it up", grave=False))
-    found += [*_missing_voters(board), *(_begun(board, turn) for turn in board.turns)]
-    return sorted([*found, *_lease(board), *_other_kinds(board)], key=lambda problem: not problem.grave)
+    found += [*_missing_voters(board), *(begun(board, turn) for turn in board.turns)]
+    return sorted([*found, *_lease(board), *other_kinds(board)], key=lambda problem: not problem.grave)
 
 
 def _is_doubled(view: ResourceView) -> bool:
@@ -110,13 +110,15 @@ def _without_quorum(board: Board) -> Problem:
         meaning = ": everything is to be stopped"  # what is ordered after a lost node's service cannot be
         if not all(r.managed for r in serving):
             meaning = ": only what is in maintenance goes on"
-    what = f"this partition has no quorum{meaning}"
+    what = f"this partition has no quorum{meaning}{' here' * any(r.lost for r in board.resources if meaning)}"
     if board.unseen:
         here = f"{meaning} here" if meaning else ""
         what = f"this half has no quorum{here}; {some(board.unseen)} may be serving: look there first"
     members = (node for node in board.nodes if node.kind == "member" and node.name not in board.unseen)
     if away := next((node for node in members if node.state == "offline"), None):
-        return Problem(what, away.way_back(), "; {} brings a vote back", state=NO_QUORUM)
+        return Problem(
+            what, away.way_back(), "; {} brings a vote back, `help Quorum` tells how to go on without", state=NO_QUORUM
+        )
     if board.unseen:
         start = f", and `cluster start {board.unseen[0]}` starts one that is off"
         return Problem(what, "corosync status", _RING + start, state=NO_QUORUM)
@@ -208,10 +210,10 @@ def _missing_voters(board: Board) -> Iterator[Problem]:
     """Whoever brings a vote back has the nodes fenced that nobody has heard of."""
     what, advice = "its vote is missing when another node is lost", _BACK
     if board.unseen:
-        what = f"with its vote {some(board.unseen)} would be fenced"
-        advice = f": `cluster start {board.unseen[0]}` first if that is only stopped, then {{}}"
+        what, advice = "with its vote a node that has not come would be fenced", ": {} starts the others first"
     for name in (name for name, here in board.voters if not here):
-        yield Problem(f"voter {name} is offline, and {what}", f"cluster start {name}", advice, "node", name, name)
+        remedy = f"cluster start {'--all' if board.unseen else name}"
+        yield Problem(f"voter {name} is offline, and {what}", remedy, advice, "node", name, name)
 
 
 def _ill(node: NodeView) -> Problem:
@@ -464,22 +466,6 @@ def _times(failures: list[FailureView]) -> tuple[int, int]:
     return min(f.when for f in failures), 0
 
 
-def _begun(board: Board, turn: Turn) -> Problem:
-    """Whoever sees a node in standby, or services without care, may think that somebody has forgotten them.
-
-    Somebody has, if the machine is lost on which he began. In its own turn its node is away in any case.
-    """
-    work = "an upgrade" if turn.is_upgrade else "a migration"
-    there = f" on {turn.by}" if turn.is_upgrade and turn.by else ""  # only that machine knows what to install or run
-    lost = any(node.name == turn.by and node.state in ("offline", "UNCLEAN") for node in board.nodes)
-    if turn.node and turn.node != turn.by and lost:
-        what = f"{turn.node} is left in standby: {turn.by} was lost, which was at {work}"
-        return Problem(what, turn.command, f"; {{}}{there} goes on with it", "node", turn.node, turn.node)
-    what = f"{turn.node} has its turn in {work}" if turn.node else f"services are left alone during {work}"
-    begun = f", begun on {turn.by}" if turn.by else ""
-    return Problem(what + begun, turn.command, f"; {{}}{there} goes on with it if nobody is at it", grave=False)
-
-
 def _lease(board: Board) -> Iterator[Problem]:
     """A mute node, and one without a lease that it should have."""
     lease = board.lease
@@ -489,13 +475,3 @@ def _lease(board: Board) -> Iterator[Problem]:
         yield Problem(lease.text(), remedy, f"; {lease.advice()}", grave=lease.state == "muted")
     else:
         yield Problem(lease.text(), "configure property fencing-lease=no", "; {} does without leases", grave=False)
-
-
-def _other_kinds(board: Board) -> Iterator[Problem]:
-    """To what the cluster keeps for Pacemaker's nodes, and whether one of them leads."""
-    if board.kept:
-        what = f"the cluster keeps to feature set {board.kept}, so that nodes of an older release can come back"
-        yield Problem(what, "cluster migrate --finish", "; {} ends that", grave=False)
-    if board.foreign_dc:
-        remedy, advice = "configure property dc-preference=hashell", "; after {} the next DC is one of hashell's"
-        yield Problem(f"{board.dc} leads, a node of Pacemaker's", remedy, advice, grave=False)

@@ -12,6 +12,7 @@ if TYPE_CHECKING:
 
 #: So long a controller may take to answer, in seconds.
 ANSWER_SECONDS = 5.0
+AGAIN_SECONDS = 1.0
 
 
 def with_silent(board: Board, node: str | None, since: int = 0) -> Board:

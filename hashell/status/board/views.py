@@ -49,6 +49,7 @@ class NodeView:
     since: int = 0  #: when it began with that, epoch seconds, 0 = unknown
     standby: bool = False  #: also where its state is something more urgent
     fail_standby: bool = False  #: a failure has put it there (on-fail=standby)
+    maintenance: bool = False  #: also where its state is something more urgent
     ill: str = ""  #: the attributes by which its health keeps services off it
     cure: str = ""  #: the command that takes them back
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from enum import StrEnum
 
 from lxml import etree
@@ -45,6 +45,7 @@ class Event(StrEnum):
     DECIDED = "decided"
     STARTED = "started"
     PROMOTED = "promoted"
+    STOPPED = "stopped"
     FAILED = "failed"
     CONDEMNED = "fencing-asked"
     FENCED = "fenced"
@@ -95,7 +96,12 @@ class Loss:
         # What came back with its own node was down since that was lost.
         total, since, where = 0.0, 0.0, self.homes.get(resource) or next(up, "")
         for step in self.steps:
-            if step.event in (Event.LAST, Event.FORMED) and where in step.about.split(JOINT):
+            if (
+                step.event in (Event.LAST, Event.FORMED)
+                and where in step.about.split(JOINT)
+                or step.event is Event.STOPPED
+                and (step.about, step.who) == (resource, where)
+            ):
                 since, where = step.after, ""
             elif step.event in _UP and step.about == resource:
                 total, since, where = total + step.after - since, step.after, step.who
@@ -184,6 +190,8 @@ _OF_NODES = (
     (Event.STARTED, re.compile(r"Result of start operation for (?P<about>\S+) on \S+: OK")),
     (Event.PROMOTED, re.compile(r"result of (?P<about>\S+)_promote_0 on \S+: rc=0 ")),
     (Event.PROMOTED, re.compile(r"Result of promote operation for (?P<about>\S+) on \S+: OK")),
+    (Event.STOPPED, re.compile(r"result of (?P<about>\S+)_stop_0 on ")),
+    (Event.STOPPED, re.compile(r"Result of stop operation for (?P<about>\S+) on ")),
     (Event.FAILED, re.compile(r"result of (?P<about>\S+)_(?:start|promote)_0 on ")),
     (Event.FAILED, re.compile(r"Result of (?:start|promote) operation for (?P<about>\S+) on ")),
     (Event.CONDEMNED, re.compile(r"equesting fencing \(\w+\) (?:of|targeting) (?:node )?(?P<about>\S+)")),
@@ -259,16 +267,26 @@ def _whole(moments: list[tuple[float, LogLine]], ring: _Ring) -> float:
     return math.inf
 
 
-def _rest(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names) -> float:
+def _something_else(moments: list[tuple[float, LogLine]], rings: Sequence[_Ring]) -> float:
+    """When the cluster began something new, long after all were back."""
+    whole = max(_whole(moments, ring) for ring in rings) + _SETTLED
+    late = ((when, line) for when, line in moments if when > whole)
+    return next(
+        (when for when, line in late if _DECIDED.search(line.text) or "stop" in dict(_moved(line)).values()), math.inf
+    )
+
+
+def _rest(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names, before: Sequence[_Ring] = ()) -> float:
     """When the cluster had dealt with a loss: nothing was left to do, and that not for want of quorum or of fencing.
 
     Where nobody has the log of the DC, it is over when a node is back. For a voter nothing is to be done.
+    `before`: earlier losses of the same outage.
     """
-    if names.only_vote(ring.ids):
+    if names.only_vote(ring.ids) and not before:
         soon = (line for when, line in moments if ring.when <= when < ring.when + _TOLD)
         if not any((found := _QUORUM.search(line.text)) and found[1] == "lost" for line in soon):
             return ring.when + _TOLD
-    quorate, decided, sure = True, False, _sure(moments, ring, names)
+    quorate, decided, sure = True, False, max(_sure(moments, each, names) for each in (*before, ring))
     for when, line in moments:
         if when < ring.when:
             continue
@@ -335,7 +353,7 @@ def _rings(lines: list[LogLine]) -> list[_Ring]:
 def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
     moments = _of_members(lines, rings)
     gone = {name: ring.when for ring in rings for name in names.of_ids(ring.ids)}
-    rest = _rest(moments, rings[-1], names)
+    rest = min(_rest(moments, rings[-1], names, rings[:-1]), _something_else(moments, rings))
     begin = _doubt(moments, rings[0])[0]
     steps: list[Step] = []
     so_far: set[str] = set()
@@ -350,7 +368,7 @@ def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
         steps += _steps(told, begin, so_far, names)
     for node, lost in gone.items():
         steps += _came_back(lines, moments, (node, lost, rest), begin, steps, names)
-    steps = _without_earlier_starts(sorted(steps, key=lambda step: step.after), names)
+    steps = _of_takeover(sorted(steps, key=lambda step: step.after), names)
     back = {name for step in steps[:-1] if step.event is Event.BACK for name in step.about.split(JOINT)}
     heard_of = {line.node for line in lines} | set(gone).difference(back)  # who came back may have run something
     unheard = tuple(name for name in names.nodes.values() if name not in heard_of)
@@ -358,16 +376,25 @@ def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
     return Loss(tuple(gone), begin, tuple(steps), unheard, homes)
 
 
-def _without_earlier_starts(steps: list[Step], names: Names) -> list[Step]:
-    """What was being started when the node was lost, and was up before anything was decided, was not taken over."""
+def _of_takeover(steps: list[Step], names: Names) -> list[Step]:
+    """Without the starts and stops that only fell into the same time.
+
+    What was being started when the node was lost is up before anything is decided, and a copy that a node had before
+    has not come for a lost one. A stop matters only where the service had been taken over.
+    """
     decided = next((step.after for step in steps if step.event is Event.DECIDED), -math.inf) + _AGREED
     ordered = {name for step in steps if step.event is Event.ORDERED for name in step.about.split(JOINT)}
-
-    def is_earlier(step: Step) -> bool:
-        there = step.about in names.running.get(step.who, ()) and step.about not in ordered
-        return step.event is Event.STARTED and there and step.after < decided
-
-    return [step for step in steps if not is_earlier(step)]
+    kept: list[Step] = []
+    up: set[tuple[str, str]] = set()
+    for step in steps:
+        if step.event is Event.STARTED:
+            there = step.about in names.running.get(step.who, ()) and step.about not in ordered
+            if there and (step.after < decided or step.about in names.copied):
+                continue
+            up.add((step.about, step.who))
+        if step.event is not Event.STOPPED or (step.about, step.who) in up:
+            kept.append(step)
+    return kept
 
 
 def _came_back(

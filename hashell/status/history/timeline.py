@@ -24,6 +24,7 @@ _TEXTS = {
     Event.DECIDED: "decides as the DC",
     Event.STARTED: "{about} {be} up",
     Event.PROMOTED: "{about} {be} promoted",
+    Event.STOPPED: "{about} {be} stopped",
     Event.FAILED: "{about} does not start",
     Event.CONDEMNED: "asks to fence {about}",
     Event.FENCED: "{about} {be} fenced",

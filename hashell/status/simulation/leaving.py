@@ -12,9 +12,9 @@ from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.lightclass import dataclass
 from hashell.model.coverage.nodes import is_member
 from hashell.model.values import is_true
-from hashell.status.simulation.plans import decision_of
+from hashell.status.simulation.plans import decision_of, plan_of
 from hashell.status.simulation.record import as_if_down
-from hashell.status.simulation.survive import PROMOTED, Loss, Outcome, compare, places
+from hashell.status.simulation.survive import PROMOTED, Loss, Outcome, compare, place, places
 
 Element = etree._Element
 _SHOWN = 6  #: services that are named before the rest is counted
@@ -83,11 +83,19 @@ def _lost(before: Element, after: Element) -> list[str]:
     """
     present, outcome = decision_of(before).working_set, Outcome(Loss())
     compare(places(present), places(decision_of(after).working_set), outcome)
-    others = [
+    services = {
         name
         for top in present.resources
         for leaf in top.leaves()
-        if leaf.fence_device or not leaf.managed
+        if leaf.managed and not leaf.fence_device and place(leaf)
         for name in (top.id, leaf.display_id())
-    ]
-    return [unit for unit in outcome.down if unit.removesuffix(PROMOTED) not in others]
+    }
+    return [unit for unit in outcome.down if unit.removesuffix(PROMOTED) in services]
+
+
+def set_free(cib: Element, edit: Callable[[Cib], object]) -> tuple[list[str], list[str]]:
+    """What a maintenance holds back that `edit` ends: the nodes that are fenced then, and the services that stop."""
+    after = Cib(deepcopy(cib))
+    edit(after)
+    now, then = plan_of(cib), plan_of(after.root)
+    return [n for n in then.fencing if n not in now.fencing], [r for r in then.stopped if r not in now.stopped]

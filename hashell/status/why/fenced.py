@@ -25,6 +25,8 @@ _AROUND = 600.0
 _DECISIONS = 3
 #: By how many seconds a log may be later than the fencer's memory of the same thing.
 _LATER = 2.0
+#: Seconds after its return in which a node may still be fenced for its absence.
+_JOINING = 10.0
 
 
 def headline(event: FencingEvent) -> str:
@@ -36,21 +38,27 @@ def headline(event: FencingEvent) -> str:
 
 def story_of(event: FencingEvent, records: Records | None) -> list[str]:
     """In sentences. records: what is kept of that time; without them only the fencer's own memory is told."""
-    said = [_asked(event)]
+    return story_and_loss(event, records)[0]
+
+
+def story_and_loss(event: FencingEvent, records: Records | None) -> tuple[list[str], bool]:
+    """The same, and whether a loss may belong to it. A node that was stopped, or never came, is fenced without any."""
+    said, may_be_lost = [_asked(event)], True
     if records is None:
-        return said
+        return said, may_be_lost
     moment = event.when or float("inf")
     near = replace(records, start=event.when - _AROUND if event.when else 0.0, end=moment + _AROUND)
     decided = _decision(near, event.target, moment)
     lines, is_done = near.lines(), event.state == "success"
     if decided is not None:
-        cib, reason, gone, promoted = decided
+        cib, when, reason, gone, promoted = decided
         if event.by_cluster:  # else it is what the fencing itself led to
             said.append(f"before that, this had been seen: {reason}")
         before = (loss for loss in losses(lines, Names.of(cib)) if loss.when <= moment + _LATER)
         loss = next((loss for loss in before if event.target in loss.nodes), None)
-        if loss is not None and _was_back(loss, event.target, moment - _LATER):
-            loss = None  # an earlier one: a node that does not come when the cluster starts is fenced without any
+        if loss is not None and _was_back(loss, event.target, moment - _LATER, when):
+            loss = None  # an earlier one
+        may_be_lost = loss is not None
         up = loss.taken_over() if loss is not None else []
         away = {step.about: f"{step.about} on {step.who} after {loss.away(step.about):.1f} s" for step in up if loss}
         led = "was then to be promoted on {}" if is_done else "had to wait for it, to be promoted on {}"
@@ -59,13 +67,15 @@ def story_of(event: FencingEvent, records: Records | None) -> list[str]:
     seconds = fencing_seconds([line for line in lines if line.when <= moment + _LATER], event.target)
     if seconds is not None and is_done and not event.by_hand:
         said.append(f"from the request to its end it took {seconds:.1f} s")
-    return said
+    return said, may_be_lost
 
 
-def _was_back(loss: Loss, node: str, before: float) -> bool:
-    """Whether a loss had been dealt with by then: the node was known to be down, and had come again."""
-    own = [step.event for step in loss.steps if node in step.about.split(JOINT) and loss.when + step.after < before]
-    return Event.BACK in own and (Event.FENCED in own or Event.CONFIRMED in own)
+def _was_back(loss: Loss, node: str, before: float, decided: float) -> bool:
+    """Whether a loss had been dealt with by then: the node had come again, after it was known to be down, or long
+    before this fencing was `decided`."""
+    own = [step for step in loss.steps if node in step.about.split(JOINT) and loss.when + step.after < before]
+    was_down = any(step.event in (Event.FENCED, Event.CONFIRMED) for step in own)
+    return any(step.event is Event.BACK and (was_down or loss.when + step.after + _JOINING < decided) for step in own)
 
 
 def _asked(event: FencingEvent) -> str:
@@ -79,8 +89,8 @@ def _asked(event: FencingEvent) -> str:
 
 def _decision(
     records: Records, node: str, moment: float
-) -> tuple[_Element, str, dict[str, str], dict[str, str]] | None:
-    """The CIB on which it was decided, the reason, and where each service of the node was to go, "" for nowhere.
+) -> tuple[_Element, float, str, dict[str, str], dict[str, str]] | None:
+    """The CIB on which it was decided, when, the reason, and where each service of the node was to go, "" for nowhere.
 
     At last, where those were to be promoted that the node led.
     """
@@ -102,7 +112,7 @@ def _decision(
             }
             # A copy of a clone that goes nowhere has others that run on.
             gone = [change for change in gone if change.target or ":" not in change.id]
-            return cib, reason, {base_name(change.id): change.target for change in gone}, promoted
+            return cib, each.when, reason, {base_name(change.id): change.target for change in gone}, promoted
     return None
 
 

@@ -7,12 +7,11 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.nodekinds import remote_nodes
-from hashell.stack.pengine.unpack.status import NEVER_SEEN
 from hashell.status.board.build import connecting
 from hashell.status.nodehealth import health_of, takes_nothing
 from hashell.status.why.answer import Answer, Cause, Explanation
 from hashell.status.why.explain import Decided, explain_resource
-from hashell.status.why.fenced import headline, story_of
+from hashell.status.why.fenced import headline, story_and_loss
 from hashell.status.why.nodes import node_causes
 
 if TYPE_CHECKING:
@@ -94,8 +93,8 @@ def _services(case: Decided, node: Node) -> list[str]:
 def _fenced(event: FencingEvent, records: Records | None, *, remote: bool) -> Answer:
     """With the way to what it meant for the services, which is known of members only, and of such that were lost."""
     said = headline(event) + (f" ({event.reason})" if event.reason else "")
-    story = story_of(event, records)
-    if not remote and not any(sentence.endswith(NEVER_SEEN) for sentence in story):
+    story, may_be_lost = story_and_loss(event, records)
+    if may_be_lost and not remote:
         said += f"; `history failover {event.target}` tells which services were down, and for how long"
     causes = tuple(Cause(kind="fencing", text=text) for text in story)
     return Answer(question="fencing", text=said, causes=causes)

@@ -121,9 +121,7 @@ def test_a_voter_that_is_gone_is_a_problem() -> None:
 def test_nobody_is_told_to_bring_the_vote_that_has_a_stopped_node_fenced() -> None:
     board = Board(dc="node1", nodes=(NodeView("node2", "2", "UNCLEAN"),), voters=(("node3", False),))
     said = problems_of(board)[-1].text
-    assert (
-        "node2 would be fenced: `cluster start node2` first if that is only stopped, then `cluster start node3`" in said
-    )
+    assert "would be fenced: `cluster start --all` starts the others first" in said
 
 
 @pytest.mark.parametrize(("agent", "told"), [("stonith:fence_ipmilan", False), ("ocf:heartbeat:Dummy", True)])

@@ -281,6 +281,40 @@ def test_a_start_that_was_under_way_at_the_loss_is_no_takeover() -> None:
     assert [step.about for step in loss.taken_over()] == ["web-ip"]
 
 
+def _later(node: str, *said: tuple[str, str]) -> str:
+    return "".join(f"2026-12-23 17:{when} {node} crmd[5] NOTICE: {text}\n" for when, text in said)
+
+
+def test_what_stopped_for_want_of_quorum_was_down_until_somebody_confirmed_the_first_loss() -> None:
+    unfenced = "".join(f"{line}\n" for line in OURS.splitlines()[:14] if "power" not in line)
+    voter = _later(
+        "node3",
+        ("45:30,000", "A new membership (1.d1) was formed. Members left: 4"),
+        ("45:30,001", "Failed to receive the leave message. failed: 4"),
+        ("45:30,002", "quorum lost"),
+        ("45:30,100", "result of web-ip_stop_0 on node3: rc=0 status=0"),
+        ("45:37,000", "quorum gained"),
+        ("45:38,000", "S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS"),
+        ("45:53,000", "off of node2 by a human for stonith_admin.7@node3 succeeded"),
+        ("45:53,100", "result of web-ip_start_0 on node3: rc=0 status=0"),
+        ("45:53,200", "S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS"),
+    )
+    loss = only(lines(unfenced + voter))
+    assert loss.away("web-ip") == pytest.approx(23.481, abs=0.002) and loss.quorum_gone() is None
+
+
+def test_a_standby_long_after_the_return_is_no_part_of_the_loss() -> None:
+    standby = _later(
+        "node3",
+        ("45:31,398", "A new membership (1.d0) was formed. Members joined: 2"),
+        ("45:40,000", "transition 10 with 1 actions (/x)"),
+        ("46:30,000", "result of web-ip_stop_0 on node3: rc=0 status=0"),
+        ("46:45,000", "result of web-ip_start_0 on node3: rc=0 status=0"),
+    )
+    without_rest = "".join(f"{line}\n" for line in OURS.splitlines()[:14])
+    assert only(lines(without_rest + standby)).away("web-ip") == pytest.approx(0.481, abs=0.002)
+
+
 def test_several_nodes_are_spoken_of_as_several() -> None:
     both = [line for line in lines(OURS.replace(": 2\n", ": 2 3\n")) if line.node == "node1"]
     text = drawn(only(both), "text")

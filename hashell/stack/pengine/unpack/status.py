@@ -23,9 +23,6 @@ if TYPE_CHECKING:
 
     from hashell.stack.pengine.workingset import WorkingSet
 
-#: Why a node is fenced that has not come when the cluster started.
-NEVER_SEEN = "peer has not been seen by the cluster"
-
 
 def unpack_status(ws: WorkingSet, status: _Element) -> None:
     """The status section: tickets, nodes, history."""
@@ -148,7 +145,7 @@ def _online_with_fencing(ws: WorkingSet, node: Node, state: _Element, member: in
     if node.shutdown:
         return crmd > 0
     if member < 0:
-        fence_node(ws, node, NEVER_SEEN)
+        fence_node(ws, node, "peer has not been seen by the cluster")
         return False
     join, expected = state.get("join"), state.get("expected")
     if join == "banned":

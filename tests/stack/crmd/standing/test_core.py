@@ -231,7 +231,10 @@ def test_orders_that_wait_are_void_when_the_configuration_changes() -> None:
 @pytest.mark.parametrize("seconds", [0.1, 3.0], ids=["belated", "standing"])
 def test_nothing_is_started_on_top_of_a_clone_that_is_stopping(seconds: float) -> None:
     world = cluster(on=1)
-    clone = '<clone id="cs"><primitive id="c" class="ocf" provider="heartbeat" type="nginx"/></clone>'
+    watched = '<operations><op id="cm" name="monitor" interval="10s"/></operations>'
+    clone = (
+        f'<clone id="cs"><primitive id="c" class="ocf" provider="heartbeat" type="nginx">{watched}</primitive></clone>'
+    )
     world.configure("resources", SERVICES.replace("<group", f"{clone}<group"))
     ties = """<constraints><rsc_location id="l" rsc="g" node="n1" score="100"/>
     <rsc_location id="l2" rsc="g" node="n2" score="50"/><rsc_order id="o" first="cs" then="g"/>

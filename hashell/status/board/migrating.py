@@ -1,0 +1,35 @@
+"""What needs attention while a cluster is migrated or upgraded node by node, and after that."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from hashell.model.turns import Turn
+from hashell.status.board.problem import Problem
+from hashell.status.board.views import Board
+
+
+def begun(board: Board, turn: Turn) -> Problem:
+    """Whoever sees a node in standby, or services without care, may think that somebody has forgotten them.
+
+    Somebody has, if the machine is lost on which he began. In its own turn its node is away in any case.
+    """
+    work = "an upgrade" if turn.is_upgrade else "a migration"
+    there = f" on {turn.by}" if turn.is_upgrade and turn.by else ""  # only that machine knows what to install or run
+    lost = any(node.name == turn.by and node.state in ("offline", "UNCLEAN") for node in board.nodes)
+    if turn.node and turn.node != turn.by and lost:
+        what = f"{turn.node} is left in standby: {turn.by} was lost, which was at {work}"
+        return Problem(what, turn.command, f"; {{}}{there} goes on with it", "node", turn.node, turn.node)
+    what = f"{turn.node} has its turn in {work}" if turn.node else f"services are left alone during {work}"
+    begun = f", begun on {turn.by}" if turn.by else ""
+    return Problem(what + begun, turn.command, f"; {{}}{there} goes on with it if nobody is at it", grave=False)
+
+
+def other_kinds(board: Board) -> Iterator[Problem]:
+    """To what the cluster keeps for Pacemaker's nodes, and whether one of them leads."""
+    if board.kept:
+        what = f"the cluster keeps to feature set {board.kept}, so that nodes of an older release can come back"
+        yield Problem(what, "cluster migrate --finish", "; {} ends that", grave=False)
+    if board.foreign_dc:
+        remedy, advice = "configure property dc-preference=hashell", "; after {} the next DC is one of hashell's"
+        yield Problem(f"{board.dc} leads, a node of Pacemaker's", remedy, advice, grave=False)

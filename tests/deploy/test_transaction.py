@@ -26,12 +26,15 @@ from hashell.deploy.sbd import applying, fencing
 from hashell.deploy.snapshot import Snapshot
 from hashell.deploy.transaction import all_or_nothing, uninterrupted
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.xmltext import parse
 from hashell.settings import NodeSettings
 from hashell.shell.commands import moving, ringconf
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.newtext import new_text
 from hashell.stack.corosyncconf.text import CorosyncText
 from hashell.status.moving import Move
+from tests.stack.pengine.cibs import cib as made
+from tests.stack.pengine.cibs import primitive, ran, state
 
 KEYS = [signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGTERM, signal.SIGTSTP]
 TWO = {"node1": "192.0.2.11", "node2": "192.0.2.12"}
@@ -44,7 +47,7 @@ class Told(list[str]):
         self.extend(map(str, diagnostics))
 
 
-RUNNING = cast(Running, SimpleNamespace(is_idle=lambda: False))
+RUNNING = cast(Running, SimpleNamespace(is_idle=lambda: False, ask=lambda _: parse("<cib/>")))
 
 
 def session(told: Told) -> Session:
@@ -279,6 +282,15 @@ def test_a_node_that_is_not_removed_after_all_runs_again(tmp_path: Path, monkeyp
         _taken_out(monkeypatch, gone, left)
     assert left.settings.corosync_conf.read_text() == new_text("office", TWO) and gone.settings.corosync_conf.exists()
     assert gone.asked[-1].endswith("cluster stop && hashell cluster start")
+
+
+def test_a_node_that_has_left_a_service_running_is_not_removed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    gone, left = Disk(tmp_path, "node2"), Disk(tmp_path, "node1")
+    cib = made(primitive("web"), states=state(2, ran("web"), online=False)).replace('"n2"', '"node2"')
+    monkeypatch.setattr(RUNNING, "ask", lambda _: parse(cib))
+    with pytest.raises(HashellError, match="web may still run there"):
+        _taken_out(monkeypatch, gone, left)
+    assert gone.asked[-1].endswith("cluster stop && hashell cluster start") and gone.settings.corosync_conf.exists()
 
 
 def test_a_node_is_listed_on_all_others_also_when_it_joins_again(

@@ -116,9 +116,8 @@ def _without_quorum(board: Board) -> Problem:
         what = f"this half has no quorum{here}; {some(board.unseen)} may be serving: look there first"
     members = (node for node in board.nodes if node.kind == "member" and node.name not in board.unseen)
     if away := next((node for node in members if node.state == "offline"), None):
-        return Problem(
-            what, away.way_back(), "; {} brings a vote back, `help Quorum` tells how to go on without", state=NO_QUORUM
-        )
+        alone = "" if board.unseen else ", `help Quorum` tells how to go on without"
+        return Problem(what, away.way_back(), "; {} brings a vote back" + alone, state=NO_QUORUM)
     if board.unseen:
         start = f", and `cluster start {board.unseen[0]}` starts one that is off"
         return Problem(what, "corosync status", _RING + start, state=NO_QUORUM)

@@ -193,7 +193,7 @@ def test_without_quorum_that_is_the_first_problem_and_says_what_follows() -> Non
     cib.set("have-quorum", "0")
     first, second, *_ = problems_of(seen(cib))
     said = "this partition has no quorum: everything is to be stopped"
-    assert first.text == f"{said}; `cluster start node2` brings a vote back"
+    assert first.text == f"{said}; `cluster start node2` brings a vote back, `help Quorum` tells how to go on without"
     assert second.what == "db does not run, for want of quorum"
 
 

@@ -34,6 +34,8 @@ from hashell.stack.crmd.lrmstate import CONNECTION, CONTAINER, ExecutorState, Re
 from hashell.stack.effects import FetchMetadata, TellAlerts
 from hashell.stack.wire.pacemaker.envelope import Envelope, payload
 
+#: The origin of an answer that is not recorded.
+DIRECT = "controld_ack_event_directly"
 _CONNECTION_TRAITS = AgentTraits(reload="reload-agent", fixed=("port", "server"))
 _WORKING_STATES = frozenset({State.NDC, State.PE, State.TE})
 
@@ -320,7 +322,7 @@ class NodeExecutor:
 
     def ack(self, op: Operation, asker: Asker) -> None:
         """Tell the asker directly (section 3.7)."""
-        origin = "controld_ack_event_directly"
+        origin = DIRECT
         resource = etree.Element("lrm_resource", id=op.resource)
         key_id = "" if op.action == "notify" else f"{op.resource}_last_0"
         resource.extend(record(op, self.ctx.name, origin, AgentTraits(), with_id=key_id))

@@ -15,6 +15,7 @@ from hashell.stack.crmd.aborts import Finding, Reason, Removed, Result
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.graph import Action, Completion
+from hashell.stack.crmd.lrm import DIRECT
 from hashell.stack.crmd.transitioner import Transitioner
 from hashell.stack.wire.pacemaker.envelope import payload
 
@@ -140,8 +141,11 @@ class Results:
         node = self.ctx.identity("", node_id)
         if rc == key.target_rc or element.get("crm-debug-origin") == "build_active_RAs" or node is None:
             return
-        if integer(element.get("op-status"), 0) in (ExecStatus.CANCELLED, ExecStatus.INVALID):
-            return  # a node that would not try it has not failed
+        status = integer(element.get("op-status"), 0)
+        # A node that would not try it has not failed. What its executor has called invalid is recorded, and counts.
+        refused = status == ExecStatus.INVALID and element.get("crm-debug-origin") == DIRECT
+        if refused or status == ExecStatus.CANCELLED:
+            return
         task, interval = element.get("operation", ""), element.get("interval", "0")
         if interval == "0" and task not in ("promote", "demote", "start", "stop") and not outside:
             return

@@ -7,8 +7,10 @@ import time
 from collections.abc import Sequence
 from functools import partial
 
+from lxml import etree
+
 from hashell.client.diagnostics import failed
-from hashell.client.histories import check_nothing_left
+from hashell.client.histories import places_of
 from hashell.client.hosts import Host, last_line, own_of
 from hashell.client.undo.record import FORGET
 from hashell.deploy.events import Tell, note, warn
@@ -23,6 +25,7 @@ from hashell.deploy.sbd import applying
 from hashell.deploy.sbd import machine as sbdmachine
 from hashell.deploy.snapshot import BUNDLE_PATH, set_state_aside
 from hashell.model.diagnostics import HashellError
+from hashell.model.xmltext import parse
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.text import CorosyncText
 
@@ -146,11 +149,11 @@ def plan(running: Running, gone: Sequence[Host], left: Sequence[Host], absent: S
     there = [host for host in gone if host not in absent]
     endings = [Step(f"delete the files of the cluster on {h.name}", partial(_delete_files, h)) for h in there]
     steps = [_stop(host) for host in there]
-    steps += [Step("", partial(_check_empty, running, host.name)) for host in gone if left]
     voters = CorosyncText(own_of(left).conf()).voters() if left else []
     # The machine that tells the others has to know the resources, which those that only vote do not.
     manager = own_of([host for host in left if host.name not in voters] or left) if left else None
     if manager is not None:
+        steps += [Step("", partial(_check_empty, manager, host.name)) for host in gone]
         text = CorosyncEditor(manager.conf())
         for host in gone:
             if host.name in text.names():
@@ -188,13 +191,18 @@ def _stop(host: Host) -> Step:
     return Step(f"stop the cluster on {host.name}", do, partial(_start_again, host) if ran else None)
 
 
-def _check_empty(running: Running, name: str, _tell: Tell) -> None:
+def _check_empty(manager: Host, name: str, _tell: Tell) -> None:
     """Raise HashellError when a node has left services running, as one in maintenance does."""
-    try:
-        cib = running.ask(lambda cluster: cluster.cib())
-    except HashellError:
-        return  # this machine is stopped or only votes; whoever is to forget the node looks, too
-    check_nothing_left(cib, name)
+    result = elsewhere(manager, "cibstatus show")
+    if result.returncode or not result.stdout:
+        return  # no cluster runs there that could start them a second time
+    cib = etree.Element("cib")
+    cib.append(parse(result.stdout))
+    if left := [place.agent.id for place in places_of(cib, "", name) if place.left]:
+        raise failed(
+            f"{' '.join(left)} would go on running on {name}, and be started elsewhere too",
+            f"end their maintenance while {name} runs: `status` tells how. If it is off: node clearstate {name}",
+        )
 
 
 def _start_again(host: Host) -> None:

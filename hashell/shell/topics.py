@@ -95,7 +95,7 @@ TOPICS = (
           "If the others are gone for days, and what is left has to serve:\n\n"
           "- Switch the others off, and see to it that they stay off. If one of them ran services, too, it would "
           "destroy their data.\n"
-          "- `node clearstate NODE` for each that `status` calls UNCLEAN.\n"
+          "- When `status` names a DC: `node clearstate NODE` for each of them that it calls UNCLEAN.\n"
           "- `configure property no-quorum-policy=ignore` lets the services start.\n"
           "- When a majority is back: `configure property no-quorum-policy=stop`, at once. Until then, a node that is "
           "cut off goes on serving, and fences the others."),

@@ -26,7 +26,6 @@ from hashell.deploy.sbd import applying, fencing
 from hashell.deploy.snapshot import Snapshot
 from hashell.deploy.transaction import all_or_nothing, uninterrupted
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.xmltext import parse
 from hashell.settings import NodeSettings
 from hashell.shell.commands import moving, ringconf
 from hashell.shell.session import Session
@@ -47,7 +46,7 @@ class Told(list[str]):
         self.extend(map(str, diagnostics))
 
 
-RUNNING = cast(Running, SimpleNamespace(is_idle=lambda: False, ask=lambda _: parse("<cib/>")))
+RUNNING = cast(Running, SimpleNamespace(is_idle=lambda: False))
 
 
 def session(told: Told) -> Session:
@@ -287,9 +286,14 @@ def test_a_node_that_is_not_removed_after_all_runs_again(tmp_path: Path, monkeyp
 def test_a_node_that_has_left_a_service_running_is_not_removed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     gone, left = Disk(tmp_path, "node2"), Disk(tmp_path, "node1")
     cib = made(primitive("web"), states=state(2, ran("web"), online=False)).replace('"n2"', '"node2"')
-    monkeypatch.setattr(RUNNING, "ask", lambda _: parse(cib))
-    with pytest.raises(HashellError, match="web may still run there"):
-        _taken_out(monkeypatch, gone, left)
+    status = subprocess.CompletedProcess([], 0, cib[cib.index("<status") : cib.index("</cib>")].encode())
+    monkeypatch.setattr(
+        removing,
+        "elsewhere",
+        lambda host, words: status if "cibstatus" in words else host.run(f"hashell cluster {words}"),
+    )
+    with pytest.raises(HashellError, match="web would go on running on node2"):
+        carry_out(removing.plan(RUNNING, [gone], [left]), Told())
     assert gone.asked[-1].endswith("cluster stop && hashell cluster start") and gone.settings.corosync_conf.exists()
 
 

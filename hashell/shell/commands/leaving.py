@@ -83,13 +83,18 @@ def agree_to_end_maintenance(session: Session, edit: Callable[[Cib], object]) ->
     quorate = cib.get("have-quorum") != "0"
     if quorate and all(is_member(state) and state.get("crmd") != "0" for state in cib.iterfind("status/node_state")):
         return
-    fenced, stopped = set_free(cib, edit)
-    if stopped and not quorate:
+    freed = set_free(cib, edit)
+    if freed.stopped and not quorate:
         session.confirm("There is no quorum: services would stop when their maintenance ends. Do it all the same")
-    elif fenced:
+    elif fenced := freed.fenced:
         session.confirm(
             f"{' '.join(fenced)} would be fenced, as services were left running there; `cluster start {fenced[0]}` "
             "first spares that. Do it all the same"
+        )
+    elif freed.doubled:
+        session.confirm(
+            f"{' '.join(freed.doubled)} would be started, and may still run on a node that is away and is not fenced. "
+            "Do it all the same"
         )
 
 

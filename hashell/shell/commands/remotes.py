@@ -90,6 +90,16 @@ def _services(session: Session, name: str) -> list[str]:
     return [one.id for one in session.board().resources if one.kind == "primitive" and name in (*one.nodes, *one.left)]
 
 
+def _check_managed(session: Session, name: str) -> None:
+    """Raise HashellError when something would go on running on a node that nobody knows of any more."""
+    here = (one for one in session.board().resources if one.kind == "primitive" and name in one.nodes)
+    if kept := [one.id for one in here if not one.managed]:
+        raise failed(
+            f"{' '.join(kept)} would go on running on {name}, and be started elsewhere too",
+            "end their maintenance first: `status` tells how",
+        )
+
+
 def remove(session: Session, words: list[str]) -> ExitCode:
     alone, _, names = _parse(words, _REMOVE, {})
     if len(names) not in (1, 2):
@@ -102,6 +112,7 @@ def remove(session: Session, words: list[str]) -> ExitCode:
     host = other_host(names[1]) if len(names) == 2 else removing.host_of(node)
     found = removing.reach(node, host, force=force)
     services = _services(session, node.name)
+    _check_managed(session, node.name)
     if found is None:
         removing.check_absent(running, node, services)
     plan = removing.plan(running, node, host, found, services)

@@ -42,6 +42,7 @@ from hashell.stack.crmd.fencing import RECORD_TIMER
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.hosting.connection import TIMER as REMOTE_TIMER
 from hashell.stack.crmd.hosting.connection import Connection
+from hashell.stack.crmd.inheritance import INHERITANCE_TIMER
 from hashell.stack.crmd.join import AGAIN_TIMER, ANNOUNCE_TIMER, HISTORY_REPLACED
 from hashell.stack.crmd.latecomers import TIMER as LATECOMERS_TIMER
 from hashell.stack.crmd.members import Member
@@ -61,6 +62,15 @@ from hashell.stack.wire.pacemaker.envelope import is_envelope
 _TIMED_OUT = -110
 #: Seconds from which on a pause of this process is no everyday matter.
 _LONG_PAUSE = 0.5
+#: Timers whose end is an input of the state machine.
+_TIMEOUTS = {
+    "dc-deadtime": "DC_TIMEOUT",
+    "integration": "INTEGRATED",
+    "finalization": "ELECTION",
+    "shutdown-escalation": "STOP",
+    "recheck": "PE_CALC",
+    "transition-delay": "PE_CALC",
+}
 
 
 class Controller(StateMachine):
@@ -341,51 +351,38 @@ class Controller(StateMachine):
             self.te.action_timeout(int(name.removeprefix(ACTION_TIMER)))
         elif name.startswith(REMOTE_TIMER):
             self.hosting.timer(name)
-        elif name == ELECTION_TIMER:
-            self.members.elected(self.election.timeout())
-        elif name == HOLD_TIMER:
-            self.router.still_held()
-        elif name == ANNOUNCE_TIMER:
-            if self.ctx.state is State.PEN:
-                self.joiner.announce()
-        elif name == CIB_TIMER:
-            if overdue := self.ctx.overdue():
-                more = f", nor were {len(overdue) - 1} more" if len(overdue) > 1 else ""
-                self.ctx.log("warning", f"CIB request {overdue[0][0]} was not answered in time{more}")
-            for call_id, callback in overdue:
-                self._answered(callback, call_id, _TIMED_OUT, None)
-            self.scheduling.own_changes_done()
-        elif name == AGAIN_TIMER:
-            self.join.again()
-        elif name == RECORD_TIMER:
-            self.fencing.write_again()
-        elif name == RETRY_TIMER:
-            self.scheduling.retry()
-        elif name == CLEARANCE_TIMER:
-            self.clearance.no_doubt()
-        elif name == WISH_TIMER:
-            self._look_for_wish()
-        elif name == BELATED_TIMER:
-            self.belated.due()
-        elif name == QUIET_TIMER:
-            self.preparation.quiet()
-        elif name == QUORUM_TIMER:
-            self.te.restart("Quorum gained")
-        elif name == NEWCOMERS_TIMER:
-            self.te.look_for_newcomers()
-        elif name == LATECOMERS_TIMER:
-            self.te.look_for_latecomers()
+        elif name in _TIMEOUTS:
+            self.ctx.raise_input(_TIMEOUTS[name], name)
         else:
-            event = {
-                "dc-deadtime": "DC_TIMEOUT",
-                "integration": "INTEGRATED",
-                "finalization": "ELECTION",
-                "shutdown-escalation": "STOP",
-                "recheck": "PE_CALC",
-                "transition-delay": "PE_CALC",
-            }[name]
-            self.ctx.raise_input(event, name)
+            self._timers()[name]()
         return self._finish()
+
+    def _timers(self) -> dict[str, Callable[[], object]]:
+        return {
+            ELECTION_TIMER: lambda: self.members.elected(self.election.timeout()),
+            HOLD_TIMER: self.router.still_held,
+            ANNOUNCE_TIMER: lambda: self.joiner.announce() if self.ctx.state is State.PEN else None,
+            CIB_TIMER: self._give_up_requests,
+            AGAIN_TIMER: self.join.again,
+            RECORD_TIMER: self.fencing.write_again,
+            RETRY_TIMER: self.scheduling.retry,
+            CLEARANCE_TIMER: self.clearance.no_doubt,
+            WISH_TIMER: self._look_for_wish,
+            INHERITANCE_TIMER: lambda: self._request_shutdown(None) if self.router.inheritance.look() else None,
+            BELATED_TIMER: self.belated.due,
+            QUIET_TIMER: self.preparation.quiet,
+            QUORUM_TIMER: lambda: self.te.restart("Quorum gained"),
+            NEWCOMERS_TIMER: self.te.look_for_newcomers,
+            LATECOMERS_TIMER: self.te.look_for_latecomers,
+        }
+
+    def _give_up_requests(self) -> None:
+        if overdue := self.ctx.overdue():
+            more = f", nor were {len(overdue) - 1} more" if len(overdue) > 1 else ""
+            self.ctx.log("warning", f"CIB request {overdue[0][0]} was not answered in time{more}")
+        for call_id, callback in overdue:
+            self._answered(callback, call_id, _TIMED_OUT, None)
+        self.scheduling.own_changes_done()
 
     def _expected_down(self, node_id: str) -> bool:
         peer = self.ctx.peers.by_id(node_id)

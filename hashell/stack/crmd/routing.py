@@ -18,6 +18,7 @@ from hashell.stack.crmd.fencing import Fencing
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.graph import Completion
 from hashell.stack.crmd.hosting.core import MAINTENANCE, Hosting
+from hashell.stack.crmd.inheritance import Inheritance
 from hashell.stack.crmd.peers import MAKE, OURS, hear
 from hashell.stack.crmd.remotenodes import LOST, MEMBER
 from hashell.stack.crmd.remotenodes import TASK as REMOTE_STATE
@@ -65,6 +66,7 @@ class Router:
         self.te = results.te
         self.standing = standing
         self.clearance = clearance
+        self.inheritance = Inheritance(context, clearance.lrm.state)
         self._vote = vote
         self._postponed: list[etree._Element] = []
         self.handlers: dict[str, Callable[[etree._Element], None]] = {
@@ -244,7 +246,7 @@ class Router:
             return
         if self.ctx.is_dc:  # we have given the order ourselves, and go when our transition is over
             self.te.graph.abort(0, Completion.SHUTDOWN, "local shutdown")
-        else:
+        elif not self.inheritance.holds_back():
             self.ctx.raise_input("STOP")
 
     def hold(self) -> None:

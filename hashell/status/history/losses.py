@@ -92,7 +92,7 @@ class Loss:
 
     def away(self, resource: str) -> float:
         """For how many seconds in all nobody ran a resource that was started elsewhere, perhaps more than once."""
-        up = (step.who for step in self.steps if step.event in _UP and step.about == resource)
+        up = (step.who for step in self.steps if step.event in (*_UP, Event.STOPPED) and step.about == resource)
         # What came back with its own node was down since that was lost.
         total, since, where = 0.0, 0.0, self.homes.get(resource) or next(up, "")
         for step in self.steps:
@@ -380,21 +380,18 @@ def _of_takeover(steps: list[Step], names: Names) -> list[Step]:
     """Without the starts and stops that only fell into the same time.
 
     What was being started when the node was lost is up before anything is decided, and a copy that a node had before
-    has not come for a lost one. A stop matters only where the service had been taken over.
+    has not come for a lost one. A stop matters only where the service was started, too.
     """
     decided = next((step.after for step in steps if step.event is Event.DECIDED), -math.inf) + _AGREED
     ordered = {name for step in steps if step.event is Event.ORDERED for name in step.about.split(JOINT)}
-    kept: list[Step] = []
-    up: set[tuple[str, str]] = set()
-    for step in steps:
-        if step.event is Event.STARTED:
-            there = step.about in names.running.get(step.who, ()) and step.about not in ordered
-            if there and (step.after < decided or step.about in names.copied):
-                continue
-            up.add((step.about, step.who))
-        if step.event is not Event.STOPPED or (step.about, step.who) in up:
-            kept.append(step)
-    return kept
+
+    def is_other(step: Step) -> bool:
+        there = step.about in names.running.get(step.who, ()) and step.about not in ordered
+        return step.event is Event.STARTED and there and (step.after < decided or step.about in names.copied)
+
+    steps = [step for step in steps if not is_other(step)]
+    up = {step.about for step in steps if step.event is Event.STARTED} - names.copied
+    return [step for step in steps if step.event is not Event.STOPPED or step.about in up]
 
 
 def _came_back(

@@ -7,6 +7,7 @@ from copy import deepcopy
 
 from lxml import etree
 
+from hashell.client.histories import places_of
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.lightclass import dataclass
@@ -93,9 +94,27 @@ def _lost(before: Element, after: Element) -> list[str]:
     return [unit for unit in outcome.down if unit.removesuffix(PROMOTED) in services]
 
 
-def set_free(cib: Element, edit: Callable[[Cib], object]) -> tuple[list[str], list[str]]:
-    """What a maintenance holds back that `edit` ends: the nodes that are fenced then, and the services that stop."""
+@dataclass(frozen=True)
+class Freed:
+    """What a maintenance has held back."""
+
+    fenced: Sequence[str]  #: nodes
+    stopped: Sequence[str]
+    doubled: Sequence[str]  #: services that start, though a node that is away and not fenced may still run them
+
+
+def set_free(cib: Element, edit: Callable[[Cib], object]) -> Freed:
+    """`edit` ends a maintenance; `cib` itself stays as it is."""
     after = Cib(deepcopy(cib))
     edit(after)
     now, then = plan_of(cib), plan_of(after.root)
-    return [n for n in then.fencing if n not in now.fencing], [r for r in then.stopped if r not in now.stopped]
+    left = {each.agent.id for each in places_of(cib, "", "") if each.left and each.node not in then.fencing}
+    return Freed(
+        [node for node in then.fencing if node not in now.fencing],
+        [name for name in then.stopped if name not in now.stopped],
+        [
+            each.id
+            for each in then.possible
+            if each.kind in ("Start", "Move") and each.id in left and each not in now.changes
+        ],
+    )

@@ -122,7 +122,7 @@ def _services(gone: dict[str, str], away: dict[str, str], is_done: bool) -> Iter
     is_done: whether the node was fenced. Whether a start went well after that, only the logs tell.
     """
     if away:
-        yield f"its services were up again: {listed(list(away.values()))}"
+        yield f"services were up again: {listed(list(away.values()))}"
     for target in dict.fromkeys(gone.values()):
         names = [name for name, place in gone.items() if place == target and name not in away]
         if names and target:

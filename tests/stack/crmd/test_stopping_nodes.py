@@ -3,7 +3,10 @@ fenced."""
 
 from __future__ import annotations
 
+import pytest
+
 from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.transitioner import Transitioner
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 from tests.stack.crmd.test_unmet_nodes import FENCE, fenced
@@ -83,3 +86,22 @@ def test_a_node_stops_what_its_controller_left_behind_however_soon_it_has_to_go(
         assert all(len(world.holders(name)) < 2 for name in NAMES)
     assert host.exit_code == 0 and not world.machines[1].active
     assert fenced(world) == [] and all(world.holders(name) for name in NAMES)
+
+
+@pytest.mark.parametrize("runs", [True, False])
+def test_a_controller_for_a_stop_stays_until_a_hasty_dc_knows_what_runs(
+    monkeypatch: pytest.MonkeyPatch, runs: bool
+) -> None:
+    """The original's DC does not wait for the probes."""
+    world = world_of()
+    monkeypatch.setattr(Transitioner, "_is_probed", lambda *_: False)
+    world.crash(1, machine=False)
+    if not runs:
+        world.machines[1].active.clear()
+    world.start(1)
+    host = world.hosts[1]
+    host.do(lambda core: core.shutdown(world.now, inherited=True))
+    world.run_until(lambda: not host.alive, 60)
+    assert host.exit_code == 0 and not world.machines[1].active
+    world.run(20)
+    assert all(len(world.holders(name)) == 1 for name in NAMES) and "n1" not in fenced(world)

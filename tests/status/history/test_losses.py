@@ -299,7 +299,10 @@ def test_what_stopped_for_want_of_quorum_was_down_until_somebody_confirmed_the_f
         ("45:53,100", "result of web-ip_start_0 on node3: rc=0 status=0"),
         ("45:53,200", "S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS"),
     )
-    loss = only(lines(unfenced + voter))
+    other = _later("node3", ("45:31,000", "result of db_stop_0 on node3: rc=0 status=0"))
+    other += _later("node3", ("45:53,150", "result of db_start_0 on node3: rc=0 status=0"))
+    loss = only(lines(unfenced + voter + other))
+    assert loss.away("db") == pytest.approx(22.15, abs=0.002), "it had not run on the lost node"
     assert loss.away("web-ip") == pytest.approx(23.481, abs=0.002) and loss.quorum_gone() is None
 
 

@@ -5,9 +5,11 @@ from __future__ import annotations
 import pytest
 
 from hashell.grammar.edit.placement import ban
+from hashell.grammar.edit.values import set_option
 from hashell.model.xmltext import parse
-from hashell.status.simulation.leaving import Leaving, changed, in_standby, stopping
-from tests.stack.pengine.cibs import cib, clone, primitive, ran, state
+from hashell.status.simulation.leaving import Leaving, changed, in_standby, set_free, stopping
+from tests.stack.pengine.cibs import cib, clone, options, primitive, ran, state
+from tests.stack.pengine.cibs import cib as made
 
 AWAY = '<rsc_location id="a" rsc="db" node="n2" score="-INFINITY"/>'
 DEVICE = '<primitive id="fence" class="stonith" type="fence_dummy"/>'
@@ -66,3 +68,15 @@ def test_what_is_in_maintenance_runs_on(quorum_lost: bool) -> None:
 
 def test_many_are_counted() -> None:
     assert Leaving(["n1"], list("abcdefgh")).words() == "no other node is left for a, b, c, d, e, f and 2 more"
+
+
+@pytest.mark.parametrize("fencing", [True, False])
+def test_the_end_of_a_maintenance_tells_what_becomes_of_a_service_on_a_stopped_node(fencing: bool) -> None:
+    device = '<primitive id="f" class="stonith" type="fence_x"/>'
+    config = options(stonith_enabled=str(fencing).lower(), maintenance_mode="true")
+    root = parse(
+        made(primitive("web") + device, nodes=3, states=state(1, ran("web")) + state(2) + state(3), config=config)
+    )
+    root.find("status/node_state").attrib.update({"in_ccm": "0", "crmd": "0", "join": "down", "expected": "down"})
+    freed = set_free(root, lambda cib: set_option(cib, "maintenance-mode", "false"))
+    assert (freed.fenced, freed.doubled) == ((["n1"], []) if fencing else ([], ["web"]))

@@ -124,7 +124,7 @@ def test_a_later_loss_of_the_same_node_lends_no_figures(records: Records) -> Non
     log.write_text(loss(45, "26,000", "35,000") + loss(48, "17,000", "18,000"))
     os.utime(log, (WHEN + 300, WHEN + 300))
     told = story_of(FENCED, stored_records(log.parent.parent))
-    assert "its services were up again: web on n2 after 20.0 s" in told
+    assert "services were up again: web on n2 after 20.0 s" in told
     assert "from the request to its end it took 10.0 s" in told
 
 

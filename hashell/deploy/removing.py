@@ -5,6 +5,7 @@ from __future__ import annotations
 import shlex
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 
 from lxml import etree
@@ -148,12 +149,12 @@ def plan(running: Running, gone: Sequence[Host], left: Sequence[Host], absent: S
     """
     there = [host for host in gone if host not in absent]
     endings = [Step(f"delete the files of the cluster on {h.name}", partial(_delete_files, h)) for h in there]
-    steps = [_stop(host) for host in there]
+    steps = [Step("", partial(_check_empty, left, host.name)) for host in gone]
+    steps += [_stop(host) for host in there]
     voters = CorosyncText(own_of(left).conf()).voters() if left else []
     # The machine that tells the others has to know the resources, which those that only vote do not.
     manager = own_of([host for host in left if host.name not in voters] or left) if left else None
     if manager is not None:
-        steps += [Step("", partial(_check_empty, manager, host.name)) for host in gone]
         text = CorosyncEditor(manager.conf())
         for host in gone:
             if host.name in text.names():
@@ -191,17 +192,29 @@ def _stop(host: Host) -> Step:
     return Step(f"stop the cluster on {host.name}", do, partial(_start_again, host) if ran else None)
 
 
-def _check_empty(manager: Host, name: str, _tell: Tell) -> None:
-    """Raise HashellError when a node has left services running, as one in maintenance does."""
-    result = elsewhere(manager, "cibstatus show")
-    if result.returncode or not result.stdout:
-        return  # no cluster runs there that could start them a second time
+def _check_empty(left: Sequence[Host], name: str, _tell: Tell) -> None:
+    """Raise HashellError when a node has left services running, or its stop would, as in maintenance.
+
+    Where no cluster runs on the others, nothing could start them a second time.
+    """
+    for host in left:
+        with suppress(HashellError):
+            shown, status = (elsewhere(host, words) for words in ("status --output-as=xml", "cibstatus show"))
+            if not shown.returncode and shown.stdout.strip() and status.stdout.strip():
+                break
+    else:
+        return
     cib = etree.Element("cib")
-    cib.append(parse(result.stdout))
-    if left := [place.agent.id for place in places_of(cib, "", name) if place.left]:
+    cib.append(parse(status.stdout))
+    kept = [place.agent.id for place in places_of(cib, "", name) if place.left]
+    for resource in parse(shown.stdout).iterfind("resources//resource[@managed='false']"):
+        is_device = resource.get("resource_agent", "").startswith("stonith:")
+        if not is_device and any(node.get("name") == name for node in resource.iterchildren("node")):
+            kept.append(resource.get("id", ""))
+    if kept:
         raise failed(
-            f"{' '.join(left)} would go on running on {name}, and be started elsewhere too",
-            f"end their maintenance while {name} runs: `status` tells how. If it is off: node clearstate {name}",
+            f"{' '.join(dict.fromkeys(kept))} would go on running on {name}, and be started elsewhere too",
+            f"have the cluster manage them while {name} runs: `status` tells how. If it is off: node clearstate {name}",
         )
 
 

@@ -283,18 +283,28 @@ def test_a_node_that_is_not_removed_after_all_runs_again(tmp_path: Path, monkeyp
     assert gone.asked[-1].endswith("cluster stop && hashell cluster start")
 
 
-def test_a_node_that_has_left_a_service_running_is_not_removed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    gone, left = Disk(tmp_path, "node2"), Disk(tmp_path, "node1")
-    cib = made(primitive("web"), states=state(2, ran("web"), online=False)).replace('"n2"', '"node2"')
-    status = subprocess.CompletedProcess([], 0, cib[cib.index("<status") : cib.index("</cib>")].encode())
-    monkeypatch.setattr(
-        removing,
-        "elsewhere",
-        lambda host, words: status if "cibstatus" in words else host.run(f"hashell cluster {words}"),
-    )
+@pytest.mark.parametrize("online", [True, False])
+def test_a_node_that_would_leave_a_service_running_is_not_even_stopped(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, online: bool
+) -> None:
+    """The first of the others is stopped, and knows nothing."""
+    gone, stopped, left = (Disk(tmp_path, name) for name in ("node2", "node1", "node3"))
+    cib = made(primitive("web"), states=state(2, ran("web"), online=online)).replace('"n2"', '"node2"')
+    unmanaged = '<resource id="web" managed="false"><node name="node2"/></resource>' * online
+    answers = {
+        "cibstatus show": cib[cib.index("<status") : cib.index("</cib>")],
+        "status --output-as=xml": f"<result><resources>{unmanaged}</resources></result>",
+    }
+
+    def elsewhere(host: Disk, words: str) -> subprocess.CompletedProcess[bytes]:
+        if words in answers:
+            return subprocess.CompletedProcess([], 0, (answers[words] if host is left else "\n").encode())
+        return host.run(f"hashell cluster {words}")
+
+    monkeypatch.setattr(removing, "elsewhere", elsewhere)
     with pytest.raises(HashellError, match="web would go on running on node2"):
-        carry_out(removing.plan(RUNNING, [gone], [left]), Told())
-    assert gone.asked[-1].endswith("cluster stop && hashell cluster start") and gone.settings.corosync_conf.exists()
+        carry_out(removing.plan(RUNNING, [gone], [stopped, left]), Told())
+    assert not any("cluster stop" in asked for asked in gone.asked)
 
 
 def test_a_node_is_listed_on_all_others_also_when_it_joins_again(

@@ -261,7 +261,7 @@ def _agree_to_end_of_maintenance(session: Session) -> None:
     """One line on a terminal is committed unasked, as a script is. This one has the question of `maintenance off`."""
     from hashell.shell.commands.leaving import agree_to_end_maintenance
 
-    if not in_maintenance(session.workspace.config) and session.board().maintenance:
+    if not in_maintenance(session.workspace.config) and in_maintenance(session.cib()):
         agree_to_end_maintenance(session, lambda cib: set_option(cib, "maintenance-mode", "false"))
 
 
@@ -314,7 +314,7 @@ def leave(session: Session) -> bool:
         with suppress(HashellError):  # the commit meets the same, and says it
             disturbing = disturbs(session)
     try:
-        if disturbing and session.terminal:
+        if session.terminal and not (session.interactive or session.is_file):
             _agree_to_end_of_maintenance(session)
         session.workspace.commit(last=True)
         if disturbing:

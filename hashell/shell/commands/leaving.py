@@ -33,10 +33,25 @@ def agree_to_stop(session: Session, names: Sequence[str]) -> bool:
         return _agree_on_a_voter(session, source, names)
     try:
         found = _lost_without(session, names)
+        doubled = _left_unfenced(session, names) if found is not None else []
     except HashellError:
         return False
+    if doubled:
+        session.confirm(
+            f"{' '.join(doubled)} would go on running in maintenance, and without fencing be started elsewhere too. "
+            "Do it all the same"
+        )
     _agree(session, found)
     return True
+
+
+def _left_unfenced(session: Session, names: Sequence[str]) -> list[str]:
+    """Where nothing is fenced, the maintenance of a node keeps its services from others only while it is there."""
+    board = session.board()
+    resting = {node.name for node in board.nodes if node.name in names and node.maintenance}
+    if board.stonith_enabled or board.maintenance:
+        return []
+    return [view.id for view in board.resources if view.kind == "primitive" and resting.intersection(view.nodes)]
 
 
 def _agree_on_a_voter(session: Session, source: LiveSource, names: Sequence[str]) -> bool:
@@ -87,8 +102,9 @@ def agree_to_end_maintenance(session: Session, edit: Callable[[Cib], object]) ->
     if freed.stopped and not quorate:
         session.confirm("There is no quorum: services would stop when their maintenance ends. Do it all the same")
     elif fenced := freed.fenced:
+        level = "cluster" if session.cib().remote_node(fenced[0]) is None else "resource"
         session.confirm(
-            f"{' '.join(fenced)} would be fenced, as services were left running there; `cluster start {fenced[0]}` "
+            f"{' '.join(fenced)} would be fenced, as services were left running there; `{level} start {fenced[0]}` "
             "first spares that. Do it all the same"
         )
     elif freed.doubled:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from hashell.client.diagnostics import failed
+from hashell.client.histories import check_nothing_left
 from hashell.client.hosts import Host, all_hosts, other_host
 from hashell.client.voter import resource_hosts
 from hashell.deploy.plan import carry_out
@@ -96,8 +97,9 @@ def _check_managed(session: Session, name: str) -> None:
     if kept := [one.id for one in here if not one.managed]:
         raise failed(
             f"{' '.join(kept)} would go on running on {name}, and be started elsewhere too",
-            "end their maintenance first: `status` tells how",
+            "have the cluster manage them first: `status` tells how",
         )
+    check_nothing_left(session.cib().root, name)
 
 
 def remove(session: Session, words: list[str]) -> ExitCode:

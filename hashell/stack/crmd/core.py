@@ -87,11 +87,10 @@ class Controller(StateMachine):
         self.ctx.raise_input("STARTUP")
         return self._finish()
 
-    def shutdown(self, now: float, *, inherited: bool = False) -> list[Effect]:
-        """The supervisor wants us to end: have the resources moved away, then leave. `inherited`: a controller before
-        us has left some, whatever the CIB says."""
+    def shutdown(self, now: float) -> list[Effect]:
+        """The supervisor wants us to end: have the resources moved away, then leave."""
         self._turn(now)
-        self.startup.stop(inherited=inherited)
+        self.startup.stop()
         return self._finish()
 
     def peer_message(self, sender: str, message: etree._Element, now: float) -> list[Effect]:

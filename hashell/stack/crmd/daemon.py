@@ -170,8 +170,8 @@ class ControllerDaemon(Daemon[Controller]):
         await self.link.connect()
         self._pulse.follow(await self.link.token_timeout())
         self.perform(self.core.start(self.now(), await self.executor.registered()))
-        if self.settings.leaves:  # else services would come back to it until the supervisor says so
-            self.perform(self.core.shutdown(self.now(), inherited=True))
+        if self.settings.leaves:
+            self.core.startup.inherit()
         self.tasks.start(self._measure_load())
         self.tasks.start(self._look_at_watchdog())
         self.tasks.start(self._keep_beat())

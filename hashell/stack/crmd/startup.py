@@ -12,6 +12,7 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import OpenIpc, WantLease
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.options import Options
+from hashell.stack.crmd.peers import THEIRS
 from hashell.stack.effects import SetTimer
 from hashell.stack.election.core import Election
 
@@ -30,6 +31,7 @@ class Startup:
         self._configured = False
         self._stop_wanted = False
         self._left_behind = False
+        self._leaves = False
         self._hands_off = False
 
     def look_around(self) -> None:
@@ -83,9 +85,20 @@ class Startup:
             if self._stop_wanted:
                 self.ctx.raise_input("SHUTDOWN")
 
-    def stop(self, *, inherited: bool = False) -> None:
-        """The supervisor wants us to end; `inherited`: resources are known to be left behind."""
-        self._left_behind |= inherited
+    def inherit(self) -> None:
+        """We were started for the stop of the node: an earlier controller has left resources, whatever the CIB says."""
+        self._left_behind = self._leaves = True
+
+    def joined(self) -> None:
+        """A controller for a stop says so at once, or services would come back to it until its supervisor does.
+
+        Not to the original, which would take the node for stopped in order if it were lost before its probes.
+        """
+        if self._leaves and self.ctx.led_by != THEIRS:
+            self.stop()
+
+    def stop(self) -> None:
+        """The supervisor wants us to end."""
         if self._stop_wanted:
             return
         self._stop_wanted = True

@@ -38,7 +38,7 @@ from hashell.stack.election.core import Age, Election, ElectionState
 #: Seconds to wait for a DC's offer when every node of the node list is here: nobody else can come. An election ends the
 #: round of a DC that is only slow, so each one after which no offer came in time doubles the wait.
 _ALL_HERE_WAIT = 1.0
-WISH_TIMER, _WISH_SECONDS = "wish-to-stop", 10.0
+WISH_TIMER, _WISH_SECONDS = "wish-to-stop", 2.0
 _STATE_TIMERS = {State.INT: "integration", State.FIN: "finalization", State.PEN: "dc-deadtime", State.IDLE: "recheck"}
 
 
@@ -253,6 +253,7 @@ class StateMachine:
         self.standing.end()
         self.lrm.confirm()
         self.joiner.result(message)
+        self.startup.joined()
 
     def _join_confirm(self, message: Any) -> None:
         if message.get("crm_task") == "join_confirm":

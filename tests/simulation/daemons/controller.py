@@ -99,7 +99,7 @@ class ControllerProcess(Process):
         self.link.join()
         self.perform(self.core.start(self.now()))
         if self._leaves:
-            self.perform(self.core.shutdown(self.now(), inherited=True))
+            self.core.startup.inherit()
 
     def shutdown(self) -> None:
         if self.ready:

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import pytest
 
+from hashell.stack.crmd import startup
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.transitioner import Transitioner
 from tests.simulation.perfect import PerfectWorld
@@ -100,8 +101,18 @@ def test_a_controller_for_a_stop_stays_until_a_hasty_dc_knows_what_runs(
         world.machines[1].active.clear()
     world.start(1)
     host = world.hosts[1]
-    host.do(lambda core: core.shutdown(world.now, inherited=True))
+    host.core.startup.inherit()
     world.run_until(lambda: not host.alive, 60)
     assert host.exit_code == 0 and not world.machines[1].active
     world.run(20)
     assert all(len(world.holders(name)) == 1 for name in NAMES) and "n1" not in fenced(world)
+
+
+def test_the_original_hears_of_no_wish_before_the_supervisor_has_said_so(monkeypatch: pytest.MonkeyPatch) -> None:
+    world = world_of()
+    monkeypatch.setattr(startup, "THEIRS", world.hosts[1].core.ctx.led_by)
+    world.crash(1, machine=False)
+    world.start(1)
+    world.hosts[1].core.startup.inherit()
+    world.run(3)
+    assert world.hosts[1].core.state is State.NDC and not world.hosts[1].core.ctx.shutting_down

@@ -214,6 +214,19 @@ def test_a_node_that_is_away_keeps_others_from_joining(hosts: list[Host]) -> Non
 # -- smaller, and with two links ---------------------------------------------------------------------------------
 
 
+def test_a_node_that_runs_something_in_maintenance_is_not_removed(hosts: list[Host]) -> None:
+    shell(hosts[1], "configure", "primitive", "kept", "ocf:pacemaker:Dummy")
+    shell(hosts[1], "-F", "configure", "property", "stonith-enabled=false")
+    shell(hosts[1], "-w", "resource", "move", "kept", "node3")
+    shell(hosts[1], "resource", "maintenance", "kept", "on")
+    for host in (hosts[1], hosts[3]):
+        assert "kept would go on running on node3" in shell(host, "-F", "cluster", "remove", "node3", code=1)
+    assert runs(hosts[3]) and "node3" in hosts[2].read(CONF)
+    shell(hosts[1], "resource", "maintenance", "kept", "off")
+    shell(hosts[1], "-w", "resource", "stop", "kept")
+    shell(hosts[1], "configure", "delete", "kept")
+
+
 def test_remove(hosts: list[Host], typist: Typist) -> None:
     assert "this machine is among them" in shell(hosts[1], "cluster", "remove", "-y", "node1", code=1)
     typist.type("cluster/remove")

@@ -51,7 +51,8 @@ def _left_unfenced(session: Session, names: Sequence[str]) -> list[str]:
     resting = {node.name for node in board.nodes if node.name in names and node.maintenance}
     if board.stonith_enabled or board.maintenance:
         return []
-    return [view.id for view in board.resources if view.kind == "primitive" and resting.intersection(view.nodes)]
+    services = (view for view in board.resources if view.kind == "primitive" and not view.agent.startswith("stonith:"))
+    return [view.id for view in services if resting.intersection(view.nodes)]
 
 
 def _agree_on_a_voter(session: Session, source: LiveSource, names: Sequence[str]) -> bool:

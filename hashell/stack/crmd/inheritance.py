@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.lrmstate import ExecutorState
+from hashell.stack.crmd.peers import THEIRS
 from hashell.stack.effects import SetTimer
 
 INHERITANCE_TIMER = "inheritance"
@@ -24,6 +25,16 @@ class Inheritance:
         self._executor = executor
         self._looks: int | None = None  #: that are left; None before the first order
         self._known = False
+        self._vain = 0  #: how often a wish was kept back while nothing was being probed
+
+    def keeps_wish_back(self) -> bool:
+        """Whether it is too early to tell the original's DC that this node wants to go: if the node were lost before
+        its probes have ended, that one would take it for stopped in order."""
+        may_be_theirs = self.ctx.dc is None or self.ctx.led_by == THEIRS
+        if not may_be_theirs or not self._unprobed():
+            return False
+        self._vain += self.ctx.dc is not None and not self._probing()
+        return self._vain <= _LOOKS
 
     def holds_back(self) -> bool:
         """The DC orders this node to go: whether that is too early."""
@@ -41,10 +52,13 @@ class Inheritance:
         if not self._looks:
             self._known = True
             return True
-        if not any(op.action == "monitor" and not op.interval_ms for op in self._executor.running.values()):
+        if not self._probing():
             self._looks = self._looks - 1 if self._unprobed() else 0
         self.ctx.emit(SetTimer(INHERITANCE_TIMER, _LOOK))
         return False
+
+    def _probing(self) -> bool:
+        return any(op.action == "monitor" and not op.interval_ms for op in self._executor.running.values())
 
     def _unprobed(self) -> bool:
         resources = self._executor.resources

@@ -266,7 +266,8 @@ class StateMachine:
             self.te.advance()
 
     def _request_shutdown(self, _: Any) -> None:
-        self.ctx.send(self.ctx.request("req_shutdown", "crmd", "crmd", origin="do_shutdown_req"))
+        if not self.router.inheritance.keeps_wish_back():
+            self.ctx.send(self.ctx.request("req_shutdown", "crmd", "crmd", origin="do_shutdown_req"))
         self.ctx.emit(SetTimer(WISH_TIMER, _WISH_SECONDS))
 
     def _look_for_wish(self) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.stack.crmd import startup
+from hashell.stack.crmd import inheritance, startup
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.transitioner import Transitioner
 from tests.simulation.perfect import PerfectWorld
@@ -116,3 +116,18 @@ def test_the_original_hears_of_no_wish_before_the_supervisor_has_said_so(monkeyp
     world.hosts[1].core.startup.inherit()
     world.run(3)
     assert world.hosts[1].core.state is State.NDC and not world.hosts[1].core.ctx.shutting_down
+
+
+def test_nor_does_it_before_the_probes_have_ended(monkeypatch: pytest.MonkeyPatch) -> None:
+    world = world_of()
+    monkeypatch.setattr(inheritance, "THEIRS", world.hosts[1].core.ctx.led_by)
+    monkeypatch.setattr(world, "operation_time", lambda: 15.0)
+    world.crash(1, machine=False)
+    world.start(1)
+    host, told = world.hosts[1], len(world.trace)
+    world.run(3)
+    host.do(lambda core: core.shutdown(world.now))
+    world.run(10)
+    assert "req_shutdown" not in [message.get("crm_task") for _, _, message in world.trace[told:]]
+    world.run_until(lambda: not host.alive, 300)
+    assert host.exit_code == 0 and not world.machines[1].active

@@ -428,8 +428,8 @@ def test_a_node_that_is_to_stop_first_puts_down_what_was_taken_from_it() -> None
     assert host.exit_code == 0 and not world.machines[2].active
 
 
-def test_a_controller_that_forgot_all_while_it_was_away_puts_down_what_it_finds() -> None:
-    """Neither is a mute address taken for healthy, nor a service for running twice."""
+def back_with_a_new_controller() -> tuple[SlowDevice, int]:
+    """n2 is mute and still runs the site; and the node that has taken it over."""
     world = SlowDevice()
     world.freeze(2)
     world.tell(2)
@@ -438,6 +438,12 @@ def test_a_controller_that_forgot_all_while_it_was_away_puts_down_what_it_finds(
     (host,) = set(world.holders("web")) - {2}
     world.start(2)
     world.tell(mute=2)
+    return world, host
+
+
+def test_a_controller_that_forgot_all_while_it_was_away_puts_down_what_it_finds() -> None:
+    """Neither is a mute address taken for healthy, nor a service for running twice."""
+    world, host = back_with_a_new_controller()
     world.run(30)
     assert world.holders("web") == world.holders("ip") == [host] and world.holders("disk") == world.holders("door") == [
         2
@@ -450,14 +456,7 @@ def test_a_controller_that_forgot_all_while_it_was_away_puts_down_what_it_finds(
 
 
 def test_a_service_is_put_down_though_the_probe_of_its_address_has_ended_the_muteness() -> None:
-    world = SlowDevice()
-    world.freeze(2)
-    world.tell(2)
-    world.run_until(lambda: len(world.holders("web")) == 2, 2)
-    world.run(1)
-    (host,) = set(world.holders("web")) - {2}
-    world.start(2)
-    world.tell(mute=2)
+    world, host = back_with_a_new_controller()
     world.run_until(lambda: "ip_monitor_0" in world.hosts[2].operations, 30)
     world.tell()
     world.run(30)

@@ -303,8 +303,8 @@ class Joiner:
     def announce(self) -> None:
         self.ctx.send(self.ctx.request("join_announce", "crmd", "dc", origin="join_query_callback"))
 
-    def offered(self, message: etree._Element) -> None:
-        """A DC offers: adopt it and ask in with what our CIB is."""
+    def offered(self, message: etree._Element, when_ready: Callable[[Callable[[], object]], None]) -> None:
+        """A DC offers: adopt it and, `when_ready`, ask in with what our CIB is."""
         dc, feature_set = message.get("src", ""), message.get("crm_feature_set")
         if not compatible(feature_set, self.ctx.feature_set):
             self.ctx.log("critical", f"cannot join: DC {dc} has feature set {feature_set}, we {self.ctx.feature_set}")
@@ -324,7 +324,7 @@ class Joiner:
         self._query += 1
         number = self._query
         done = partial(self._request, dc=dc, join_id=join_id, number=number)
-        self.ctx.cib("cib_query", None, None, CallOption.NO_CHILDREN, done)
+        when_ready(lambda: self.ctx.cib("cib_query", None, None, CallOption.NO_CHILDREN, done))
 
     def _request(self, rc: int, root: etree._Element | None, dc: str, join_id: str, number: int) -> None:
         if number != self._query or self.ctx.dc != dc:

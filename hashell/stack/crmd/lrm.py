@@ -163,7 +163,7 @@ class NodeExecutor:
         self.ctx.log("notice", f"refused {op.key} in {self.ctx.state}{', shutting down' if too_late else ''}")
         op.result = OperationResult(1, ExecStatus.INVALID)
         self.ack(op, asker)
-        if too_late:
+        if too_late and not self.state.unprobed():
             # Whoever starts something here has not heard that we are leaving, or it was lost on the way to the CIB.
             self.ctx.send(self.ctx.request("req_shutdown", "crmd", "crmd", origin="do_shutdown_req"))
 

@@ -148,6 +148,10 @@ class ExecutorState:
         for _, op in self.operations_of(rsc_id):
             op.removed = True
 
+    def unprobed(self) -> bool:
+        """Whether an earlier controller has left resources of which this one has no result yet."""
+        return any(id not in self.resources or self.resources[id].last is None for id in self.registered)
+
     def active(self) -> list[str]:
         return [r.id for r in self.resources.values() if r.active]
 

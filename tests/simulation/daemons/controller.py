@@ -97,7 +97,8 @@ class ControllerProcess(Process):
         self.fencer.connect()
         self.link.follow_quorum()
         self.link.join()
-        self.perform(self.core.start(self.now()))
+        left = self.node.processes["lrmd"].core._queues.resources.values()
+        self.perform(self.core.start(self.now(), {resource.id: resource.agent for resource in left}))
         if self._leaves:
             self.core.startup.inherit()
 

@@ -3,8 +3,11 @@ fenced."""
 
 from __future__ import annotations
 
+from typing import Any
+
 import pytest
 
+from hashell.model.document import Rc
 from hashell.stack.crmd import inheritance, startup
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.transitioner import Transitioner
@@ -131,3 +134,24 @@ def test_nor_does_it_before_the_probes_have_ended(monkeypatch: pytest.MonkeyPatc
     assert "req_shutdown" not in [message.get("crm_task") for _, _, message in world.trace[told:]]
     world.run_until(lambda: not host.alive, 300)
     assert host.exit_code == 0 and not world.machines[1].active
+
+
+def test_the_mark_of_an_earlier_wish_is_gone_before_the_original_decides(monkeypatch: pytest.MonkeyPatch) -> None:
+    """It would send the node away with its probes, and not fence it if it were lost then."""
+    world = world_of()
+    monkeypatch.setattr(inheritance, "THEIRS", world.hosts[1].core.ctx.led_by)
+    world.crash(1, machine=False)
+    world.start(1)
+    core, asked = world.hosts[1].core, []
+    answers = [0, 0, 0, Rc.ENXIO]
+    cib = core.ctx.cib
+
+    def marked(op: str, section: str | None = None, *rest: Any, **named: Any) -> Any:
+        if section != inheritance.mark_of("n1"):
+            return cib(op, section, *rest, **named)
+        asked.append(core.state)
+        return rest[-1](answers.pop(0), None)
+
+    monkeypatch.setattr(core.ctx, "cib", marked)
+    world.run_until(lambda: core.state is State.NDC, 60)
+    assert asked == [State.PEN] * 4

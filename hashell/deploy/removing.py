@@ -5,13 +5,9 @@ from __future__ import annotations
 import shlex
 import time
 from collections.abc import Sequence
-from contextlib import suppress
 from functools import partial
 
-from lxml import etree
-
 from hashell.client.diagnostics import failed
-from hashell.client.histories import places_of
 from hashell.client.hosts import Host, last_line, own_of
 from hashell.client.undo.record import FORGET
 from hashell.deploy.events import Tell, note, warn
@@ -25,8 +21,8 @@ from hashell.deploy.running import Running
 from hashell.deploy.sbd import applying
 from hashell.deploy.sbd import machine as sbdmachine
 from hashell.deploy.snapshot import BUNDLE_PATH, set_state_aside
+from hashell.deploy.witness import Witness, witness_among
 from hashell.model.diagnostics import HashellError
-from hashell.model.xmltext import parse
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.text import CorosyncText
 
@@ -149,11 +145,13 @@ def plan(running: Running, gone: Sequence[Host], left: Sequence[Host], absent: S
     """
     there = [host for host in gone if host not in absent]
     endings = [Step(f"delete the files of the cluster on {h.name}", partial(_delete_files, h)) for h in there]
-    steps = [Step("", partial(_check_empty, left, host.name)) for host in gone]
-    steps += [_stop(host) for host in there]
     voters = CorosyncText(own_of(left).conf()).voters() if left else []
     # The machine that tells the others has to know the resources, which those that only vote do not.
-    manager = own_of([host for host in left if host.name not in voters] or left) if left else None
+    servers = [host for host in left if host.name not in voters]
+    witness = witness_among(servers)
+    manager = witness.host if witness is not None else own_of(servers or left) if left else None
+    checks = [Step("", partial(_check_taken_over, running, gone, servers, witness))] if servers else []
+    steps = [_stop(host) for host in there]
     if manager is not None:
         text = CorosyncEditor(manager.conf())
         for host in gone:
@@ -176,7 +174,21 @@ def plan(running: Running, gone: Sequence[Host], left: Sequence[Host], absent: S
     endings += [Step("", partial(_tell_what_stays, host, [each.name for each in left])) for host in there]
     if manager is not None and manager.local:
         endings.append(Step("", lambda _: applying.adjust(running, left, [host.name for host in there])))
-    return Plan(left, steps, f"{', '.join(host.name for host in gone)} out of the cluster:", endings=endings)
+    return Plan(left, steps, f"{', '.join(host.name for host in gone)} out of the cluster:", checks, endings)
+
+
+def _check_taken_over(
+    running: Running, gone: Sequence[Host], servers: Sequence[Host], witness: Witness | None, _tell: Tell
+) -> None:
+    """Raise HashellError unless the `servers` that stay are there for the services, and none would be left running."""
+    if witness is None:
+        raise failed(
+            f"the cluster answers on none of the nodes that stay ({' '.join(host.name for host in servers)}): "
+            "no service could move, and nobody could forget a node",
+            f"first: cluster start {servers[0].name}",
+        )
+    for host in gone:
+        running.check_leaves_nothing(witness.cib, host.name)
 
 
 def _stop(host: Host) -> Step:
@@ -190,32 +202,6 @@ def _stop(host: Host) -> Step:
 
     ran = elsewhere(host, "cluster status >/dev/null").returncode == 0
     return Step(f"stop the cluster on {host.name}", do, partial(_start_again, host) if ran else None)
-
-
-def _check_empty(left: Sequence[Host], name: str, _tell: Tell) -> None:
-    """Raise HashellError when a node has left services running, or its stop would, as in maintenance.
-
-    Where no cluster runs on the others, nothing could start them a second time.
-    """
-    for host in left:
-        with suppress(HashellError):
-            shown, status = (elsewhere(host, words) for words in ("status --output-as=xml", "cibstatus show"))
-            if not shown.returncode and shown.stdout.strip() and status.stdout.strip():
-                break
-    else:
-        return
-    cib = etree.Element("cib")
-    cib.append(parse(status.stdout))
-    kept = [place.agent.id for place in places_of(cib, "", name) if place.left]
-    for resource in parse(shown.stdout).iterfind("resources//resource[@managed='false']"):
-        is_device = resource.get("resource_agent", "").startswith("stonith:")
-        if not is_device and any(node.get("name") == name for node in resource.iterchildren("node")):
-            kept.append(resource.get("id", ""))
-    if kept:
-        raise failed(
-            f"{' '.join(dict.fromkeys(kept))} would go on running on {name}, and be started elsewhere too",
-            f"have the cluster manage them while {name} runs: `status` tells how. If it is off: node clearstate {name}",
-        )
 
 
 def _start_again(host: Host) -> None:

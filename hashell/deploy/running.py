@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Coroutine
 from typing import Any, Protocol, TypeVar
 
+from lxml import etree
+
 from hashell.client.cluster import Cluster
 from hashell.grammar.cib import property_value
 from hashell.grammar.configuration import Configuration
@@ -33,6 +35,9 @@ class Running(Protocol):
 
     def node_state(self, name: str) -> str:
         """The state of a node in one word, as `status` has it; "unknown" for one that is not there."""
+
+    def check_leaves_nothing(self, cib: etree._Element, node: str) -> None:
+        """Raise HashellError when, by this CIB, services would go on running on a node that is forgotten."""
 
     def is_idle(self) -> bool:
         """Whether it runs, and no resource in it."""

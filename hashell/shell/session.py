@@ -187,12 +187,17 @@ class Session:
             if typed:
                 self.out(f"'{printable(typed)}' is no answer and was not carried out; type {' or '.join(answers)}")
 
+    @property
+    def has_agreed(self) -> bool:
+        """Whoever says yes beforehand does not wait for an answer of a cluster that may be sick."""
+        return self.options.force or self.options.yes
+
     def confirm(self, question: str, *, yes: bool = False) -> None:
         """Ask before something is lost for good. Raises HashellError unless somebody agreed.
 
         -F, -y or `yes` agree; without a terminal nobody else can.
         """
-        if yes or self.options.force or self.options.yes:
+        if yes or self.has_agreed:
             return
         if not self.terminal and not self.options.decline:
             raise HashellError(NotConfirmed(question=question))

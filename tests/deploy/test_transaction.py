@@ -15,7 +15,7 @@ import pytest
 
 from hashell.client.diagnostics import CommandFailed
 from hashell.client.hosts import Host
-from hashell.deploy import joining, lock, node, removing, snapshot
+from hashell.deploy import joining, lock, node, removing, snapshot, witness
 from hashell.deploy.joining import Joining
 from hashell.deploy.lock import locked
 from hashell.deploy.options import Options
@@ -32,6 +32,7 @@ from hashell.shell.session import Session
 from hashell.stack.corosyncconf.newtext import new_text
 from hashell.stack.corosyncconf.text import CorosyncText
 from hashell.status.moving import Move
+from hashell.status.simulation.leaving import check_leaves_nothing
 from tests.stack.pengine.cibs import cib as made
 from tests.stack.pengine.cibs import primitive, ran, state
 
@@ -46,7 +47,7 @@ class Told(list[str]):
         self.extend(map(str, diagnostics))
 
 
-RUNNING = cast(Running, SimpleNamespace(is_idle=lambda: False))
+RUNNING = cast(Running, SimpleNamespace(is_idle=lambda: False, check_leaves_nothing=check_leaves_nothing))
 
 
 def session(told: Told) -> Session:
@@ -248,8 +249,9 @@ def test_a_change_of_all_that_was_broken_off_is_made_by_the_same_command(
 
 
 def _taken_out(monkeypatch: pytest.MonkeyPatch, gone: Disk, left: Disk) -> None:
-    monkeypatch.setattr(removing, "elsewhere", lambda host, words: host.run(f"hashell cluster {words}"))
+    _answers_on(monkeypatch, left)
     monkeypatch.setattr(removing.applying, "adjust", lambda *_: None)
+    monkeypatch.setattr(removing, "_check_taken_over", lambda *_: None)
     carry_out(removing.plan(RUNNING, [gone], [left]), Told())
 
 
@@ -257,7 +259,7 @@ def test_a_removal_goes_on_where_it_was_broken_off(tmp_path: Path, monkeypatch: 
     """But it stops no other cluster that the machine is in by now."""
     gone, left = Disk(tmp_path, "node2"), Disk(tmp_path, "node1")
     left.settings.corosync_conf.write_text(new_text("office", {"node1": "192.0.2.11"}))
-    monkeypatch.setattr(removing, "elsewhere", lambda host, words: host.run(f"hashell cluster {words}"))
+    _answers_on(monkeypatch, left)
     assert "  delete the files of the cluster on node2" in removing.plan(RUNNING, [gone], [left]).lines()
     gone.settings.corosync_conf.write_text(new_text("shop", TWO))
     with pytest.raises(HashellError, match="node2 is in cluster shop by now"):
@@ -283,27 +285,39 @@ def test_a_node_that_is_not_removed_after_all_runs_again(tmp_path: Path, monkeyp
     assert gone.asked[-1].endswith("cluster stop && hashell cluster start")
 
 
+def _answers_on(monkeypatch: pytest.MonkeyPatch, serving: Disk, *, online: bool = True) -> None:
+    """The cluster runs on this machine alone, and does not manage what runs on node2."""
+    cib = made(primitive("web", **{"is-managed": "false"}), states=state(2, ran("web"), online=online))
+    cib = cib.replace('"n2"', '"node2"')
+    status = cib[cib.index("<status") : cib.index("</cib>")]
+
+    def elsewhere(host: Disk, words: str) -> subprocess.CompletedProcess[bytes]:
+        said = cib.replace(status, "") if "configure" in words else status * (host is serving)
+        return subprocess.CompletedProcess([], int(not said), said.encode())
+
+    monkeypatch.setattr(witness, "elsewhere", elsewhere)
+    monkeypatch.setattr(removing, "elsewhere", lambda host, words: host.run(f"hashell cluster {words}"))
+
+
 @pytest.mark.parametrize("online", [True, False])
 def test_a_node_that_would_leave_a_service_running_is_not_even_stopped(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, online: bool
 ) -> None:
     """The first of the others is stopped, and knows nothing."""
     gone, stopped, left = (Disk(tmp_path, name) for name in ("node2", "node1", "node3"))
-    cib = made(primitive("web"), states=state(2, ran("web"), online=online)).replace('"n2"', '"node2"')
-    unmanaged = '<resource id="web" managed="false"><node name="node2"/></resource>' * online
-    answers = {
-        "cibstatus show": cib[cib.index("<status") : cib.index("</cib>")],
-        "status --output-as=xml": f"<result><resources>{unmanaged}</resources></result>",
-    }
+    _answers_on(monkeypatch, left, online=online)
+    plan, told = removing.plan(RUNNING, [gone], [stopped, left]), Told()
+    assert "  have the ring of node3 read it" in plan.lines()
+    with pytest.raises(HashellError, match="web would go on running on node2|web may still run there"):
+        carry_out(plan, told)
+    assert not told and not any("cluster stop" in asked for asked in gone.asked)
 
-    def elsewhere(host: Disk, words: str) -> subprocess.CompletedProcess[bytes]:
-        if words in answers:
-            return subprocess.CompletedProcess([], 0, (answers[words] if host is left else "\n").encode())
-        return host.run(f"hashell cluster {words}")
 
-    monkeypatch.setattr(removing, "elsewhere", elsewhere)
-    with pytest.raises(HashellError, match="web would go on running on node2"):
-        carry_out(removing.plan(RUNNING, [gone], [stopped, left]), Told())
+def test_the_last_node_that_serves_is_not_stopped_for_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    gone, stopped = Disk(tmp_path, "node2"), Disk(tmp_path, "node1")
+    _answers_on(monkeypatch, gone)
+    with pytest.raises(HashellError, match="none of the nodes that stay"):
+        carry_out(removing.plan(RUNNING, [gone], [stopped]), Told())
     assert not any("cluster stop" in asked for asked in gone.asked)
 
 

@@ -65,6 +65,8 @@ def test_what_was_left_running_on_a_stopped_node_is_not_forgotten() -> None:
         other.run("hashell", "maintenance", "off", check=True)
         assert f"`hashell node ready {holder.name}` ends that" in other.run("hashell", "status").stdout
         assert f"{holder.name} would be fenced" in other.run("hashell", "node", "ready", holder.name).stderr
+        refused = other.run("hashell", "node", "attribute", holder.name, "delete", "maintenance")
+        assert f"{holder.name} would be fenced" in refused.stderr
 
 
 def test_a_voter_is_not_started_unasked_where_its_vote_has_a_stopped_node_fenced() -> None:

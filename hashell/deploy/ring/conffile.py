@@ -204,5 +204,5 @@ def reload(host: Host) -> None:
     if result.returncode:
         raise failed(
             f"{host.name}: the ring did not take the new corosync.conf: {last_line(result.stderr)}",
-            "once that is repaired: corosync reload there, then join again",
+            "once that is repaired: corosync reload there, then type the command again",
         )

@@ -11,8 +11,6 @@ from hashell.authoring.interruption import refuse_members
 from hashell.client.diagnostics import UnreadableFile, Warned, failed
 from hashell.grammar.cib import Cib, property_value
 from hashell.grammar.edit import objects, operations
-from hashell.grammar.edit.roles import in_maintenance
-from hashell.grammar.edit.values import set_option
 from hashell.grammar.selection import select
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
@@ -254,15 +252,17 @@ def commit(session: Session, words: list[str]) -> None:
     if disturbing and session.interactive and not session.ask("Do you want to commit this?"):
         session.note("not committed; the changes are still pending")
         return
+    if "force" not in words:
+        _agree_to_free(session, replace="replace" in words)
     space.commit(force="force" in words, replace="replace" in words)
 
 
-def _agree_to_end_of_maintenance(session: Session) -> None:
-    """One line on a terminal is committed unasked, as a script is. This one has the question of `maintenance off`."""
-    from hashell.shell.commands.leaving import agree_to_end_maintenance
+def _agree_to_free(session: Session, *, replace: bool = False) -> None:
+    """The question of `maintenance off`, where somebody is there to answer it: a script is committed unasked."""
+    from hashell.shell.commands.freeing import agree_to_free
 
-    if not in_maintenance(session.workspace.config) and in_maintenance(session.cib()):
-        agree_to_end_maintenance(session, lambda cib: set_option(cib, "maintenance-mode", "false"))
+    if session.terminal and not session.is_file:
+        agree_to_free(session, session.workspace.present(), session.workspace.outcome(replace=replace))
 
 
 def _plan_only(session: Session, *, replace: bool) -> None:
@@ -314,8 +314,7 @@ def leave(session: Session) -> bool:
         with suppress(HashellError):  # the commit meets the same, and says it
             disturbing = disturbs(session)
     try:
-        if session.terminal and not (session.interactive or session.is_file):
-            _agree_to_end_of_maintenance(session)
+        _agree_to_free(session)
         session.workspace.commit(last=True)
         if disturbing:
             session.note("`configure rollback` takes this back, `configure rollback list` shows what was before")

@@ -10,14 +10,17 @@ from copy import deepcopy
 from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import Warned
+from hashell.client.hosts import Host
 from hashell.client.source import LiveSource, find_source
 from hashell.client.voter import nodes_to_ask
+from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import HashellError
+from hashell.settings import NodeSettings
 from hashell.shell.consequences import tell_doubled
 from hashell.shell.session import Session
 
 if TYPE_CHECKING:
-    from hashell.grammar.cib import Cib
+    from hashell.status.ring.services import Quorum
     from hashell.status.simulation.leaving import Leaving
 
 
@@ -26,16 +29,16 @@ def agree_to_stop(session: Session, names: Sequence[str]) -> bool:
 
     False: no cluster runs here that could tell what is lost.
     """
-    if _has_agreed(session):
+    if session.has_agreed:
         return True
-    source = find_source(session.base_environ(), session.options.node)
-    if isinstance(source, LiveSource) and nodes_to_ask(source.settings):
-        return _agree_on_a_voter(session, source, names)
+    from hashell.status.simulation.leaving import freed_by_stop
+
     try:
-        found = _lost_without(session, names)
-        doubled = _left_unfenced(session, names) if found is not None else []
+        cib = _known_cib(session)
+        found = _lost_without(session, cib, names)
+        doubled = freed_by_stop(cib.root, names) if found is not None else []
     except HashellError:
-        return False
+        return _agree_by_votes(session, names)
     if doubled:
         session.confirm(
             f"{' '.join(doubled)} would go on running in maintenance, and without fencing be started elsewhere too. "
@@ -45,20 +48,10 @@ def agree_to_stop(session: Session, names: Sequence[str]) -> bool:
     return True
 
 
-def _left_unfenced(session: Session, names: Sequence[str]) -> list[str]:
-    """Where nothing is fenced, the maintenance of a node keeps its services from others only while it is there."""
-    board = session.board()
-    resting = {node.name for node in board.nodes if node.name in names and node.maintenance}
-    if board.stonith_enabled or board.maintenance:
-        return []
-    services = (view for view in board.resources if view.kind == "primitive" and not view.agent.startswith("stonith:"))
-    return [view.id for view in services if resting.intersection(view.nodes)]
-
-
-def _agree_on_a_voter(session: Session, source: LiveSource, names: Sequence[str]) -> bool:
-    """It knows the votes, and no services."""
+def _agree_by_votes(session: Session, names: Sequence[str]) -> bool:
+    """For a machine that is told nothing of services; one that votes knows the votes."""
     try:
-        lost = _takes_quorum(session, source, names)
+        lost = bool(_servers(session)) and _takes_quorum(session, names)
     except HashellError:
         return False
     if lost:
@@ -68,11 +61,28 @@ def _agree_on_a_voter(session: Session, source: LiveSource, names: Sequence[str]
     return lost
 
 
+def _servers(session: Session) -> tuple[str, ...]:
+    """The nodes that run resources, if this machine only votes; else none."""
+    source = find_source(session.base_environ(), session.options.node)
+    return nodes_to_ask(source.settings) if isinstance(source, LiveSource) else ()
+
+
+def _known_cib(session: Session) -> Cib:
+    """The CIB; on a machine that only votes, that of a node in its ring. Raises HashellError."""
+    from hashell.deploy.witness import witness_among
+
+    if servers := _servers(session):
+        members = [node.name for node in _ring(session).nodes if node.state == "member" and node.name in servers]
+        if (witness := witness_among(Host(name, NodeSettings()) for name in members)) is not None:
+            return Cib(witness.cib)
+    return session.cib()
+
+
 def agree_to_standby(session: Session, names: Sequence[str]) -> None:
     """Ask before nodes are put in standby that run what others cannot. Raises HashellError unless somebody agreed."""
     from hashell.status.simulation.leaving import in_standby
 
-    if not _has_agreed(session) and not session.is_file:
+    if not session.has_agreed and not session.is_file:
         cib = session.cib()
         _agree(session, None if _is_all(cib, names) else in_standby(cib.root, names))
 
@@ -81,54 +91,21 @@ def agree_to_change(session: Session, edit: Callable[[Cib], object], *, agreed: 
     """Ask before a change that leaves services without a node. Raises HashellError unless somebody agreed."""
     from hashell.status.simulation.leaving import changed
 
-    if not agreed and not _has_agreed(session) and not session.is_file:
+    if not agreed and not session.has_agreed and not session.is_file:
         _agree(session, changed(session.cib().root, edit))
-
-
-def agree_to_end_maintenance(session: Session, edit: Callable[[Cib], object]) -> None:
-    """Ask where it is all that keeps services running without quorum, or keeps a node that is away from being fenced.
-
-    Raises HashellError unless somebody agreed.
-    """
-    from hashell.model.coverage.nodes import is_member
-    from hashell.status.simulation.leaving import set_free
-
-    if _has_agreed(session) or session.is_file:
-        return
-    cib = session.cib().root
-    quorate = cib.get("have-quorum") != "0"
-    if quorate and all(is_member(state) and state.get("crmd") != "0" for state in cib.iterfind("status/node_state")):
-        return
-    freed = set_free(cib, edit)
-    if freed.stopped and not quorate:
-        session.confirm("There is no quorum: services would stop when their maintenance ends. Do it all the same")
-    elif fenced := freed.fenced:
-        level = "cluster" if session.cib().remote_node(fenced[0]) is None else "resource"
-        session.confirm(
-            f"{' '.join(fenced)} would be fenced, as services were left running there; `{level} start {fenced[0]}` "
-            "first spares that. Do it all the same"
-        )
-    elif freed.doubled:
-        session.confirm(
-            f"{' '.join(freed.doubled)} would be started, and may still run on a node that is away and is not fenced. "
-            "Do it all the same"
-        )
 
 
 def agree_to_start_voters(session: Session, names: Sequence[str]) -> None:
     """Ask before voters give a part of the cluster the quorum with which it fences the rest. Raises HashellError unless
     somebody agreed."""
-    from hashell.shell.commands.corosync import answer
     from hashell.shell.voters import voters_by_id
-    from hashell.status.ring.services import quorum
 
-    if _has_agreed(session) or not {*names} & {*voters_by_id(session).values()}:
+    if session.has_agreed or not {*names} & {*voters_by_id(session).values()}:
         return
     try:
-        source = session.cluster().source
-        if not isinstance(source, LiveSource):
+        if session.is_file:
             return
-        ring = answer(session, quorum(source.settings))
+        ring = _ring(session)
         unclean = [] if ring.quorate else [node.name for node in session.board().nodes if node.state == "UNCLEAN"]
     except HashellError:
         return
@@ -146,54 +123,54 @@ def agree_to_address(session: Session, edit: Callable[[Cib], object]) -> None:
     if session.is_file:
         return
     before = session.cib()
-    after = type(before)(deepcopy(before.root))
+    after = Cib(deepcopy(before.root))
     edit(after)
     if tell_doubled(session, before.root, after.root):
         session.confirm("Change it all the same")
 
 
 def also_lost(session: Session, names: Sequence[str]) -> str:
-    """What stops for good with these nodes, to be added to a question; "" when that cannot be known."""
-    if _has_agreed(session):
+    """What stops for good with these nodes, to be added to a question."""
+    if session.has_agreed:
         return ""
     from hashell.status.simulation.leaving import unseen
 
     try:
-        words = unseen(session.cib().root, names)
-        found = None if words else _lost_without(session, names)
+        cib = _known_cib(session)
+        words = unseen(cib.root, names)
+        found = None if words else _lost_without(session, cib, names)
     except HashellError:
-        return ""
+        return ", and this machine cannot tell what stops by that"
     words = words or (found.words() if found is not None else "")
     return f", and {words}" if words else ""
-
-
-def _has_agreed(session: Session) -> bool:
-    """Whoever says yes beforehand does not wait for an answer of a cluster that may be sick."""
-    return session.options.force or session.options.yes
 
 
 def _is_all(cib: Cib, names: Sequence[str]) -> bool:
     return set(cib.member_names()) <= set(names)
 
 
-def _lost_without(session: Session, names: Sequence[str]) -> Leaving | None:
+def _lost_without(session: Session, cib: Cib, names: Sequence[str]) -> Leaving | None:
     """What would be lost if nodes stopped; None when they are all there are. Raises HashellError."""
     from hashell.status.simulation.leaving import stopping
 
-    cib = session.cib()
-    if session.is_file or _is_all(cib, names):
+    if _is_all(cib, names) or (not _servers(session) and session.is_file):
         return None
-    source = session.cluster().source
-    assert isinstance(source, LiveSource)
-    return stopping(cib.root, names, quorum_lost=_takes_quorum(session, source, names))
+    return stopping(cib.root, names, quorum_lost=_takes_quorum(session, names))
 
 
-def _takes_quorum(session: Session, source: LiveSource, names: Sequence[str]) -> bool:
-    """Whether the votes of the nodes that stay are too few, and were enough. The ring counts them."""
+def _ring(session: Session) -> Quorum:
+    """The votes as the ring of this machine counts them. Raises HashellError."""
     from hashell.shell.commands.corosync import answer
     from hashell.status.ring.services import quorum
 
-    found = answer(session, quorum(source.settings))
+    source = find_source(session.base_environ(), session.options.node)
+    assert isinstance(source, LiveSource)
+    return answer(session, quorum(source.settings))
+
+
+def _takes_quorum(session: Session, names: Sequence[str]) -> bool:
+    """Whether the votes of the nodes that stay are too few, and were enough."""
+    found = _ring(session)
     going = sum(node.votes for node in found.nodes if node.name in names and node.state == "member")
     return found.quorate and found.total - going < found.needed
 

@@ -12,15 +12,14 @@ from hashell.grammar.edit.roles import in_maintenance
 from hashell.grammar.edit.values import set_option
 from hashell.model.commandcodes import ExitCode
 from hashell.model.values import is_true
-from hashell.shell.commands.leaving import agree_to_end_maintenance
-from hashell.shell.commands.resource import agree_to_manage, change, set_meta
+from hashell.shell.commands.resource import change, set_meta
 from hashell.shell.session import Session
 from hashell.stack.interpreter import python_command
 
 
 def _switch(session: Session, words: list[str], value: str) -> None:
     if words:
-        set_meta(session, words[0], "maintenance", value)
+        set_meta(session, words[0], {"maintenance": value})
     else:
         change(session, lambda cib: set_option(cib, "maintenance-mode", value))
 
@@ -33,10 +32,6 @@ def on(session: Session, words: list[str]) -> None:
 
 
 def off(session: Session, words: list[str]) -> None:
-    if words:
-        agree_to_manage(session, words[0], maintenance="false")
-    else:
-        agree_to_end_maintenance(session, lambda cib: set_option(cib, "maintenance-mode", "false"))
     _switch(session, words, "false")
     session.note(f"the maintenance of {''.join(words) or 'the cluster'} is ended")
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable
 from contextlib import suppress
 
 from hashell.client.diagnostics import Warned, failed
@@ -17,7 +16,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.nodekinds import NodeKind, RemoteNode
 from hashell.model.nodenames import hint
 from hashell.model.selffencing import waiting_ms
-from hashell.shell.commands.leaving import agree_to_change, agree_to_end_maintenance, agree_to_standby, also_lost
+from hashell.shell.commands.leaving import agree_to_change, agree_to_standby, also_lost
 from hashell.shell.commands.resource import change
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
@@ -82,21 +81,14 @@ def standby(session: Session, words: list[str]) -> None:
         session.note(f"standby node {name}")
 
 
-def _end(
-    session: Session,
-    words: list[str],
-    attribute: str,
-    agree: Callable[[Session, Callable[[Cib], object]], None] | None = None,
-) -> list[str]:
-    """Take away what keeps nodes from their work, for however long it was to last. `agree` asks first."""
+def _end(session: Session, words: list[str], attribute: str) -> list[str]:
+    """Take away what keeps nodes from their work, for however long it was to last."""
     names = _names(session, words)
 
     def work(cib: Cib) -> None:
         for name in names:
             nodes.end_node_attribute(cib, name, attribute)
 
-    if agree is not None:
-        agree(session, work)
     change(session, work)
     for name in names:
         session.run(end_transient(session.cluster(), name, attribute))
@@ -133,7 +125,7 @@ def maintenance(session: Session, words: list[str]) -> None:
 
 
 def ready(session: Session, words: list[str]) -> None:
-    names = _end(session, words, "maintenance", agree_to_end_maintenance)
+    names = _end(session, words, "maintenance")
     for name in names:
         session.note(f"the maintenance of {name} is ended")
     _tell_unused(session, names)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from hashell.client.diagnostics import failed
-from hashell.client.histories import check_nothing_left
 from hashell.client.hosts import Host, all_hosts, other_host
 from hashell.client.voter import resource_hosts
 from hashell.deploy.plan import carry_out
@@ -91,17 +90,6 @@ def _services(session: Session, name: str) -> list[str]:
     return [one.id for one in session.board().resources if one.kind == "primitive" and name in (*one.nodes, *one.left)]
 
 
-def _check_managed(session: Session, name: str) -> None:
-    """Raise HashellError when something would go on running on a node that nobody knows of any more."""
-    here = (one for one in session.board().resources if one.kind == "primitive" and name in one.nodes)
-    if kept := [one.id for one in here if not one.managed]:
-        raise failed(
-            f"{' '.join(kept)} would go on running on {name}, and be started elsewhere too",
-            "have the cluster manage them first: `status` tells how",
-        )
-    check_nothing_left(session.cib().root, name)
-
-
 def remove(session: Session, words: list[str]) -> ExitCode:
     alone, _, names = _parse(words, _REMOVE, {})
     if len(names) not in (1, 2):
@@ -114,7 +102,7 @@ def remove(session: Session, words: list[str]) -> ExitCode:
     host = other_host(names[1]) if len(names) == 2 else removing.host_of(node)
     found = removing.reach(node, host, force=force)
     services = _services(session, node.name)
-    _check_managed(session, node.name)
+    running.check_leaves_nothing(session.cib().root, node.name)
     if found is None:
         removing.check_absent(running, node, services)
     plan = removing.plan(running, node, host, found, services)

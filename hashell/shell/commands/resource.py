@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.grammar.cib import Cib
@@ -10,13 +10,18 @@ from hashell.grammar.edit import placement, roles, tracing, values
 from hashell.grammar.tree import RESOURCES
 from hashell.model.diagnostics import HashellError
 from hashell.model.nodekinds import ADDRESS
-from hashell.shell.commands.leaving import agree_to_address, agree_to_change, agree_to_end_maintenance
+from hashell.shell.commands.freeing import agree_to_edit
+from hashell.shell.commands.leaving import agree_to_address, agree_to_change
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
 
 def change(session: Session, edit: Callable[[Cib], object], *, quietly: bool = False) -> Cib:
-    """Have `edit` change the CIB, again if others were faster, and tell its notes unless `quietly`."""
+    """Have `edit` change the CIB, again if others were faster, and tell its notes unless `quietly`.
+
+    Raises HashellError, also when it ends a maintenance with harm and nobody agrees.
+    """
+    agree_to_edit(session, edit)
     cib = session.connection.change(edit)
     if not quietly:
         session.tell(*cib.notes)
@@ -46,10 +51,15 @@ def _set_target_role(session: Session, names: list[str], role: str) -> None:
     change(session, work)
 
 
-def set_meta(session: Session, name: str, attribute: str, value: str) -> None:
-    """Set a meta attribute of a resource, and with it what its members say."""
-    follow = _members_follow(session, name, attribute, value)
-    change(session, lambda cib: roles.set_meta(cib, name, attribute, value, follow=follow))
+def set_meta(session: Session, name: str, meta: Mapping[str, str]) -> Cib:
+    """Set meta attributes of a resource in one change, and with them what its members say."""
+    follow = {attribute: _members_follow(session, name, attribute, value) for attribute, value in meta.items()}
+
+    def work(cib: Cib) -> None:
+        for attribute, value in meta.items():
+            roles.set_meta(cib, name, attribute, value, follow=follow[attribute])
+
+    return change(session, work)
 
 
 def untagged(session: Session, words: list[str]) -> list[str]:
@@ -73,24 +83,14 @@ def demote(session: Session, words: list[str]) -> None:
     change(session, lambda cib: roles.set_promotion(cib, words[0], "Unpromoted"))
 
 
-def agree_to_manage(session: Session, name: str, **meta: str) -> None:
-    """Ask where these meta attributes would have services stopped or a node fenced. Raises HashellError."""
-
-    def edit(cib: Cib) -> None:
-        for attribute, value in meta.items():
-            roles.set_meta(cib, name, attribute.replace("_", "-"), value, follow=True)
-
-    agree_to_end_maintenance(session, edit)
-
-
 def manage(session: Session, words: list[str]) -> None:
     """Let the cluster manage resources, which ends their maintenance as well."""
-    agree_to_manage(session, words[0], maintenance="false", is_managed="true")
-    set_meta(session, words[0], "is-managed", "true")
-    cib = session.cib()
-    if roles.contradicting(cib, words[0], "maintenance", "false", itself=True):
-        set_meta(session, words[0], "maintenance", "false")
-        session.note(f"the maintenance of {words[0]} is ended")
+    name, meta = words[0], {"is-managed": "true"}
+    if roles.contradicting(session.cib(), name, "maintenance", "false", itself=True):
+        meta["maintenance"] = "false"
+    cib = set_meta(session, name, meta)
+    if "maintenance" in meta:
+        session.note(f"the maintenance of {name} is ended")
     if roles.in_maintenance(cib):
         session.tell(
             Warned(message="the whole cluster is in maintenance, so nothing is managed", hint="end it: maintenance off")
@@ -98,7 +98,7 @@ def manage(session: Session, words: list[str]) -> None:
 
 
 def unmanage(session: Session, words: list[str]) -> None:
-    set_meta(session, words[0], "is-managed", "false")
+    set_meta(session, words[0], {"is-managed": "false"})
 
 
 def maintenance(session: Session, words: list[str]) -> None:
@@ -111,9 +111,7 @@ def maintenance(session: Session, words: list[str]) -> None:
                 problem=f"'{value}' is neither on nor off",
             )
         )
-    if value == "off":
-        agree_to_manage(session, words[0], maintenance="false")
-    set_meta(session, words[0], "maintenance", "true" if value == "on" else "false")
+    set_meta(session, words[0], {"maintenance": "true" if value == "on" else "false"})
     ends = f"is in maintenance; `resource maintenance {words[0]} off` ends it"
     session.note(f"{words[0]} {ends}" if value == "on" else f"the maintenance of {words[0]} is ended")
 

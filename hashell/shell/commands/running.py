@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
+from lxml import etree
+
 from hashell.client.cluster import Cluster
 from hashell.client.hosts import this_machine
 from hashell.grammar.apply import Mode
@@ -51,6 +53,11 @@ class SessionCluster:
 
     def node_state(self, name: str) -> str:
         return next((node.state for node in self._session.board().nodes if node.name == name), "unknown")
+
+    def check_leaves_nothing(self, cib: etree._Element, node: str) -> None:
+        from hashell.status.simulation.leaving import check_leaves_nothing
+
+        check_leaves_nothing(cib, node)
 
     def is_idle(self) -> bool:
         try:

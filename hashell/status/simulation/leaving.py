@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from copy import deepcopy
 
 from lxml import etree
 
-from hashell.client.histories import places_of
+from hashell.client.diagnostics import failed
+from hashell.client.histories import check_nothing_left, places_of
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.lightclass import dataclass
@@ -46,6 +47,31 @@ def stopping(cib: Element, nodes: Sequence[str], *, quorum_lost: bool) -> Leavin
     if quorum_lost:
         after.set("have-quorum", "0")
     return Leaving(nodes, _lost(cib, after), quorum_lost)
+
+
+def kept_on(cib: Element, nodes: Collection[str]) -> list[str]:
+    """The services that run on these nodes and would go on when they stop, as the cluster does not manage them."""
+    leaves = (leaf for top in decision_of(cib).working_set.resources for leaf in top.leaves())
+    kept = (leaf for leaf in leaves if not leaf.managed and not leaf.fence_device)
+    return list(dict.fromkeys(leaf.display_id() for leaf in kept if any(n.name in nodes for n in leaf.active_nodes)))
+
+
+def freed_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
+    """Where nothing is fenced, the maintenance of a node keeps its services from others only while it is there."""
+    present = decision_of(cib).working_set
+    if present.fencing_enabled or present.in_maintenance:
+        return []
+    return kept_on(cib, [node.name for node in present.nodes if node.name in nodes and node.maintenance])
+
+
+def check_leaves_nothing(cib: Element, node: str) -> None:
+    """Raise HashellError when a node that is to be stopped and forgotten would go on running services."""
+    check_nothing_left(cib, node)
+    if kept := kept_on(cib, [node]):
+        raise failed(
+            f"{' '.join(kept)} would go on running on {node}, and be started elsewhere too",
+            "have the cluster manage them first: `status` tells how",
+        )
 
 
 def unseen(cib: Element, nodes: Sequence[str], then: str = "what runs there stops") -> str:
@@ -103,11 +129,9 @@ class Freed:
     doubled: Sequence[str]  #: services that start, though a node that is away and not fenced may still run them
 
 
-def set_free(cib: Element, edit: Callable[[Cib], object]) -> Freed:
-    """`edit` ends a maintenance; `cib` itself stays as it is."""
-    after = Cib(deepcopy(cib))
-    edit(after)
-    now, then = plan_of(cib), plan_of(after.root)
+def set_free(cib: Element, after: Element) -> Freed:
+    """A maintenance ends between the two."""
+    now, then = plan_of(cib), plan_of(after)
     left = {each.agent.id for each in places_of(cib, "", "") if each.left and each.node not in then.fencing}
     return Freed(
         [node for node in then.fencing if node not in now.fencing],

@@ -1,0 +1,71 @@
+"""The end of a maintenance, by whatever change: it may be all that keeps services running, or a node unfenced."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from copy import deepcopy
+
+from lxml import etree
+
+from hashell.grammar.cib import Cib
+from hashell.model.coverage.nodes import is_member
+from hashell.model.values import is_true
+from hashell.shell.session import Session
+
+#: The options that leave the cluster, a node or a resource to itself, with the value by which they do.
+_LEFT_WHEN = {"maintenance-mode": True, "maintenance": True, "is-managed": False}
+
+
+def agree_to_edit(session: Session, edit: Callable[[Cib], object]) -> None:
+    """The same as `agree_to_free` for a change that is still to be made. Raises HashellError."""
+    if session.has_agreed or session.is_file:
+        return
+    before = session.cib().root
+    if _holds_back(before):
+        after = Cib(deepcopy(before))
+        edit(after)
+        agree_to_free(session, before, after.root)
+
+
+def agree_to_free(session: Session, before: etree._Element, after: etree._Element) -> None:
+    """Ask when a maintenance ends between two CIBs and services would stop or run twice, or a node be fenced.
+
+    Raises HashellError unless somebody agreed.
+    """
+    if session.has_agreed or not _holds_back(before) or not _ends_one(before, after):
+        return
+    from hashell.status.simulation.leaving import set_free
+
+    freed = set_free(before, after)
+    if freed.stopped and before.get("have-quorum") == "0":
+        session.confirm("There is no quorum: services would stop when their maintenance ends. Do it all the same")
+    elif fenced := freed.fenced:
+        level = "cluster" if Cib(before).remote_node(fenced[0]) is None else "resource"
+        session.confirm(
+            f"{' '.join(fenced)} would be fenced, as services were left running there; `{level} start {fenced[0]}` "
+            "first spares that. Do it all the same"
+        )
+    elif freed.doubled:
+        session.confirm(
+            f"{' '.join(freed.doubled)} would be started, and may still run on a node that is away and is not fenced. "
+            "Do it all the same"
+        )
+
+
+def _holds_back(cib: etree._Element) -> bool:
+    """Whether something is left to itself while the quorum or a node is missing."""
+    whole = all(is_member(state) and state.get("crmd") != "0" for state in cib.iterfind("status/node_state"))
+    return not (whole and cib.get("have-quorum") != "0") and any(_options(cib).values())
+
+
+def _ends_one(before: etree._Element, after: etree._Element) -> bool:
+    """Also by an option that says otherwise than the one above it."""
+    now, then = _options(before), _options(after)
+    ended = any(leaves and not then.get(key) for key, leaves in now.items())
+    return ended or any(not leaves and key not in now for key, leaves in then.items())
+
+
+def _options(cib: etree._Element) -> dict[str, bool]:
+    """Whether each of these options leaves something to itself, by its id."""
+    pairs = (pair for pair in cib.iterfind("configuration//nvpair") if pair.get("name") in _LEFT_WHEN)
+    return {pair.get("id", ""): is_true(pair.get("value")) is _LEFT_WHEN[pair.get("name", "")] for pair in pairs}

@@ -6,7 +6,7 @@ its fencing is reported, and must then not be taken for the one that was fenced.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from functools import partial
 
 from lxml import etree
@@ -46,6 +46,8 @@ class Fencing:
         self._unrecorded: dict[str, float] = {}
         self._active = active
         self._asked: dict[int, Action] = {}
+        #: Nodes that may be in maintenance: the transition that fences one leaves its services alone.
+        self.resting: Collection[str] = ()
 
     def request(self, action: Action) -> None:
         """Have the node of an action fenced.
@@ -172,6 +174,8 @@ class Fencing:
     def _confirm(self, action: Action) -> None:
         """The result of a fencing action is in the CIB."""
         if not action.confirmed:
+            if action.removes_node and action.node in self.resting:
+                self.te.graph.abort(0, Completion.RESTART, "Node in maintenance was fenced")
             self.te.confirm(action)
             self.te.advance()
 

@@ -96,6 +96,7 @@ class Scheduling:
             self.ctx.log("notice", f"{resource} is not configured any more: its failures on {node} are forgotten")
             self.ctx.emit(AttrdClearFailures(node, resource, remote=self.ctx.remote(node) is not None))
         self._keep_who_stays(cib)
+        self.fencing.resting = _resting(cib)
         self.te.counts.decided(cib)
         self.standing.mark(cib)
         if self.ctx.had_quorum and not self.ctx.have_quorum:
@@ -190,3 +191,10 @@ class Scheduling:
             self.invoke()
         elif self.ctx.state is State.TE and self.te.graph.complete:
             self.ctx.raise_input("PE_CALC", "retry")
+
+
+def _resting(cib: etree._Element) -> set[str]:
+    """The nodes that say anything of a maintenance: a transition too many does no harm."""
+    places = ("configuration/nodes/node", "status/node_state/transient_attributes")
+    pairs = (pair for place in places for pair in cib.iterfind(f"{place}/*/nvpair[@name='maintenance']"))
+    return {next(pair.iterancestors("node", "node_state")).get("uname", "") for pair in pairs}

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from tests.lab.peerlab import wait_for
+from functools import partial
+
+from tests.lab.peerlab import NET, wait_for
 from tests.lab.visited import Ring, VisitedLab
 
 
@@ -77,3 +79,26 @@ def test_a_voter_is_not_started_unasked_where_its_vote_has_a_stopped_node_fenced
         lab.boot(one)
         wait_for("the hint", lambda: "cluster start --all" in one.run("hashell", "status").stdout, 60)
         assert "node2 would be fenced" in one.run("hashell", "cluster", "start", "node3").stderr
+
+
+def test_the_services_of_a_node_that_is_fenced_in_its_maintenance_start_elsewhere() -> None:
+    with VisitedLab.up(Ring(), voters=(3,)) as lab:
+        lab.wait_idle()
+        holder = lab.active()
+        other = next(node for node in lab.nodes if node is not holder)
+        other.run("hashell", "--wait", "node", "maintenance", holder.name, check=True)
+        holder.kill()
+        wait_for("the service", lambda: lab.active() is other, 60)
+
+
+def test_a_server_that_only_the_voter_hears_is_not_called_stopped() -> None:
+    with VisitedLab.up(Ring(), voters=(3,)) as lab:
+        one, two, voter = lab.hosts
+        one.run("hashell", "cluster", "stop", check=True)
+        one.kill()
+        two.run("ip", "route", "add", "blackhole", f"{NET}.{one.number}", check=True)
+        lab.boot(one)
+        for host, words in ((two, "status"), (two, "corosync status"), (voter, "cluster health")):
+            said = partial(host.run, "hashell", *words.split())
+            wait_for(words, lambda said=said: "node1 runs and tries to join" in said().stdout, 60)
+        assert lab.active() is two

@@ -126,3 +126,18 @@ def test_a_node_whose_nodelist_lacks_one_is_in_the_ring_all_the_same() -> None:
     rings = len([words for _, _, words in net.log if "was formed" in words])
     net.run(10)
     assert converged(net) and len([words for _, _, words in net.log if "was formed" in words]) == rings
+
+
+def test_a_node_that_not_all_members_hear_is_named_while_it_tries() -> None:
+    members = (1, 2, 3)
+    net = RingNetwork(0, members, lambda n: RingConfig.simple(n, members, token_ms=300))
+    net.deaf.update({(1, 2): None, (2, 1): None})
+    for node_id in (2, 3):
+        net.start(node_id)
+    assert net.run_until(lambda: converged(net, [2, 3]), 10)
+    net.start(1)
+    net.run(10)
+    assert net.node(3).totem.shut_out(net.now) in ([1], [2])
+    net.heal()
+    assert net.run_until(lambda: converged(net), 10)
+    assert [net.node(n).totem.shut_out(net.now) for n in members] == [[], [], []]

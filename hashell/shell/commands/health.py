@@ -82,7 +82,7 @@ class Finding:
 
 def findings(session: Session) -> list[Finding]:
     """The configuration, what `status` says needs attention, and the ring. Raises HashellError without a cluster."""
-    from hashell.status.ring.services import node_lists_of, voters_of
+    from hashell.status.ring.services import node_lists_of, shut_out_of, voters_of
 
     refused, found = session.workspace.findings(everything=True)
     errors = sum(d.severity is Severity.ERROR for d in (*refused, *found))
@@ -94,7 +94,8 @@ def findings(session: Session) -> list[Finding]:
     ]
     source = session.cluster().source
     voters, lists = session.run(voters_of(source)), session.run(node_lists_of(source))
-    board = replace(session.board(), voters=tuple(voters.items()), lists=lists)
+    shut_out = session.run(shut_out_of(source))
+    board = replace(session.board(), voters=tuple(voters.items()), lists=lists, shut_out=shut_out)
     if not devices:
         checks.append(Finding("no fencing device is defined: `help Fencing` tells how to do it", False))
     elif not board.unfenced:  # else it is among the problems
@@ -129,8 +130,9 @@ def _machines(session: Session, board: Board) -> list[Finding]:
     from hashell.deploy.ring.unlike import unlike
 
     lost = {node.name for node in board.nodes if node.state in ("offline", "UNCLEAN")}
+    lost |= {name for name, here in board.voters if not here}
     try:
-        hosts = [host for host in all_hosts(session.environ()) if host.name not in lost]
+        hosts = [host for host in all_hosts(session.environ()) if host.local or host.name not in lost]
     except HashellError:
         return []
     if os.geteuid() or not hosts or hosts[0].settings.embedded:
@@ -197,8 +199,10 @@ def _lease(session: Session) -> list[Finding]:
 
 def _of_voter(session: Session) -> list[Finding]:
     """What a machine can tell that only votes: it knows the ring."""
+    from hashell.client.source import LiveSource
     from hashell.shell.commands.corosync import answer
-    from hashell.status.ring.services import quorum
+    from hashell.status.ring.advice import IN_VAIN
+    from hashell.status.ring.services import quorum, shut_out_of
 
     found = answer(session, quorum(NodeSettings()))
     lost = [node.name for node in found.nodes if node.state != "member"]
@@ -206,9 +210,12 @@ def _of_voter(session: Session) -> list[Finding]:
         what = f"this machine has no quorum, and does not hear {', '.join(lost) or 'enough votes'}"
         helps = "`hashell status` there tells whether they serve, `corosync status` here whether they are reached"
         return [Finding(f"{what}: {helps}", False), *_ring(session)]
+    shut_out = session.run(shut_out_of(LiveSource(NodeSettings())))
+    in_vain = f"{IN_VAIN}; `corosync status` on each of them shows whose link to it is down"
+    off = "{0} is not in the ring: `cluster start {0}` brings it back"
     return [
         Finding("the ring has quorum"),
-        *(Finding(f"{name} is not in the ring: `cluster start {name}` brings it back", False) for name in lost),
+        *(Finding((in_vain if name in shut_out else off).format(name), False) for name in lost),
         *([] if lost else [Finding("all nodes are in the ring")]),
         *_ring(session),
     ]

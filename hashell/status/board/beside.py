@@ -24,12 +24,15 @@ class Beside:
     voters: Mapping[str, bool] = field(default_factory=dict)  #: nodes that only vote, and whether each is in the ring
     lease: LeaseView | None = None  #: of the node that is asked, where there are leases
     lists: NodeLists | None = None
+    shut_out: tuple[str, ...] = ()  #: nodes that try to join the ring in vain
     silent: str | None = None  #: as `Cluster.silent_controller` names it
 
 
 def of_ring(fencing: Sequence[FencingEvent], ring: RingView | None, lease: LeaseView | None) -> Beside:
     """The same from a ring that is being watched."""
-    return Beside(fencing, lease=lease) if ring is None else Beside(fencing, ring.voters, lease, ring.lists)
+    return (
+        Beside(fencing, lease=lease) if ring is None else Beside(fencing, ring.voters, lease, ring.lists, ring.shut_out)
+    )
 
 
 async def ask_beside(cluster: Cluster) -> Beside:
@@ -40,7 +43,7 @@ async def ask_beside(cluster: Cluster) -> Beside:
     import contextlib
 
     from hashell.status.ring.lease import lease_of
-    from hashell.status.ring.services import PATIENCE, node_lists_of, voters_of
+    from hashell.status.ring.services import PATIENCE, node_lists_of, shut_out_of, voters_of
 
     async def history() -> Sequence[FencingEvent]:
         with contextlib.suppress(TimeoutError):
@@ -49,5 +52,5 @@ async def ask_beside(cluster: Cluster) -> Beside:
         return ()
 
     source = cluster.source
-    asked = (history(), voters_of(source), lease_of(source), node_lists_of(source))
+    asked = (history(), voters_of(source), lease_of(source), node_lists_of(source), shut_out_of(source))
     return Beside(*await asyncio.gather(*asked, cluster.silent_controller(ANSWER_SECONDS)))

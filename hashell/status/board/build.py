@@ -204,6 +204,7 @@ def with_beside(board: Board, cib: etree._Element, beside: Beside, now: float) -
         fencing=tuple(beside.fencing),
         fenced=explaining(beside.fencing, board.nodes, cib, now),
         voters=tuple(beside.voters.items()),
+        shut_out=beside.shut_out,
         lists=beside.lists,
         lease=_missed(cib, beside.lease),
         kept=held_feature_set(cib) if beside.lease is not None else "",

@@ -10,6 +10,7 @@ from hashell.model.silentdaemons import CONTROLLER, EXECUTOR
 from hashell.status.board.migrating import begun, other_kinds
 from hashell.status.board.problem import Problem
 from hashell.status.board.views import Board, FailureView, NodeView, ResourceView, failure_text
+from hashell.status.ring.advice import IN_VAIN
 from hashell.status.times import span
 
 #: So many names are given at once; of more there is the number.
@@ -193,6 +194,8 @@ def _unreachable(board: Board) -> set[str]:
 
 def _offline(board: Board, node: NodeView) -> Problem:
     name = node.name
+    if name in board.shut_out:
+        return _shut_out(name)
     if node.connecting:
         what = f"{name} is offline: {node.connecting} is trying to connect to it"
         return Problem(what, f"why {name}", " ({} tells more)", "node", name, name, node.since)
@@ -212,7 +215,12 @@ def _missing_voters(board: Board) -> Iterator[Problem]:
         what, advice = "with its vote a node that has not come would be fenced", ": {} starts the others first"
     for name in (name for name, here in board.voters if not here):
         remedy = f"cluster start {'--all' if board.unseen else name}"
-        yield Problem(f"voter {name} is offline, and {what}", remedy, advice, "node", name, name)
+        off = Problem(f"voter {name} is offline, and {what}", remedy, advice, "node", name, name)
+        yield _shut_out(name) if name in board.shut_out else off
+
+
+def _shut_out(name: str) -> Problem:
+    return Problem(IN_VAIN.format(name), "corosync status", "; {} shows which link is down", "node", name, name)
 
 
 def _ill(node: NodeView) -> Problem:

@@ -247,6 +247,7 @@ class Board:
     resting_tickets: tuple[str, ...] = ()  #: that this site has, and does not use
     fencers: tuple[tuple[str, tuple[str, ...]], ...] = ()  #: UNCLEAN nodes, and the devices that can fence them
     voters: tuple[tuple[str, bool], ...] = ()  #: nodes that only vote, and whether each is in the ring
+    shut_out: tuple[str, ...] = ()  #: nodes that try to join the ring in vain
     lists: NodeLists | None = None  #: the nodes of corosync.conf and of the ring, as the node has them that is asked
     turns: tuple[Turn, ...] = ()  #: what a migration or an upgrade is at
     lease: LeaseView | None = None  #: of the node that is asked, if it is mute or has none though leases are wanted

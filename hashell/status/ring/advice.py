@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
-from hashell.status.ring.view import LinkView, RingView
+if TYPE_CHECKING:
+    from hashell.status.ring.view import LinkView, RingView
 
 _RECENT = 3600.0
 _LOSSY = 0.02
@@ -18,11 +20,23 @@ _IGNORED = {
     "source": "{n} packets came from addresses that are no node's: another cluster uses this network and port",
     "magic": "{n} packets were of another protocol, or encrypted: compare transport and crypto settings of all nodes",
 }
+#: Of a node that is shut out.
+IN_VAIN = "{} runs and tries to join, but not all members hear it"
 
 
 def advice(view: RingView) -> str:
     """What to do first; praise when there is nothing."""
-    rules: tuple[Callable[[RingView], str], ...] = (_stall, _down, _ignored, _missing, _loss, _slow, _mtu, _unsteady)
+    rules: tuple[Callable[[RingView], str], ...] = (
+        _stall,
+        _shut_out,
+        _down,
+        _ignored,
+        _missing,
+        _loss,
+        _slow,
+        _mtu,
+        _unsteady,
+    )
     for rule in rules:
         words = rule(view)
         if words:
@@ -58,6 +72,16 @@ def _down(view: RingView) -> str:
     if len(here) > 1 and not any(link.connected for link in here):
         return f"link {down[0].number} is down to every node: look at this node's own cable, address and firewall"
     return f"{_words(view, down[0])} is down: check that node, the cable between, and UDP in the firewalls"
+
+
+def _shut_out(view: RingView) -> str:
+    if not view.shut_out:
+        return ""
+    name = view.shut_out[0]
+    down = [link for link in view.links if not link.connected and view.name(link.node) == name]
+    if down:
+        return f"{IN_VAIN.format(name)}: {_words(view, down[0])} is down; check the cable and UDP in the firewalls"
+    return f"{IN_VAIN.format(name)}: `hashell corosync status` on each of them shows whose link to it is down"
 
 
 def _ignored(view: RingView) -> str:

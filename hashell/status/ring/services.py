@@ -27,7 +27,7 @@ from hashell.stack.wire.corosync.layout import CsError
 from hashell.stack.wire.corosync.votequorum import INFO_QDEVICE_ALIVE, INFO_QDEVICE_CAST_VOTE
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.ring.nodelists import NodeLists, node_lists
-from hashell.status.ring.view import ListedNode, listed_nodes
+from hashell.status.ring.view import SHUT_OUT, ListedNode, listed_nodes, shut_out_among
 
 #: Seconds that the ring's services have to answer whoever can go on without them.
 PATIENCE = 3.0
@@ -92,6 +92,16 @@ async def voters_of(source: Source | None) -> dict[str, bool]:
             async with asyncio.timeout(PATIENCE):
                 return await voters(source.settings)
     return {}
+
+
+async def shut_out_of(source: Source | None) -> tuple[str, ...]:
+    """The nodes that try to join the ring in vain; none where no ring answers."""
+    if isinstance(source, LiveSource):
+        with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
+            async with asyncio.timeout(PATIENCE):
+                stats = await read_map(source.settings, [SHUT_OUT], which=cmap.MAP_STATS)
+                return shut_out_among(await node_list(source.settings), stats) if stats.get(SHUT_OUT) else ()
+    return ()
 
 
 async def node_lists_of(source: Source | None) -> NodeLists | None:

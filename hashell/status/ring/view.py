@@ -15,6 +15,7 @@ Maps = Mapping[str, object]
 _UNKNOWN = 0xFFFFFFFF
 _FEW_PINGS = 10
 _IGNORED = "stats.hashell.ignored."
+SHUT_OUT = "stats.hashell.shut_out"
 _ALARMS = "runtime.token.false_alarms"
 #: Settings of totem that are shown as they are.
 SHOWN_SETTINGS = (
@@ -108,6 +109,7 @@ class RingView:
     votes: Votes | None = None  #: None where votequorum does not answer
     voters: Mapping[str, bool] = field(default_factory=dict)  #: nodes that only vote, and whether each is in the ring
     lists: NodeLists | None = None  #: None for embedded nodes, whose list stays as it is
+    shut_out: tuple[str, ...] = ()  #: nodes that try to join in vain, as not all members hear them
     addresses: Mapping[int, str] = field(default_factory=dict)
     facts: Mapping[str, str] = field(default_factory=dict)
 
@@ -147,6 +149,12 @@ def listed_nodes(config: Maps) -> dict[int, ListedNode]:
             name = str(config.get(stem + "name") or value)
             found[value] = ListedNode(name, tuple(str(config[link]) for link in links))
     return found
+
+
+def shut_out_among(nodes: Mapping[int, ListedNode], stats: Maps) -> tuple[str, ...]:
+    """The names of those that try to join in vain; Corosync does not tell."""
+    numbers = str(stats.get(SHUT_OUT, "")).split()
+    return tuple(node.name for number, node in nodes.items() if str(number) in numbers)
 
 
 def _number(values: Maps, key: str, default: int = 0) -> int:
@@ -194,6 +202,7 @@ def view(
             if key.startswith("nodelist.node.") and key.endswith(".nodeid") and isinstance(nodeid, int)
             if config.get(f"{key.removesuffix('nodeid')}only_ring") == "yes"
         },
+        shut_out=shut_out_among(nodes, stats),
         addresses={nodeid: " ".join(node.addresses) for nodeid, node in nodes.items()},
         facts={
             **{key.removeprefix("runtime.config."): str(config[key]) for key in SHOWN_SETTINGS if key in config},

@@ -79,7 +79,7 @@ def _unclean(case: Case, node: Node) -> Cause:
         return Cause(kind="unclean", node=node.name, text=text, remedy=f"why {name}")
     bare = case.ws.fencing_enabled and waiting_for_a_device(case.original).get(node.name) == ""
     if fencing is not None and not fencing.optional and fencing.runnable and not bare:
-        return Cause(kind="unclean", node=node.name, text=f"{said}, it is being fenced")
+        return Cause(kind="unclean", node=node.name, text=f"{said}, it is being fenced (`status` tells if that fails)")
     if not case.ws.fencing_enabled:
         why, id = "; it cannot be fenced, fencing is off", case.option("stonith-enabled")
     elif not case.ws.have_fencing:

@@ -178,7 +178,7 @@ def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs, records: Re
     if view.state == "UNCLEAN" and (name not in shot.board.unseen or shot.board.no_quorum == "ignore"):
         story.help_with(f"node fence {name}", f"node clearstate {name}")
     if view.state == "offline" and name not in shot.board.unseen:
-        story.help_with(view.way_back())
+        story.help_with("corosync status" if name in shot.board.shut_out else view.way_back())
     story.help_with(*(f"resource cleanup {f.resource} {name}" for f in shot.board.failures if f.node == name))
     return story
 

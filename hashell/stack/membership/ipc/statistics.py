@@ -132,6 +132,7 @@ def _own(host: RingHost) -> Iterator[tuple[str, CmapValue]]:
     yield "stats.hashell.late_usual_us", number(U64, round(stalls.lateness.usual(host.now()) * 1e6))
     yield "stats.hashell.late_minutes", number(U64, stalls.lateness.minutes(host.now()))
     yield "stats.hashell.rotation_us", number(U64, round(host.node.totem.rotation_time * 1e6))
+    yield "stats.hashell.shut_out", text(" ".join(map(str, host.node.totem.shut_out(host.now()))))
     for kind, count in sorted({**host.node.totem.ignored, **host.garbage}.items()):
         yield f"stats.hashell.ignored.{kind}", number(U64, count)
     for node in sorted(host.facts.config.addresses):

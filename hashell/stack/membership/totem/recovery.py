@@ -223,6 +223,7 @@ class Recovery(Ordering):
         self.high_seq_received = new_high
         self.upper.regular(tuple(self.new_memb_list), tuple(joined), self.ring_id)
         self._install_queue()
+        self._note_left_out()
         self.proc_list = list(self.new_memb_list)
         self.failed_list = []
         self._log_membership(joined, left)

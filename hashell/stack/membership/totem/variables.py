@@ -24,6 +24,7 @@ _RINGS_BACK = 1 << 32  #: more rings than any cluster sees: what is further off 
 
 #: The part of the token timeout after which the stamp that is renewed every fifth of it shows a delay of a quarter.
 _LATE = 1 / 5 + 1 / 4
+_TRIES = 3  #: rings in a row without a node that tries to join, after which that is no accident
 
 
 class State(StrEnum):
@@ -145,6 +146,8 @@ class RingState:
         self.origins: list[RingId] = []  #: the last ring of each new member
         self.deliver_memb_list: list[int] = []
         self.leave_list: list[int] = []
+        self._left_out: dict[int, int] = {}  #: how many rings in a row were formed without a node that was spoken of
+        self._formed_at = 0.0
         self.consensus: list[int] = []
         self.ring_id = RingId(self.me, (ring_seq + 1) & RING_MASK)
         self.old_ring_id = NO_RING
@@ -209,6 +212,19 @@ class RingState:
         """Adopt changed constants; the node id stays. Running timers keep their time."""
         self.config = config
         self._timers = timers(config)
+
+    def shut_out(self, now: float) -> list[int]:
+        """The nodes that try to join again and again, in vain: some members hear them, and not all do."""
+        return [node for node, rings in self._left_out.items() if rings >= _TRIES and self._formed_lately(now)]
+
+    def _formed_lately(self, now: float) -> bool:
+        return now - self._formed_at < _TRIES * (self.config.token + self.config.consensus)
+
+    def _note_left_out(self) -> None:
+        """A ring is formed."""
+        before = self._left_out if self._formed_lately(self.token_seen) else {}
+        self._left_out = {node: before.get(node, 0) + 1 for node in self.failed_list}
+        self._formed_at = self.token_seen
 
     def _was_late(self, now: float) -> bool:
         """Is it this node that did not run lately? The answers of others may have been thrown away for that."""

@@ -27,8 +27,8 @@ def nodes() -> Iterator[tuple[Host, Host]]:
         peerlab.down()
 
 
-def lose_the_controller(dc: Host, ours: Host, params: str = "") -> None:
-    """The DC hears of its wish to stop only when the next one is there."""
+def lose_the_controller(dc: Host, ours: Host, params: str = "", slow: str = "pacemaker-contr") -> None:
+    """The `slow` daemon of the DC hears of its wish to stop only when the next one is there."""
     for words in (
         "property stonith-enabled=false",
         f"primitive db ocf:pacemaker:Dummy {params}",
@@ -37,10 +37,10 @@ def lose_the_controller(dc: Host, ours: Host, params: str = "") -> None:
         ours.run("hashell", "-F", "configure", *words.split(), check=True)
     wait_for("db", lambda: ours.run("sh", "-c", _FIND).stdout)
     ours.run("hashell", "--wait", "cluster", "wait_for_startup")
-    dc.run("sh", "-c", f"kill -STOP {_PID.format('pacemaker-contr')}", check=True)
+    dc.run("sh", "-c", f"kill -STOP {_PID.format(slow)}", check=True)
     kill = f"kill -TERM {_PID.format('hashelld')}; sleep 0.2; kill -KILL {_PID.format('hashelld-crmd')}; sleep 1.2"
     ours.run("sh", "-c", kill, check=True)
-    dc.run("sh", "-c", f"kill -CONT {_PID.format('pacemaker-contr')}", check=True)
+    dc.run("sh", "-c", f"kill -CONT {_PID.format(slow)}", check=True)
 
 
 def test_what_runs_there_is_stopped_though_the_dc_does_not_wait_for_its_probes(nodes: tuple[Host, Host]) -> None:
@@ -50,10 +50,11 @@ def test_what_runs_there_is_stopped_though_the_dc_does_not_wait_for_its_probes(n
     assert not ours.run("sh", "-c", _FIND).stdout, ours.read(_LOG)[-4000:]
 
 
-def test_the_dc_does_not_send_it_away_before_it_knows_what_runs_there(nodes: tuple[Host, Host]) -> None:
+@pytest.mark.parametrize("slow", ["pacemaker-contr", "pacemaker-attrd"])
+def test_the_dc_does_not_send_it_away_before_it_knows_what_runs_there(nodes: tuple[Host, Host], slow: str) -> None:
     """If the node were lost after that, it would not be fenced."""
     dc, ours = nodes
-    lose_the_controller(dc, ours, "params op_sleep=8")
+    lose_the_controller(dc, ours, "params op_sleep=8", slow)
     wait_for("the end", lambda: "node has ended" in ours.read(_LOG))
     log = dc.read("/var/log/pacemaker/pacemaker.log")
     stopped = re.search(rf"Initiating stop operation db_stop_0 on {ours.name}", log)

@@ -42,7 +42,7 @@ from hashell.stack.crmd.fencing import RECORD_TIMER
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.hosting.connection import TIMER as REMOTE_TIMER
 from hashell.stack.crmd.hosting.connection import Connection
-from hashell.stack.crmd.inheritance import INHERITANCE_TIMER, MARK_TIMER
+from hashell.stack.crmd.inheritance import INHERITANCE_TIMER
 from hashell.stack.crmd.join import AGAIN_TIMER, ANNOUNCE_TIMER, HISTORY_REPLACED
 from hashell.stack.crmd.latecomers import TIMER as LATECOMERS_TIMER
 from hashell.stack.crmd.members import Member
@@ -368,7 +368,6 @@ class Controller(StateMachine):
             CLEARANCE_TIMER: self.clearance.no_doubt,
             WISH_TIMER: self._look_for_wish,
             INHERITANCE_TIMER: lambda: self._request_shutdown(None) if self.router.inheritance.look() else None,
-            MARK_TIMER: self.router.inheritance.look_for_mark,
             BELATED_TIMER: self.belated.due,
             QUIET_TIMER: self.preparation.quiet,
             QUORUM_TIMER: lambda: self.te.restart("Quorum gained"),

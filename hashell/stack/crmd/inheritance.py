@@ -1,35 +1,33 @@
 """What an earlier controller has left with the executor: the node does not go before the DC knows of it.
 
 The original's DC orders a node to go in the same transition in which it has it probed, and waits for no result. If the
-node obeyed, or were lost after that order, what runs there would be taken for stopped. So until the probes have ended
-it is told no wish to stop, finds no mark of an earlier one, and is not obeyed.
+node obeyed, or were lost after that order, what runs there would be taken for stopped. It may have the wish of the dead
+controller still, so it is told at the join what the CIB last knew to run here: that it has stopped first. Of the rest
+it hears from the probes, and until they have ended it is told no wish to stop, and is not obeyed.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 
-from hashell.model.document import CallOption
+from lxml import etree
+
+from hashell.model.agentcodes import ExecStatus
+from hashell.model.document import CallOption, shallow
+from hashell.model.operation.history import was_active
 from hashell.model.xmltext import literal
 from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.effects import AttrdUpdate
+from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.lrmstate import ExecutorState
 from hashell.stack.crmd.peers import THEIRS
 from hashell.stack.effects import SetTimer
-from hashell.stack.wire.access.verdicts import SHUTDOWN
 
 INHERITANCE_TIMER = "inheritance"
 _LOOK = 1.0  #: seconds
 #: Looks after which what nobody has probed is not going to be, as it is not configured for this node any more.
 _LOOKS = 10
-MARK_TIMER = "inherited-mark"
-#: Seconds in which a mark that a slow DC has set only now gets into the CIB, and how often they are waited.
-_MARK_SECONDS, _MARK_LOOKS = 0.2, 25
-
-
-def mark_of(node: str) -> str:
-    """The XPath of the attribute by which a DC notes that a node wants to stop."""
-    return f"//node_state[@uname={literal(node)}]//nvpair[@name='{SHUTDOWN}' and @value!='0']"
+#: An operation that may not have ended, and what holds as long as it has not.
+_BEFORE = {"stop": "start", "demote": "promote"}
 
 
 class Inheritance:
@@ -41,33 +39,30 @@ class Inheritance:
         self._looks: int | None = None  #: that are left; None before the first order
         self._known = False
         self._vain = 0  #: how often a wish was kept back while nothing was being probed
-        self._join: Callable[[], object] | None = None
-        self._mark_looks = 0
+        self._offers = 0
 
-    def when_unmarked(self, join: Callable[[], object]) -> None:
-        """Join once the mark is gone that the wish of an earlier controller has left. A later call takes over."""
+    def offered(self) -> None:
+        """A DC begins anew: its answer to an earlier request counts no more."""
+        self._offers += 1
+
+    def take_over(self, confirm: Callable[[], None]) -> None:
+        """Read what is to be told of the dead controller's resources, then `confirm` the join.
+
+        Only now the CIB is that of the cluster, and the DC is about to put our history in the place of the former one.
+        """
         if self.ctx.led_by != THEIRS or not self._executor.unprobed():
-            join()
+            confirm()
             return
-        self._join, self._mark_looks = join, _MARK_LOOKS
-        self._unmark()
+        offers = self._offers
 
-    def _unmark(self) -> None:
-        self._mark_looks -= 1
-        self.ctx.emit(AttrdUpdate(self.ctx.name, ((SHUTDOWN, None),)))
-        self.ctx.emit(SetTimer(MARK_TIMER, _MARK_SECONDS))
+        def read(rc: int, lrm: etree._Element | None) -> None:
+            for resource in lrm.iter("lrm_resource") if rc == 0 and lrm is not None else ():
+                if resource.get("id") in self._executor.registered and was_active(resource):
+                    self._executor.inherited[resource.get("id", "")] = _as_running(resource)
+            if offers == self._offers and self.ctx.state is State.PEN:
+                confirm()
 
-    def look_for_mark(self) -> None:
-        """The timer has fired. A mark that stays does not keep the node out: it would be fenced for that."""
-
-        def found(rc: int, _mark: object) -> None:
-            if rc == 0 and self._mark_looks:
-                self._unmark()
-            elif (join := self._join) is not None:
-                self._join = None
-                join()
-
-        self.ctx.cib("cib_query", mark_of(self.ctx.name), None, CallOption.XPATH, found)
+        self.ctx.cib("cib_query", f"//node_state[@uname={literal(self.ctx.name)}]/lrm", None, CallOption.XPATH, read)
 
     def keeps_wish_back(self) -> bool:
         """Whether it is too early to tell the original's DC that this node wants to go: if the node were lost before
@@ -81,7 +76,8 @@ class Inheritance:
     def holds_back(self) -> bool:
         """The DC orders this node to go: whether that is too early."""
         if self._looks is None and not self._known:
-            if self._executor.unprobed() or self._executor.registered.keys() & self._executor.active():
+            left = self._executor.registered.keys() & {*self._executor.active(), *self._executor.untouched()}
+            if self._executor.unprobed() or left:
                 self.ctx.log("notice", "this node goes when the DC knows what an earlier controller has left here")
                 self._looks = _LOOKS
                 self.ctx.emit(SetTimer(INHERITANCE_TIMER, _LOOK))
@@ -101,3 +97,17 @@ class Inheritance:
 
     def _probing(self) -> bool:
         return any(op.action == "monitor" and not op.interval_ms for op in self._executor.running.values())
+
+
+def _as_running(resource: etree._Element) -> etree._Element:
+    """An `<lrm_resource>` with its last operation alone: the monitors have ended with their controller."""
+    kept = shallow(resource)
+    for op in resource.iterfind("lrm_rsc_op"):
+        if op.get("id", "").endswith("_last_0"):
+            kept.append(last := shallow(op))
+            task = _BEFORE.get(op.get("operation", ""))
+            if task is not None and op.get("op-status") == str(int(ExecStatus.PENDING)):
+                last.attrib.update({"operation": task, "operation_key": f"{resource.get('id')}_{task}_0"})
+                last.attrib.update({"op-status": "0", "rc-code": "0", "call-id": "0"})
+                last.set("transition-magic", f"0:0;{op.get('transition-key')}")
+    return kept

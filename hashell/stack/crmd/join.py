@@ -183,6 +183,7 @@ class DcJoin:
         A state that looks alive although this controller never met the node is that of a lost node. One that wanted
         to shut down but left resources behind has not got that far: it is not expected down but must be fenced. One
         that went in order before this controller had heard of its wish is.
+        One that was removed and is back under another id has left a state that would be taken for its own.
         Nodes without a state stay without: that they were never seen is what startup fencing goes by.
         """
         for state in status.iterchildren("node_state") if status is not None and not rc else ():
@@ -190,6 +191,8 @@ class DcJoin:
             if not name or not node_id.isdecimal() or state.get("remote_node") == "true":
                 continue
             peer = self.ctx.peers.by_id(node_id) or self.ctx.peers.get(name)
+            if peer is not None and peer.active and str(peer.node_id) != node_id:
+                self.ctx.cib("cib_delete", f"//node_state[@id={literal(node_id)}]", None, CallOption.XPATH)
             if peer is None and is_member(state):
                 peer = self.ctx.peers.ensure(name, int(node_id))
             if peer is None or peer.active or {peer.expected, state.get("expected")} != {"down", "member"}:
@@ -303,8 +306,8 @@ class Joiner:
     def announce(self) -> None:
         self.ctx.send(self.ctx.request("join_announce", "crmd", "dc", origin="join_query_callback"))
 
-    def offered(self, message: etree._Element, when_ready: Callable[[Callable[[], object]], None]) -> None:
-        """A DC offers: adopt it and, `when_ready`, ask in with what our CIB is."""
+    def offered(self, message: etree._Element) -> None:
+        """A DC offers: adopt it and ask in with what our CIB is."""
         dc, feature_set = message.get("src", ""), message.get("crm_feature_set")
         if not compatible(feature_set, self.ctx.feature_set):
             self.ctx.log("critical", f"cannot join: DC {dc} has feature set {feature_set}, we {self.ctx.feature_set}")
@@ -324,7 +327,7 @@ class Joiner:
         self._query += 1
         number = self._query
         done = partial(self._request, dc=dc, join_id=join_id, number=number)
-        when_ready(lambda: self.ctx.cib("cib_query", None, None, CallOption.NO_CHILDREN, done))
+        self.ctx.cib("cib_query", None, None, CallOption.NO_CHILDREN, done)
 
     def _request(self, rc: int, root: etree._Element | None, dc: str, join_id: str, number: int) -> None:
         if number != self._query or self.ctx.dc != dc:

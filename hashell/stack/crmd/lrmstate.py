@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
+from hashell.model.document import copy_tree
 from hashell.model.operation import PENDING, Operation
 from hashell.model.operation.history import AgentTraits, record
 from hashell.ra.agent import AgentId
@@ -114,6 +115,7 @@ class ExecutorState:
     def __init__(self) -> None:
         self.resources: dict[str, Resource] = {}
         self.registered: dict[str, AgentId] = {}  #: what the executor knew before us: it has outlived a controller
+        self.inherited: dict[str, etree._Element] = {}  #: the `<lrm_resource>` of those that it had running
         self.running: dict[int, Operation] = {}
 
     def resource(self, rsc_id: str, agent: AgentId, *, begins: bool) -> tuple[Resource, bool]:
@@ -145,12 +147,20 @@ class ExecutorState:
         """Drop a resource with its history; results still to come are no longer recorded."""
         self.resources.pop(rsc_id, None)
         self.registered.pop(rsc_id, None)
+        self.inherited.pop(rsc_id, None)
         for _, op in self.operations_of(rsc_id):
             op.removed = True
 
+    def _has_result(self, rsc_id: str) -> bool:
+        return rsc_id in self.resources and self.resources[rsc_id].last is not None
+
     def unprobed(self) -> bool:
-        """Whether an earlier controller has left resources of which this one has no result yet."""
-        return any(id not in self.resources or self.resources[id].last is None for id in self.registered)
+        """Whether an earlier controller has left resources of which the DC knows nothing yet."""
+        return any(not self._has_result(id) and id not in self.inherited for id in self.registered)
+
+    def untouched(self) -> list[str]:
+        """What an earlier controller had running, and this one has not dealt with."""
+        return [id for id in self.inherited if not self._has_result(id)]
 
     def active(self) -> list[str]:
         return [r.id for r in self.resources.values() if r.active]
@@ -179,4 +189,10 @@ class ExecutorState:
                 resource = Resource(rsc_id, resource.agent, stopped)
             if resource.last or resource.failed or resource.recurring:
                 resources.append(resource.history(node))
+        told = {element.get("id"): element for element in resources}
+        for rsc_id in self.untouched():
+            if rsc_id not in told:
+                resources.append(copy_tree(self.inherited[rsc_id]))
+            elif told[rsc_id].find(f"*[@id='{rsc_id}_last_0']") is None:
+                told[rsc_id].extend(copy_tree(self.inherited[rsc_id]))
         return lrm

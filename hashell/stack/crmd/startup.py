@@ -31,7 +31,7 @@ class Startup:
         self._configured = False
         self._stop_wanted = False
         self._left_behind = False
-        self._leaves = False
+        self.leaves = False  #: this controller was started for the stop of its node
         self._hands_off = False
 
     def look_around(self) -> None:
@@ -87,14 +87,14 @@ class Startup:
 
     def inherit(self) -> None:
         """We were started for the stop of the node: an earlier controller has left resources, whatever the CIB says."""
-        self._left_behind = self._leaves = True
+        self._left_behind = self.leaves = True
 
     def joined(self) -> None:
         """A controller for a stop says so at once, or services would come back to it until its supervisor does.
 
         Not to the original, which would take the node for stopped in order if it were lost before its probes.
         """
-        if self._leaves and self.ctx.led_by != THEIRS:
+        if self.leaves and self.ctx.led_by != THEIRS:
             self.stop()
 
     def stop(self) -> None:

@@ -11,13 +11,13 @@ from typing import Any
 from lxml import etree
 
 from hashell.model.document import CallOption, Rc
+from hashell.model.xmltext import literal
 from hashell.stack.crmd.clearance import Clearance
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.dcrole import DcRole
 from hashell.stack.crmd.fencing import Fencing
 from hashell.stack.crmd.fsa import STARTUP_ACTIONS, State, step
 from hashell.stack.crmd.hosting.core import Hosting
-from hashell.stack.crmd.inheritance import mark_of
 from hashell.stack.crmd.join import DcJoin, Joiner
 from hashell.stack.crmd.members import Member, Membership
 from hashell.stack.crmd.nodestates import NodeStates
@@ -203,7 +203,7 @@ class StateMachine:
             "DC_TIMER_START": lambda _: self.ctx.emit(SetTimer("dc-deadtime", self._dc_wait())),
             "CL_JOIN_QUERY": lambda _: self.joiner.begin(),
             "CL_JOIN_ANNOUNCE": lambda _: self.joiner.announce(),
-            "CL_JOIN_REQUEST": lambda offer: self.joiner.offered(offer, self.router.inheritance.when_unmarked),
+            "CL_JOIN_REQUEST": self._offered,
             "CL_JOIN_RESULT": self._join_answer,
             "SHUTDOWN_REQ": self._request_shutdown,
             "ELECTION_VOTE": lambda _: self.members.start_election(),
@@ -244,8 +244,16 @@ class StateMachine:
             self.join.request(message)
         self.join.check()
 
+    def _offered(self, message: Any) -> None:
+        self.router.inheritance.offered()
+        self.joiner.offered(message)
+
     def _join_answer(self, message: Any) -> None:
-        if message.get("crm_task") == "join_ack_nack":
+        if message.get("crm_task") != "join_ack_nack":
+            return
+        if self.startup.leaves:
+            self.router.inheritance.take_over(lambda: self.clearance.answered(message))
+        else:
             self.clearance.answered(message)
 
     def _confirm(self, message: etree._Element) -> None:
@@ -280,7 +288,8 @@ class StateMachine:
             else:
                 self.ctx.emit(SetTimer(WISH_TIMER, _WISH_SECONDS))
 
-        self.ctx.cib("cib_query", mark_of(self.ctx.name), None, CallOption.XPATH, found)
+        wish = f"//node_state[@uname={literal(self.ctx.name)}]//nvpair[@name='shutdown' and @value!='0']"
+        self.ctx.cib("cib_query", wish, None, CallOption.XPATH, found)
 
     def check_invariants(self) -> None:
         """Raises AssertionError when the state contradicts itself."""

@@ -3,11 +3,8 @@ fenced."""
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 
-from hashell.model.document import Rc
 from hashell.stack.crmd import inheritance, startup
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.transitioner import Transitioner
@@ -136,22 +133,25 @@ def test_nor_does_it_before_the_probes_have_ended(monkeypatch: pytest.MonkeyPatc
     assert host.exit_code == 0 and not world.machines[1].active
 
 
-def test_the_mark_of_an_earlier_wish_is_gone_before_the_original_decides(monkeypatch: pytest.MonkeyPatch) -> None:
-    """It would send the node away with its probes, and not fence it if it were lost then."""
+@pytest.mark.parametrize("stopping", [False, True])
+def test_the_original_is_told_at_the_join_what_the_dead_controller_had_running(
+    monkeypatch: pytest.MonkeyPatch, stopping: bool
+) -> None:
+    """It may still have that one's wish to stop, and would send the node away with its probes."""
     world = world_of()
+    running = sorted(world.machines[1].active)
     monkeypatch.setattr(inheritance, "THEIRS", world.hosts[1].core.ctx.led_by)
+    if stopping:
+        world.hosts[1].do(lambda core: core.shutdown(world.now))
+        world.run_until(lambda: any(op.action == "stop" for op in world.hosts[1].core.lrm.state.running.values()), 60)
+        world.run(0.2)
     world.crash(1, machine=False)
     world.start(1)
-    core, asked = world.hosts[1].core, []
-    answers = [0, 0, 0, Rc.ENXIO]
-    cib = core.ctx.cib
-
-    def marked(op: str, section: str | None = None, *rest: Any, **named: Any) -> Any:
-        if section != inheritance.mark_of("n1"):
-            return cib(op, section, *rest, **named)
-        asked.append(core.state)
-        return rest[-1](answers.pop(0), None)
-
-    monkeypatch.setattr(core.ctx, "cib", marked)
-    world.run_until(lambda: core.state is State.NDC, 60)
-    assert asked == [State.PEN] * 4
+    host, told = world.hosts[1], len(world.trace)
+    host.core.startup.inherit()
+    world.run_until(lambda: host.core.state is State.NDC, 60)
+    confirmation = next(m for _, _, m in world.trace[told:] if m.find(".//node_state[@uname='n1']/lrm") is not None)
+    ops = {op.get("operation_key"): op.get("op-status") for op in confirmation.iter("lrm_rsc_op")}
+    assert ops == {f"{name}_start_0": "0" for name in running}
+    world.run_until(lambda: not host.alive, 60)
+    assert host.exit_code == 0 and not world.machines[1].active and "n1" not in fenced(world)

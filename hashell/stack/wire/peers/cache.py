@@ -87,7 +87,8 @@ class PeerCache:
     def by_name(self, name: str) -> Peer | None:
         """The peer with this name; case does not count."""
         wanted = name.casefold()
-        return next((p for p in self._peers.values() if p.name.casefold() == wanted), None)
+        found = [peer for peer in self._peers.values() if peer.name.casefold() == wanted]
+        return max(found, key=lambda peer: (peer.online, peer.nodeid in self._listed), default=None)
 
     def peers(self) -> list[Peer]:
         """All peers by node id."""
@@ -104,8 +105,14 @@ class PeerCache:
     # -- learning -----------------------------------------------------------------------------------------
 
     def list_names(self, listed: Mapping[int, str]) -> list[Peer]:
-        """A new node list; the peers whose name it changes. Whoever is not in it keeps the name it had."""
+        """A new node list; the peers whose name it changes. Whoever is not in it keeps the name it had, unless the
+        list gives that to another id: the machine was removed, and has joined anew."""
         self._listed = {**listed, self.local_nodeid: self._listed[self.local_nodeid]}
+        taken = {name.casefold() for name in self._listed.values()}
+        for nodeid in [n for n, name in self._names.items() if n not in self._listed and name.casefold() in taken]:
+            if nodeid not in self._peers or not self._peers[nodeid].online:
+                del self._names[nodeid]
+                self._peers.pop(nodeid, None)
         self._names.update(self._listed)
         renamed = [peer for peer in self.peers() if peer.name != self._names.get(peer.nodeid, peer.name)]
         for peer in renamed:

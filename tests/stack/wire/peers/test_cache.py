@@ -139,3 +139,14 @@ def test_invariants_hold_for_any_history(reap, history):
         else:
             cache.quorum_view(step, nodes, float(step))
         cache.check_invariants()
+
+
+def test_a_name_that_comes_back_with_another_id_leads_there():
+    cache = PeerCache(2, "n2", listed={1: "n1", 2: "n2"}, auto_reap=False)
+    cache.confchg([(1, 10), (2, 20)], [], 1.0)
+    cache.confchg([(2, 20)], [(1, 10)], 2.0)
+    cache.list_names({2: "n2"})
+    cache.list_names({2: "n2", 3: "n1"})
+    assert cache.by_name("n1") is None and cache.name_of(1) == ""
+    cache.confchg([(2, 20), (3, 30)], [], 3.0)
+    assert cache.by_name("n1").nodeid == 3

@@ -60,6 +60,8 @@ def remove(tell: Tell, running: Running, hosts: Sequence[Host], names: Sequence[
         # Others may have joined while this one waited for its turn.
         left = [host for host in machines_of(own_of(hosts).conf(), hosts) if host.name not in names]
         absent = _check_reached(tell, running, gone, left, force=force)
+        if not force:
+            _check_votes([host for host in gone if host not in absent], left)
         carry_out(plan(running, gone, left, absent), tell)
 
 
@@ -88,6 +90,25 @@ def _check_reached(
             )
             absent.append(host)
     return [host for host in gone if host in absent or _has_left(tell, running, host, left)]
+
+
+def _check_votes(gone: Sequence[Host], left: Sequence[Host]) -> None:
+    """Raise HashellError when machines that stay are stopped, and the quorum would go with those that are removed."""
+    stopped = [host.name for host in left if not _runs(host)]
+    voting, everybody = len(left) - len(stopped), len(left) + len(gone)
+    if stopped and 0 < 2 * voting <= everybody < 2 * (voting + sum(map(_runs, gone))):
+        raise failed(
+            f"while {' '.join(stopped)} is stopped, this takes the quorum away: all services would stop",
+            f"first: cluster start {' '.join(stopped)}; or use -F",
+        )
+
+
+def _runs(host: Host) -> bool:
+    """One without hashell is Pacemaker's, and is taken to."""
+    try:
+        return elsewhere(host, "cluster status >/dev/null").returncode == 0
+    except HashellError:
+        return True
 
 
 def _has_left(tell: Tell, running: Running, host: Host, left: Sequence[Host]) -> bool:
@@ -200,8 +221,7 @@ def _stop(host: Host) -> Step:
                 f"{host.name}: the cluster does not stop", f"look there: cluster status, {host.settings.log_dir}"
             )
 
-    ran = elsewhere(host, "cluster status >/dev/null").returncode == 0
-    return Step(f"stop the cluster on {host.name}", do, partial(_start_again, host) if ran else None)
+    return Step(f"stop the cluster on {host.name}", do, partial(_start_again, host) if _runs(host) else None)
 
 
 def _start_again(host: Host) -> None:

@@ -273,7 +273,7 @@ def test_who_joined_while_a_removal_waited_hears_of_it_too(tmp_path: Path, monke
     told: list[list[str]] = []
     monkeypatch.setattr(removing, "_check_reached", lambda *given, **_: told.append([h.name for h in given[-1]]))
     monkeypatch.setattr(removing, "plan", lambda *_: Plan([], []))
-    removing.remove(Told(), RUNNING, hosts, ["node2"], force=False)
+    removing.remove(Told(), RUNNING, hosts, ["node2"], force=True)
     assert told == [["node1", "node3"]]
 
 

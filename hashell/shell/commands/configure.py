@@ -16,6 +16,7 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.values import is_true
 from hashell.model.xmltext import pretty
+from hashell.shell.commands.freeing import agree_to_commit
 from hashell.shell.consequences import disturbs, tell_plan
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.interruption import refuse_interruption, running
@@ -253,16 +254,8 @@ def commit(session: Session, words: list[str]) -> None:
         session.note("not committed; the changes are still pending")
         return
     if "force" not in words:
-        _agree_to_free(session, replace="replace" in words)
+        agree_to_commit(session, replace="replace" in words)
     space.commit(force="force" in words, replace="replace" in words)
-
-
-def _agree_to_free(session: Session, *, replace: bool = False) -> None:
-    """The question of `maintenance off`, where somebody is there to answer it: a script is committed unasked."""
-    from hashell.shell.commands.freeing import agree_to_free
-
-    if session.terminal and not session.is_file:
-        agree_to_free(session, session.workspace.present(), session.workspace.outcome(replace=replace))
 
 
 def _plan_only(session: Session, *, replace: bool) -> None:
@@ -314,7 +307,7 @@ def leave(session: Session) -> bool:
         with suppress(HashellError):  # the commit meets the same, and says it
             disturbing = disturbs(session)
     try:
-        _agree_to_free(session)
+        agree_to_commit(session)
         session.workspace.commit(last=True)
         if disturbing:
             session.note("`configure rollback` takes this back, `configure rollback list` shows what was before")

@@ -19,6 +19,7 @@ from hashell.grammar.selection import select
 from hashell.grammar.tree import Statement
 from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import pretty
+from hashell.shell.commands.freeing import agree_to_commit
 from hashell.shell.commands.loading import xml_statements
 from hashell.shell.interruption import refuse_interruption, refuse_nothing
 from hashell.shell.session import Session
@@ -57,6 +58,7 @@ def edit(session: Session, words: list[str]) -> None:
         try:
             replace_selection(session, elements, current, as_xml)
             if not session.interactive:
+                agree_to_commit(session)
                 session.workspace.commit()  # here, so that what is refused can be edited again
             return
         except HashellError as error:

@@ -27,6 +27,12 @@ def agree_to_edit(session: Session, edit: Callable[[Cib], object]) -> None:
         agree_to_free(session, before, after.root)
 
 
+def agree_to_commit(session: Session, *, replace: bool = False) -> None:
+    """The same for the working copy, where somebody is there to answer: a script is committed unasked."""
+    if session.terminal and not session.is_file:
+        agree_to_free(session, session.workspace.present(), session.workspace.outcome(replace=replace))
+
+
 def agree_to_free(session: Session, before: etree._Element, after: etree._Element) -> None:
     """Ask when a maintenance ends between two CIBs and services would stop or run twice, or a node be fenced.
 

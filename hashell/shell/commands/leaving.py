@@ -137,7 +137,7 @@ def also_lost(session: Session, names: Sequence[str]) -> str:
 
     try:
         cib = _known_cib(session)
-        words = unseen(cib.root, names)
+        words = "no node is left for any service" if _is_all(cib, names) else unseen(cib.root, names)
         found = None if words else _lost_without(session, cib, names)
     except HashellError:
         return ", and this machine cannot tell what stops by that"

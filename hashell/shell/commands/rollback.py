@@ -14,6 +14,7 @@ from hashell.client.undo.change import Change, put_back
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
 from hashell.shell.commands.configure import diff
+from hashell.shell.commands.freeing import agree_to_commit
 from hashell.shell.consequences import show_plan
 from hashell.shell.diagnostics import WrongArguments
 
@@ -103,6 +104,7 @@ def _take_back(session: Session, changes: list[Change], *, plan_only: bool, forc
         if not session.ask("Do you want to commit this?", default=True):
             session.note("nothing was done")
             return
+        agree_to_commit(session)
         session.cluster().takes_back = tuple(change.ident for change in changes)
         committed = space.commit(force=force, known=known)
     except HashellError as error:

@@ -8,6 +8,7 @@ from hashell.client.diagnostics import Warned, failed
 from hashell.grammar.apply import Mode
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError, Severity
+from hashell.shell.commands.freeing import agree_to_commit
 from hashell.shell.consequences import show_plan
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.output import table
@@ -111,5 +112,6 @@ def apply_text(session: Session, text: str, origin: str, *, commit: bool, mode: 
     if not session.ask("Do you want to commit this?", default=True):
         session.note("not committed")
         return ExitCode.OK
+    agree_to_commit(session)
     space.commit()
     return ExitCode.OK

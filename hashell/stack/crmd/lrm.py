@@ -173,7 +173,9 @@ class NodeExecutor:
         return asker.system == "tengine" and known
 
     def _too_late(self, op: Operation) -> bool:
-        return self.ctx.shutting_down and op.action == "start"
+        """What is inherited may have stopped since it was last heard of: nothing is built on it, or looks after it."""
+        builds = bool(self.state.inherited) and (op.action == "promote" or op.interval_ms > 0)
+        return self.ctx.shutting_down and (op.action == "start" or builds)
 
     def _register(self, target: etree._Element, op: Operation) -> Resource:
         begins = op.action in ("start", "migrate_from")

@@ -12,7 +12,6 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import OpenIpc, WantLease
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.options import Options
-from hashell.stack.crmd.peers import THEIRS
 from hashell.stack.effects import SetTimer
 from hashell.stack.election.core import Election
 
@@ -90,11 +89,8 @@ class Startup:
         self._left_behind = self.leaves = True
 
     def joined(self) -> None:
-        """A controller for a stop says so at once, or services would come back to it until its supervisor does.
-
-        Not to the original, which would take the node for stopped in order if it were lost before its probes.
-        """
-        if self.leaves and self.ctx.led_by != THEIRS:
+        """A controller for a stop says so at once, or services would come back to it until its supervisor does."""
+        if self.leaves:
             self.stop()
 
     def stop(self) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.stack.crmd import inheritance, startup
+from hashell.stack.crmd import inheritance
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.transitioner import Transitioner
 from tests.simulation.perfect import PerfectWorld
@@ -108,17 +108,7 @@ def test_a_controller_for_a_stop_stays_until_a_hasty_dc_knows_what_runs(
     assert all(len(world.holders(name)) == 1 for name in NAMES) and "n1" not in fenced(world)
 
 
-def test_the_original_hears_of_no_wish_before_the_supervisor_has_said_so(monkeypatch: pytest.MonkeyPatch) -> None:
-    world = world_of()
-    monkeypatch.setattr(startup, "THEIRS", world.hosts[1].core.ctx.led_by)
-    world.crash(1, machine=False)
-    world.start(1)
-    world.hosts[1].core.startup.inherit()
-    world.run(3)
-    assert world.hosts[1].core.state is State.NDC and not world.hosts[1].core.ctx.shutting_down
-
-
-def test_nor_does_it_before_the_probes_have_ended(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_original_hears_of_no_wish_before_the_probes_have_ended(monkeypatch: pytest.MonkeyPatch) -> None:
     world = world_of()
     monkeypatch.setattr(inheritance, "THEIRS", world.hosts[1].core.ctx.led_by)
     monkeypatch.setattr(world, "operation_time", lambda: 15.0)
@@ -154,4 +144,5 @@ def test_the_original_is_told_at_the_join_what_the_dead_controller_had_running(
     ops = {op.get("operation_key"): op.get("op-status") for op in confirmation.iter("lrm_rsc_op")}
     assert ops == {f"{name}_start_0": "0" for name in running}
     world.run_until(lambda: not host.alive, 60)
+    assert all(key.endswith(("_stop_0", "_monitor_0")) for key in host.operations)
     assert host.exit_code == 0 and not world.machines[1].active and "n1" not in fenced(world)

@@ -113,3 +113,22 @@ def test_a_majority_that_knows_of_no_lease_hears_of_a_loss_at_once_and_relies_on
     assert net.machines[speaker].speaks()
     net.run(0.5)
     assert not net.both and net.by_device == (not foreign)
+
+
+@pytest.mark.parametrize("pair", [(1, 2), (1, 3), (2, 3)])
+def test_a_node_that_only_one_member_hears_does_not_cost_the_others_their_lease(pair: tuple[int, int]) -> None:
+    """It knocks without end, and a ring that is always being formed prolongs no lease."""
+    net = LeaseNetwork(1, 3)
+    for node in net.machines:
+        net.start(node)
+    net.run(8)
+    net.deaf.update({pair: None, pair[::-1]: None})
+    net.run(2)
+    (between,) = {*net.members} - {*pair}
+    members, rings = net.node(between).members, net.node(between).totem.counts["operational_entered"]
+    for _ in range(500):
+        net.run(0.02)
+        assert len(members) == 2 and all(net.machines[node].has_lease() for node in members)
+    assert 2 <= net.node(between).totem.counts["operational_entered"] - rings <= 6
+    net.heal()
+    assert net.run_until(lambda: net.node(between).members == (1, 2, 3), 5) and not net.both

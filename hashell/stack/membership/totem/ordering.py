@@ -84,6 +84,8 @@ class Ordering(RingState):
         if sender not in self.config.members:
             self._ignore("unknown-node")
             return
+        if self._rests_from(sender):
+            return
         if self.state is State.OPERATIONAL:
             merge_into(self.proc_list, (sender,))
             self.gather_enter(7)
@@ -92,7 +94,7 @@ class Ordering(RingState):
             self.gather_enter(8)
 
     def receive_merge(self, message: MergeDetect) -> None:
-        if message.ring == self.ring_id:
+        if message.ring == self.ring_id or self._rests_from(message.system_from):
             return
         if message.system_from not in self.config.members:
             self._ignore("unknown-node")

@@ -24,7 +24,8 @@ _RINGS_BACK = 1 << 32  #: more rings than any cluster sees: what is further off 
 
 #: The part of the token timeout after which the stamp that is renewed every fifth of it shows a delay of a quarter.
 _LATE = 1 / 5 + 1 / 4
-_TRIES = 3  #: rings in a row without a node that tries to join, after which that is no accident
+_TRIES = 2  #: rings in a row without a node that tries to join, after which that is no accident
+_REST = 2.0  #: seconds for which such a node is not listened to
 
 
 class State(StrEnum):
@@ -215,10 +216,17 @@ class RingState:
 
     def shut_out(self, now: float) -> list[int]:
         """The nodes that try to join again and again, in vain: some members hear them, and not all do."""
-        return [node for node, rings in self._left_out.items() if rings >= _TRIES and self._formed_lately(now)]
+        return [node for node, rings in self._left_out.items() if rings > _TRIES and self._formed_lately(now)]
 
     def _formed_lately(self, now: float) -> bool:
-        return now - self._formed_at < _TRIES * (self.config.token + self.config.consensus)
+        return now - self._formed_at < _REST + 2 * (self.config.token + self.config.consensus)
+
+    def _rests_from(self, sender: int) -> bool:
+        """Whether a node that is shut out is not listened to just now: a ring that is always being formed passes no
+        token, and prolongs no lease. Only a majority rests, or two rings could miss each other for ever."""
+        if self.state is not State.OPERATIONAL or self._left_out.get(sender, 0) < _TRIES:
+            return False
+        return 2 * len(self.memb_list) > len(self.config.members) and self.token_seen - self._formed_at < _REST
 
     def _note_left_out(self) -> None:
         """A ring is formed."""

@@ -227,11 +227,13 @@ def losses(lines: list[LogLine], names: Names) -> Iterator[Loss]:
     rings = sorted(_rings(lines), key=lambda ring: ring.when)
     rings = [ring for ring in rings if not any(_cut_off(ring, other, lines, names) for other in rings)]
     rings = [ring for ring in rings if not _was_away(ring, lines) and ring.formed.keys() - names.voters.values()]
+    until = math.inf
     while rings:
         outage = [rings.pop()]
         while rings and not _is_over(lines, rings[-1], outage[0], names):
             outage.insert(0, rings.pop())
-        yield _loss(lines, outage, names)
+        yield _loss([line for line in lines if line.when < until], outage, names)
+        until = outage[0].when
 
 
 def fencing_seconds(lines: list[LogLine], node: str) -> float | None:
@@ -253,7 +255,10 @@ def _is_over(lines: list[LogLine], ring: _Ring, following: _Ring, names: Names) 
     if following.when - ring.when > _LONGEST:
         return True
     moments = _of_members(lines, [ring])
-    return min(_rest(moments, ring, names), _whole(moments, ring) + _SETTLED) < following.when
+    whole = _whole(moments, ring)
+    if any(whole < line.when < following.when - _TOLD and _AT_REST.search(line.text) for line in lines):
+        return True  # the DC may be one that came back
+    return min(_rest(moments, ring, names), whole + _SETTLED) < following.when
 
 
 def _whole(moments: list[tuple[float, LogLine]], ring: _Ring) -> float:
@@ -317,8 +322,13 @@ def _cut_off(ring: _Ring, other: _Ring, lines: list[LogLine], names: Names) -> b
     have fenced it."""
     if abs(ring.when - other.when) >= _FORMING or not set(ring.formed) <= set(names.of_ids(other.ids)):
         return False
+    first, second = sorted((ring.when, other.when))
+    if any(first < line.when < second - _TOLD and _BACK.search(line.text) for line in lines):
+        return False  # they were together again in between
     if len(other.formed) != len(ring.formed) or not set(other.formed) <= set(names.of_ids(ring.ids)):
         return len(other.formed) > len(ring.formed)
+    if more := len(ring.ids.split()) - len(other.ids.split()):  # nobody may have the log of a voter
+        return more > 0
     after = (line for line in lines if 0 < line.when - other.when < _LONGEST)
     fenced = (down["about"] for line in after if (down := _DOWN.search(line.text)))
     return next(fenced, "") in ring.formed

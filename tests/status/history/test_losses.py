@@ -231,6 +231,18 @@ def test_a_loss_is_over_when_the_node_has_been_back_for_a_while() -> None:
     assert len(list(losses(twice, NAMES))) == 2
 
 
+def test_or_when_it_is_the_dc_and_at_rest() -> None:
+    decided = ("45:01", "node1", "transition 7 with 3 actions")
+    back = ("45:10", "node1", "A new membership (1.b) was formed. Members joined: 2")
+    rest = ("45:13", "node2", "S_TRANSITION_ENGINE -> S_IDLE")
+    twice = _said(*_lost("45:00", "node1", "1.a", "2"), decided, back, rest, *_lost("45:21", "node1", "1.c", "2"))
+    assert len(list(losses(twice, NAMES))) == 2
+
+
+def test_without_the_log_of_the_voter_that_one_is_cut_off_which_has_lost_more() -> None:
+    assert only(_said(*_lost("45:00", "node1", "1.a", "2 3"), *_lost("45:00", "node2", "2.a", "1"))).nodes == ("node1",)
+
+
 def test_who_did_not_run_for_a_while_has_not_lost_the_others() -> None:
     said = "2026-12-23 17:45:15,500 node2 membership[9] NOTICE: {}\n".format
     formed = said("A new membership (1.cc) was formed. Members joined: 1 3 left: 1 3")

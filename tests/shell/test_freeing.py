@@ -15,13 +15,16 @@ from hashell.grammar.edit import roles, values
 from hashell.model.diagnostics import HashellError
 from hashell.shell.commands.freeing import agree_to_edit
 from hashell.shell.session import Session
-from hashell.status.simulation.leaving import check_leaves_nothing
+from hashell.status.simulation.leaving import check_leaves_nothing, fenced_by_stop
 from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
 
 CONFIGURATION = """
 property stonith-enabled=false
 primitive web Dummy meta maintenance=true
+primitive one Dummy
+primitive two Dummy
+group both one two meta maintenance=true
 primitive db Dummy
 """
 
@@ -29,7 +32,7 @@ primitive db Dummy
 @pytest.fixture
 def cib(hashell: Hashell, cib_file: Path) -> etree._Element:
     assert hashell("-F", "configure", "load", "update", "-", stdin=CONFIGURATION).code == 0
-    let_run(cib_file, web="node2", db="node1")
+    let_run(cib_file, web="node2", db="node1", one="node2", two="node2")
     return etree.parse(cib_file).getroot()
 
 
@@ -67,8 +70,32 @@ def test_another_change_is_not_asked_about(cib: etree._Element) -> None:
 
 def test_a_node_is_not_forgotten_with_what_would_go_on_running_there(cib: etree._Element) -> None:
     check_leaves_nothing(cib, "node1")
-    with pytest.raises(HashellError, match="web would go on running on node2"):
+    with pytest.raises(HashellError, match="would go on running on node2"):
         check_leaves_nothing(cib, "node2")
     lose_node2(cib)
     with pytest.raises(HashellError, match="web may still run there"):
         check_leaves_nothing(cib, "node2")
+
+
+def test_also_by_leaving_a_group(cib: etree._Element) -> None:
+    lose_node2(cib)
+
+    def take_out(edited: Cib) -> None:
+        edited.root.find("configuration/resources").append(edited.resource("two"))
+
+    assert [one.partition(",")[0] for one in questions(cib, take_out)] == ["two would be started"]
+
+
+def test_what_follows_when_the_quorum_is_back_is_asked_now(cib: etree._Element) -> None:
+    lose_node2(cib)
+    cib.set("have-quorum", "0")
+    asked = questions(cib, lambda cib: roles.set_meta(cib, "web", "maintenance", "false", follow=True))
+    assert [one.partition(",")[0] for one in asked] == ["web would be started once there is quorum"]
+
+
+def test_a_maintenance_that_ends_with_the_stop_of_its_node(cib: etree._Element) -> None:
+    assert fenced_by_stop(cib, ["node1"]) == []
+    attributes = '<instance_attributes id="i"><nvpair id="m" name="maintenance" value="true"/></instance_attributes>'
+    state = cib.find("status/node_state[@uname='node1']")
+    state.append(etree.fromstring(f'<transient_attributes id="1">{attributes}</transient_attributes>'))
+    assert fenced_by_stop(cib, ["node1"]) == ["node1"] and fenced_by_stop(cib, ["node2"]) == []

@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import difflib
 import re
+from collections.abc import Callable
 from pathlib import Path
 
 from lxml import etree
@@ -21,6 +22,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.release import FEATURE_SET
 from hashell.model.schema import schema_names
 from hashell.model.xmltext import pretty
+from hashell.shell.commands.freeing import agree_to_edit_of
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
@@ -184,7 +186,9 @@ def commit(session: Session, words: list[str]) -> None:
     if lost:
         names = ", ".join(lost[:5]) + (f" and {len(lost) - 5} more" if len(lost) > 5 else "")
         session.confirm(f"The shadow CIB {name} lacks what runs in the cluster: {names}. Stop and delete that")
-    session.run(_commit(session, path))
+    take = _taking(path, session.run(_file(path)))
+    agree_to_edit_of(session, session.run(_cib_of(session)), take)
+    session.run(_commit(session, take))
     session.note(f"committed the shadow CIB {name} to the cluster")
 
 
@@ -206,22 +210,25 @@ async def _lost(session: Session, path: Path) -> list[str]:
     return lost
 
 
-async def _commit(session: Session, path: Path) -> None:
-    shadow = await open_cluster(FileSource(path))
+def _taking(path: Path, wanted: etree._Element) -> Callable[[Cib], None]:
+    """The change that gives a CIB the configuration of a shadow. Raises HashellError when that has none."""
+    configuration = wanted.find("configuration")
+    if configuration is None:
+        raise failed(f"{path} has no configuration")
+
+    def take(cib: Cib) -> None:
+        present = cib.root.find("configuration")
+        if present is not None:
+            cib.root.replace(present, copy.deepcopy(configuration))
+        if schema := wanted.get("validate-with"):
+            cib.root.set("validate-with", schema)
+
+    return take
+
+
+async def _commit(session: Session, take: Callable[[Cib], None]) -> None:
     cluster = await _origin(session)
     try:
-        wanted = await shadow.cib()
-        configuration = wanted.find("configuration")
-        if configuration is None:
-            raise failed(f"{path} has no configuration")
-
-        def take(cib: Cib) -> None:
-            present = cib.root.find("configuration")
-            if present is not None:
-                cib.root.replace(present, copy.deepcopy(configuration))
-            if schema := wanted.get("validate-with"):
-                cib.root.set("validate-with", schema)
-
         await cluster.change(take)
     finally:
         await cluster.close()

@@ -18,9 +18,12 @@ _LEFT_WHEN = {"maintenance-mode": True, "maintenance": True, "is-managed": False
 
 def agree_to_edit(session: Session, edit: Callable[[Cib], object]) -> None:
     """The same as `agree_to_free` for a change that is still to be made. Raises HashellError."""
-    if session.has_agreed or session.is_file:
-        return
-    before = session.cib().root
+    if not session.has_agreed and not session.is_file:
+        agree_to_edit_of(session, session.cib().root, edit)
+
+
+def agree_to_edit_of(session: Session, before: etree._Element, edit: Callable[[Cib], object]) -> None:
+    """The same where the cluster is not what the session works on. Raises HashellError."""
     if _holds_back(before):
         after = Cib(deepcopy(before))
         edit(after)
@@ -38,40 +41,30 @@ def agree_to_free(session: Session, before: etree._Element, after: etree._Elemen
 
     Raises HashellError unless somebody agreed.
     """
-    if session.has_agreed or not _holds_back(before) or not _ends_one(before, after):
+    if session.has_agreed or not _holds_back(before):
         return
     from hashell.status.simulation.leaving import set_free
 
     freed = set_free(before, after)
-    if freed.stopped and before.get("have-quorum") == "0":
+    later = "" if before.get("have-quorum") != "0" else " once there is quorum"
+    if freed.stopped and later:
         session.confirm("There is no quorum: services would stop when their maintenance ends. Do it all the same")
     elif fenced := freed.fenced:
         level = "cluster" if Cib(before).remote_node(fenced[0]) is None else "resource"
         session.confirm(
-            f"{' '.join(fenced)} would be fenced, as services were left running there; `{level} start {fenced[0]}` "
-            "first spares that. Do it all the same"
+            f"{' '.join(fenced)} would be fenced{later}, as services were left running there; "
+            f"`{level} start {fenced[0]}` first spares that. Do it all the same"
         )
     elif freed.doubled:
         session.confirm(
-            f"{' '.join(freed.doubled)} would be started, and may still run on a node that is away and is not fenced. "
-            "Do it all the same"
+            f"{' '.join(freed.doubled)} would be started{later}, and may still run on a node that is away and is not "
+            "fenced. Do it all the same"
         )
 
 
 def _holds_back(cib: etree._Element) -> bool:
-    """Whether something is left to itself while the quorum or a node is missing."""
+    """Whether something may be left to itself while the quorum or a node is missing."""
     whole = all(is_member(state) and state.get("crmd") != "0" for state in cib.iterfind("status/node_state"))
-    return not (whole and cib.get("have-quorum") != "0") and any(_options(cib).values())
-
-
-def _ends_one(before: etree._Element, after: etree._Element) -> bool:
-    """Also by an option that says otherwise than the one above it."""
-    now, then = _options(before), _options(after)
-    ended = any(leaves and not then.get(key) for key, leaves in now.items())
-    return ended or any(not leaves and key not in now for key, leaves in then.items())
-
-
-def _options(cib: etree._Element) -> dict[str, bool]:
-    """Whether each of these options leaves something to itself, by its id."""
     pairs = (pair for pair in cib.iterfind("configuration//nvpair") if pair.get("name") in _LEFT_WHEN)
-    return {pair.get("id", ""): is_true(pair.get("value")) is _LEFT_WHEN[pair.get("name", "")] for pair in pairs}
+    left = any(is_true(pair.get("value")) is _LEFT_WHEN[pair.get("name", "")] for pair in pairs)
+    return left and not (whole and cib.get("have-quorum") != "0")

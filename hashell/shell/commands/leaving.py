@@ -31,7 +31,7 @@ def agree_to_stop(session: Session, names: Sequence[str]) -> bool:
     """
     if session.has_agreed:
         return True
-    from hashell.status.simulation.leaving import freed_by_stop
+    from hashell.status.simulation.leaving import fenced_by_stop, freed_by_stop
 
     try:
         cib = _known_cib(session)
@@ -43,6 +43,11 @@ def agree_to_stop(session: Session, names: Sequence[str]) -> bool:
         session.confirm(
             f"{' '.join(doubled)} would go on running in maintenance, and without fencing be started elsewhere too. "
             "Do it all the same"
+        )
+    elif found is not None and (fenced := fenced_by_stop(cib.root, names)):
+        session.confirm(
+            f"{fenced[0]} would be fenced: its maintenance ends with its stop, and services go on there; "
+            f"`node maintenance {fenced[0]}` lasts. Do it all the same"
         )
     _agree(session, found)
     return True

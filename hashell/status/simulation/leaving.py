@@ -64,6 +64,15 @@ def freed_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
     return kept_on(cib, [node.name for node in present.nodes if node.name in nodes and node.maintenance])
 
 
+def fenced_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
+    """The nodes whose maintenance is a transient attribute: it ends with their stop, which leaves services running."""
+    if decision_of(cib).working_set.in_maintenance:
+        return []
+    pairs = cib.iterfind("status/node_state/transient_attributes/*/nvpair[@name='maintenance']")
+    resting = (next(pair.iterancestors("node_state")).get("uname", "") for pair in pairs if is_true(pair.get("value")))
+    return [name for name in resting if name in nodes and kept_on(cib, [name])]
+
+
 def check_leaves_nothing(cib: Element, node: str) -> None:
     """Raise HashellError when a node that is to be stopped and forgotten would go on running services."""
     check_nothing_left(cib, node)
@@ -130,15 +139,31 @@ class Freed:
 
 
 def set_free(cib: Element, after: Element) -> Freed:
-    """A maintenance ends between the two."""
+    """What comes of it where a maintenance ends between the two. Without quorum only stops come at once; the rest is
+    what follows when it is back."""
+    if _left_alone(cib) <= _left_alone(after):
+        return Freed((), (), ())
     now, then = plan_of(cib), plan_of(after)
+    stopped = [name for name in then.stopped if name not in now.stopped]
+    if cib.get("have-quorum") == "0":
+        now, then = plan_of(_with_quorum(cib)), plan_of(_with_quorum(after))
     left = {each.agent.id for each in places_of(cib, "", "") if each.left and each.node not in then.fencing}
+    started = (each.id for each in then.possible if each.kind in ("Start", "Move") and each not in now.changes)
     return Freed(
-        [node for node in then.fencing if node not in now.fencing],
-        [name for name in then.stopped if name not in now.stopped],
-        [
-            each.id
-            for each in then.possible
-            if each.kind in ("Start", "Move") and each.id in left and each not in now.changes
-        ],
+        [node for node in then.fencing if node not in now.fencing], stopped, [id for id in started if id in left]
     )
+
+
+def _left_alone(cib: Element) -> set[tuple[str, str]]:
+    """The nodes and resources that are, by whatever option of their own or above them."""
+    present = decision_of(cib).working_set
+    leaves = (leaf for top in present.resources for leaf in top.leaves())
+    found = {("resource", leaf.display_id()) for leaf in leaves if not leaf.managed or leaf.maintenance}
+    found |= {("node", node.name) for node in present.nodes if node.maintenance}
+    return found | ({("cluster", "")} if present.in_maintenance else set())
+
+
+def _with_quorum(cib: Element) -> Element:
+    quorate = deepcopy(cib)
+    quorate.set("have-quorum", "1")
+    return quorate

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from copy import deepcopy
+
 import pytest
 
+from hashell.grammar.cib import Cib
 from hashell.grammar.edit.placement import ban
 from hashell.grammar.edit.values import set_option
 from hashell.model.xmltext import parse
@@ -78,5 +81,7 @@ def test_the_end_of_a_maintenance_tells_what_becomes_of_a_service_on_a_stopped_n
         made(primitive("web") + device, nodes=3, states=state(1, ran("web")) + state(2) + state(3), config=config)
     )
     root.find("status/node_state").attrib.update({"in_ccm": "0", "crmd": "0", "join": "down", "expected": "down"})
-    freed = set_free(root, lambda cib: set_option(cib, "maintenance-mode", "false"))
+    after = Cib(deepcopy(root))
+    set_option(after, "maintenance-mode", "false")
+    freed = set_free(root, after.root)
     assert (freed.fenced, freed.doubled) == ((["n1"], []) if fencing else ([], ["web"]))

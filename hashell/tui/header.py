@@ -98,6 +98,8 @@ def _state(view: ClusterView) -> list[Piece]:
         return [Piece(name, "head"), Piece("nothing is known of it yet", "warn")]
     votes = shot.ring.votes if shot.ring is not None else None
     counted = f" ({votes.total}/{votes.expected} votes)" if votes is not None else ""
+    # Until there is a DC, the CIB says what was so when it was written last.
+    quorate = board.have_quorum and (bool(board.dc) or votes is None or votes.total >= votes.quorum)
     online, nodes = sum(node.state == "online" for node in board.nodes), len(board.nodes)
     runs, resources = board.served()
     if board.partial:
@@ -111,7 +113,7 @@ def _state(view: ClusterView) -> list[Piece]:
     return [
         Piece(name, "head", 1),
         Piece(f"DC {board.dc}", "ok", 4) if board.dc else Piece("DC NONE", "bad"),
-        Piece(f"quorum yes{counted}", "ok", 5) if board.have_quorum else Piece(f"quorum NO{counted}", "bad"),
+        Piece(f"quorum yes{counted}", "ok", 5) if quorate else Piece(f"quorum NO{counted}", "bad"),
         Piece(f"nodes {online}/{nodes}", "ok" if online == nodes else "bad", 3 if online == nodes else 0),
         Piece(f"resources {runs}/{resources}{beside}", "bad" if trouble else "", 0 if trouble else 2),
     ]

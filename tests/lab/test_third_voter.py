@@ -100,5 +100,5 @@ def test_a_server_that_only_the_voter_hears_is_not_called_stopped() -> None:
         lab.boot(one)
         for host, words in ((two, "status"), (two, "corosync status"), (voter, "cluster health")):
             said = partial(host.run, "hashell", *words.split())
-            wait_for(words, lambda said=said: "node1 runs and tries to join" in said().stdout, 60)
+            wait_for(words, lambda said=said: "node1 runs, but gets into no ring" in said().stdout, 60)
         assert lab.active() is two

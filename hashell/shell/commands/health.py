@@ -211,7 +211,7 @@ def _of_voter(session: Session) -> list[Finding]:
         helps = "`hashell status` there tells whether they serve, `corosync status` here whether they are reached"
         return [Finding(f"{what}: {helps}", False), *_ring(session)]
     shut_out = session.run(shut_out_of(LiveSource(NodeSettings())))
-    in_vain = f"{IN_VAIN}; `corosync status` on each of them shows whose link to it is down"
+    in_vain = f"{IN_VAIN}; `corosync status` on each of them shows which link is down"
     off = "{0} is not in the ring: `cluster start {0}` brings it back"
     return [
         Finding("the ring has quorum"),

@@ -6,7 +6,7 @@ import argparse
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, NoReturn
 
-from hashell.client.diagnostics import failed
+from hashell.client.diagnostics import Warned, failed
 from hashell.lightclass import replace
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError, Severity
@@ -99,7 +99,8 @@ def why(session: Session, words: list[str]) -> None:
     from hashell.status.board.partial import is_partial
     from hashell.status.board.problems import STARTING
     from hashell.status.history.replay import replay_of
-    from hashell.status.ring.services import voters_of
+    from hashell.status.ring.advice import IN_VAIN
+    from hashell.status.ring.services import shut_out_of, voters_of
     from hashell.status.why import explain, written
     from hashell.status.why.ofnode import explain_node, explain_voter, is_node
 
@@ -112,6 +113,8 @@ def why(session: Session, words: list[str]) -> None:
     cib = session.run(session.cluster().cib())
     if not session.is_file and not is_partial(cib) and cib.find("status/node_state[@in_ccm]") is None:
         raise failed(STARTING, "ask again when `status` names a DC")
+    for name in session.run(shut_out_of(session.cluster().source)) if not session.is_file else ():
+        session.tell(Warned(message=IN_VAIN.format(name), hint="no start helps: `corosync status` shows the link"))
     if len(names) == 1 and is_node(cib, names[0]):
         records = None if session.is_file else replay_of(session.cluster().source).records
         explanation = explain_node(cib, names[0], session.board().fencing, records=records)

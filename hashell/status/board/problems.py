@@ -160,9 +160,14 @@ def _down(board: Board) -> Iterator[Problem]:
 
 
 def _rests_in_standby(board: Board, name: str) -> bool:
-    """A device that has only a node in standby is stopped, and that node fences with it all the same."""
+    """A device that has only a node in standby is stopped, and that node fences with it all the same. One that has only
+    a node that is offline is not needed before that is back."""
     is_device = any(r.id == name and r.agent.startswith("stonith:") for r in board.resources)
-    return is_device and board.have_quorum and any(n.kind == "member" and n.state == STANDBY for n in board.nodes)
+    return (
+        is_device
+        and board.have_quorum
+        and any(n.kind == "member" and n.state in (STANDBY, "offline") for n in board.nodes)
+    )
 
 
 def _silent(board: Board) -> Iterator[Problem]:

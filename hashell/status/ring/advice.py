@@ -21,7 +21,7 @@ _IGNORED = {
     "magic": "{n} packets were of another protocol, or encrypted: compare transport and crypto settings of all nodes",
 }
 #: Of a node that is shut out.
-IN_VAIN = "{} runs and tries to join, but not all members hear it"
+IN_VAIN = "{} runs, but gets into no ring with this node: not all nodes hear each other"
 
 
 def advice(view: RingView) -> str:
@@ -80,8 +80,8 @@ def _shut_out(view: RingView) -> str:
     name = view.shut_out[0]
     down = [link for link in view.links if not link.connected and view.name(link.node) == name]
     if down:
-        return f"{IN_VAIN.format(name)}: {_words(view, down[0])} is down; check the cable and UDP in the firewalls"
-    return f"{IN_VAIN.format(name)}: `hashell corosync status` on each of them shows whose link to it is down"
+        return f"{IN_VAIN.format(name)}; {_words(view, down[0])} is down: check the cable and UDP in the firewalls"
+    return f"{IN_VAIN.format(name)}; `hashell corosync status` on each of them shows which link is down"
 
 
 def _ignored(view: RingView) -> str:

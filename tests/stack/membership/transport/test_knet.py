@@ -44,6 +44,18 @@ def test_a_link_without_answers_goes_down_and_up_again() -> None:
     assert wire.got[2] == [data]
 
 
+def test_the_absence_of_a_node_is_no_loss_on_its_link() -> None:
+    wire = Wire()
+    wire.run(4)
+    wire.drop = lambda *packet: True
+    wire.run(20)
+    (link,) = wire.cores[1].peers[2].links.values()
+    assert link.loss(wire.now) > 0.5
+    wire.drop = lambda *packet: False
+    wire.run(6)
+    assert link.loss(wire.now) == 0
+
+
 @pytest.mark.parametrize("policy", ["passive", "active", "rr"])
 def test_another_link_takes_over(policy: str) -> None:
     wire = Wire(2, 2, policy=policy)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import struct
 from collections import deque
 from collections.abc import Iterable
+from itertools import groupby
 
 from hashell.stack.membership.transport.knet.config import LinkConfig
 from hashell.stack.membership.transport.knet.mtu import PathMtu
@@ -15,6 +16,7 @@ _BACKOFF = 10
 _EASE = 0.2  #: seconds; libknet is seen to be at its configured timeout two seconds after a link came up
 _HISTORY = 100
 _SETTLED = 1.0
+_ABSENCE = 10  #: pings in a row that no lossy link loses
 TRIES = 10  #: pings in a row without an answer before a link is down
 _SHUNNED = 10.0  #: seconds for which a link that fell behind another one has to do well, before it gets data again
 
@@ -140,9 +142,13 @@ class Link:
         seen.trips.note(took, now)
 
     def loss(self, now: float) -> float:
-        """The part of the last pings, 0 to 1, that got no reply."""
+        """The part of the last pings, 0 to 1, that got no reply, without a time in which the other was off."""
         settled = [entry for entry in self._history if now - entry[0] > max(_SETTLED, 4 * self.counters.latency)]
-        return sum(not entry[1] for entry in settled) / len(settled) if settled else 0.0
+        runs = [(answered, len([*run])) for answered, run in groupby(bool(entry[1]) for entry in settled)]
+        if self.connected:
+            runs = [(ok, count) for place, (ok, count) in enumerate(runs) if ok or (place and count < _ABSENCE)]
+        lost, every = sum(count for ok, count in runs if not ok), sum(count for _, count in runs)
+        return lost / every if every else 0.0
 
     def up(self, now: float) -> None:
         self.connected = True

@@ -55,6 +55,7 @@ class Transitioner:
         self._dismissed: dict[str, None] = {}
         self._newcomers = Newcomers(context)
         self.latecomers = Latecomers(context)
+        self._unstarted: frozenset[str] = frozenset()
         self._advancing = False
         self._limit = 0
 
@@ -63,10 +64,10 @@ class Transitioner:
         if not self.active:
             self.uuid, self.active = uuid, True
 
-    def start(self, graph: Transition) -> None:
-        """Begin a new transition; the former one must be complete."""
+    def start(self, graph: Transition, unstarted: frozenset[str] = frozenset()) -> None:
+        """Begin a new transition; the former one must be complete. unstarted: resources that the next one may start."""
         assert self.graph.complete, "a transition would overtake another"
-        self.graph = graph
+        self.graph, self._unstarted = graph, unstarted
         go_ahead(graph, len(self.ctx.peers.active()) + len(self.ctx.remotes))
         graph.put_in_order(self.failing, self.ctx.questions.covered if self.ctx.counted_silent else ())
         for action in self.latecomers.among(graph):
@@ -155,6 +156,8 @@ class Transitioner:
 
     def _allowed(self, action: Action) -> bool:
         if action.task == "do_shutdown" and self._is_probed(action.node):
+            return False
+        if action.task == "start" and action.resource_id in self._unstarted:
             return False
         return self.throttle.allows(action, self.graph.charges, self.graph.migration_limit)
 

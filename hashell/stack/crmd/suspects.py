@@ -1,0 +1,32 @@
+"""Resources of which a part without quorum knows only that a probe has failed.
+
+The scheduler takes such a one for running, and under `no-quorum-policy=freeze` has it restarted where it is. But it may
+never have run there, and serve in the other part. Once it is stopped, the next decision leaves it so.
+"""
+
+from __future__ import annotations
+
+from lxml import etree
+
+from hashell.model.agentcodes import OcfCode
+from hashell.model.operation.history import was_active
+from hashell.model.values import integer_of
+
+_FOUND = (OcfCode.OK, OcfCode.PROMOTED)
+
+
+def suspects(cib: etree._Element) -> frozenset[str]:
+    """Their ids. It counts only what nodes say whose controllers are here."""
+    doubted: set[str] = set()
+    running: set[str] = set()
+    for state in cib.iterfind("status/node_state"):
+        if state.get("crmd") not in ("0", "offline"):
+            for resource in filter(was_active, state.iterfind("lrm/lrm_resources/lrm_resource")):
+                (doubted if _probe_failed(resource) else running).add(resource.get("id", ""))
+    return frozenset(doubted - running)
+
+
+def _probe_failed(resource: etree._Element) -> bool:
+    once = (op for op in resource.iterchildren("lrm_rsc_op") if not integer_of(op, "interval"))
+    last = max(once, key=lambda op: integer_of(op, "call-id", -1), default=None)
+    return last is not None and last.get("operation") == "monitor" and integer_of(last, "rc-code") not in _FOUND

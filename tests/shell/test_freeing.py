@@ -38,8 +38,8 @@ def cib(hashell: Hashell, cib_file: Path) -> etree._Element:
 
 def questions(cib: etree._Element, edit: Callable[[Cib], object]) -> list[str]:
     asked: list[str] = []
-    session = SimpleNamespace(has_agreed=False, is_file=False, cib=lambda: Cib(cib), confirm=asked.append)
-    agree_to_edit(cast(Session, session), edit)
+    session = SimpleNamespace(has_agreed=False, confirm=asked.append)
+    agree_to_edit(cast(Session, session), cib, edit)
     return asked
 
 

@@ -129,6 +129,6 @@ def test_a_node_that_only_one_member_hears_does_not_cost_the_others_their_lease(
     for _ in range(500):
         net.run(0.02)
         assert len(members) == 2 and all(net.machines[node].has_lease() for node in members)
-    assert 2 <= net.node(between).totem.counts["operational_entered"] - rings <= 6
+    assert 2 <= net.node(between).totem.counts["operational_entered"] - rings <= 8
     net.heal()
     assert net.run_until(lambda: net.node(between).members == (1, 2, 3), 5) and not net.both

@@ -22,7 +22,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.release import FEATURE_SET
 from hashell.model.schema import schema_names
 from hashell.model.xmltext import pretty
-from hashell.shell.commands.freeing import agree_to_edit_of
+from hashell.shell.commands.freeing import agree_to_edit
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
@@ -187,7 +187,7 @@ def commit(session: Session, words: list[str]) -> None:
         names = ", ".join(lost[:5]) + (f" and {len(lost) - 5} more" if len(lost) > 5 else "")
         session.confirm(f"The shadow CIB {name} lacks what runs in the cluster: {names}. Stop and delete that")
     take = _taking(path, session.run(_file(path)))
-    agree_to_edit_of(session, session.run(_cib_of(session)), take)
+    agree_to_edit(session, session.run(_cib_of(session)), take)
     session.run(_commit(session, take))
     session.note(f"committed the shadow CIB {name} to the cluster")
 

@@ -16,14 +16,29 @@ from hashell.shell.session import Session
 _LEFT_WHEN = {"maintenance-mode": True, "maintenance": True, "is-managed": False}
 
 
-def agree_to_edit(session: Session, edit: Callable[[Cib], object]) -> None:
-    """The same as `agree_to_free` for a change that is still to be made. Raises HashellError."""
+class _InDoubt(Exception):
+    """The change was not made, as there may be something to ask first."""
+
+
+def change_if_agreed(session: Session, edit: Callable[[Cib], object]) -> Cib:
+    """Have `edit` change the cluster; it is read once where nothing is held back. Raises HashellError."""
+
+    def undoubted(cib: Cib) -> None:
+        if _holds_back(cib.root):
+            raise _InDoubt
+        edit(cib)
+
     if not session.has_agreed and not session.is_file:
-        agree_to_edit_of(session, session.cib().root, edit)
+        try:
+            return session.connection.change(undoubted)
+        except _InDoubt:
+            pass
+        agree_to_edit(session, session.cib().root, edit)
+    return session.connection.change(edit)
 
 
-def agree_to_edit_of(session: Session, before: etree._Element, edit: Callable[[Cib], object]) -> None:
-    """The same where the cluster is not what the session works on. Raises HashellError."""
+def agree_to_edit(session: Session, before: etree._Element, edit: Callable[[Cib], object]) -> None:
+    """The same as `agree_to_free` for a change that is still to be made. Raises HashellError."""
     if _holds_back(before):
         after = Cib(deepcopy(before))
         edit(after)

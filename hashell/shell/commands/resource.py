@@ -10,7 +10,7 @@ from hashell.grammar.edit import placement, roles, tracing, values
 from hashell.grammar.tree import RESOURCES
 from hashell.model.diagnostics import HashellError
 from hashell.model.nodekinds import ADDRESS
-from hashell.shell.commands.freeing import agree_to_edit
+from hashell.shell.commands.freeing import change_if_agreed
 from hashell.shell.commands.leaving import agree_to_address, agree_to_change
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
@@ -21,8 +21,7 @@ def change(session: Session, edit: Callable[[Cib], object], *, quietly: bool = F
 
     Raises HashellError, also when it ends a maintenance with harm and nobody agrees.
     """
-    agree_to_edit(session, edit)
-    cib = session.connection.change(edit)
+    cib = change_if_agreed(session, edit)
     if not quietly:
         session.tell(*cib.notes)
     return cib

@@ -25,7 +25,8 @@ _RINGS_BACK = 1 << 32  #: more rings than any cluster sees: what is further off 
 #: The part of the token timeout after which the stamp that is renewed every fifth of it shows a delay of a quarter.
 _LATE = 1 / 5 + 1 / 4
 _TRIES = 2  #: rings in a row without a node that tries to join, after which that is no accident
-_REST = 2.0  #: seconds for which such a node is not listened to
+#: Seconds for which such a node is not listened to, at first and at most. One that wakes up often fails once.
+_FIRST_REST, _REST = 0.1, 2.0
 
 
 class State(StrEnum):
@@ -224,9 +225,10 @@ class RingState:
     def _rests_from(self, sender: int) -> bool:
         """Whether a node that is shut out is not listened to just now: a ring that is always being formed passes no
         token, and prolongs no lease. Only a majority rests, or two rings could miss each other for ever."""
-        if self.state is not State.OPERATIONAL or self._left_out.get(sender, 0) < _TRIES:
+        more = self._left_out.get(sender, 0) - _TRIES
+        if self.state is not State.OPERATIONAL or more < 0 or 2 * len(self.memb_list) <= len(self.config.members):
             return False
-        return 2 * len(self.memb_list) > len(self.config.members) and self.token_seen - self._formed_at < _REST
+        return self.token_seen - self._formed_at < min(_REST, _FIRST_REST * (1 << min(more, 8)))
 
     def _note_left_out(self) -> None:
         """A ring is formed."""

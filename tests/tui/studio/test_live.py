@@ -49,7 +49,8 @@ async def test_a_running_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 
             await draw("primitive one ocf:pacemaker:Dummy op monitor interval=10s")
             await until(pilot, lambda: isinstance(app.screen, Studio))
-            assert app.view.live.board.places("one") == {"node1": False}, "it is done when it is done"
+            assert "node1" in await operator.run("resource locate one"), "it is done when it is done"
+            await until(pilot, lambda: app.view.live.board.places("one") == {"node1": False})
             await until(pilot, lambda: "one" in rows(app))
 
             await draw("primitive two ocf:pacemaker:Dummy fail_start_on=node1 op monitor interval=10s")

@@ -12,7 +12,7 @@ from hashell.model.agentcodes import OcfCode
 from hashell.model.operation.history import was_active
 from hashell.model.values import integer_of
 
-_FOUND = (OcfCode.OK, OcfCode.PROMOTED)
+_FOUND = (OcfCode.OK, OcfCode.PROMOTED, OcfCode.DEGRADED, OcfCode.DEGRADED_PROMOTED)
 
 
 def suspects(cib: etree._Element) -> frozenset[str]:
@@ -27,6 +27,8 @@ def suspects(cib: etree._Element) -> frozenset[str]:
 
 
 def _probe_failed(resource: etree._Element) -> bool:
+    """And nothing has followed that says more: the recovery of what seems promoted begins with a demote."""
     once = (op for op in resource.iterchildren("lrm_rsc_op") if not integer_of(op, "interval"))
-    last = max(once, key=lambda op: integer_of(op, "call-id", -1), default=None)
+    telling = [op for op in once if op.get("operation") != "demote"]
+    last = max(telling, key=lambda op: integer_of(op, "call-id", -1), default=None)
     return last is not None and last.get("operation") == "monitor" and integer_of(last, "rc-code") not in _FOUND

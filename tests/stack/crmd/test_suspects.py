@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+import pytest
+from lxml import etree
+
+from hashell.stack.crmd.suspects import suspects
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 
@@ -39,3 +43,15 @@ def test_what_was_found_running_is_restarted() -> None:
     world.hosts[1].resource_dies("a")
     world.run(30)
     assert "a_start_0" in world.hosts[1].operations and world.holders("a") == [1]
+
+
+@pytest.mark.parametrize(
+    ("history", "suspected"),
+    [("monitor=9 demote=0", True), ("monitor=190", False), ("monitor=1 start=0", False), ("demote=0", False)],
+)
+def test_what_has_followed_the_probe(history: str, suspected: bool) -> None:
+    steps = enumerate((step.split("=") for step in history.split()), 1)
+    ops = "".join(f'<lrm_rsc_op operation="{op}" rc-code="{rc}" call-id="{call}"/>' for call, (op, rc) in steps)
+    lrm = f'<lrm><lrm_resources><lrm_resource id="a">{ops}</lrm_resource></lrm_resources></lrm>'
+    cib = etree.fromstring(f'<cib><status><node_state crmd="1">{lrm}</node_state></status></cib>')
+    assert ("a" in suspects(cib)) == suspected

@@ -7,7 +7,8 @@ from hashell.model.nodekinds import remote_nodes
 from hashell.shell.commands.answerform import form_in
 from hashell.shell.commands.history import names_of, period, records
 from hashell.shell.session import Session
-from hashell.status.history.losses import Loss, Names, losses
+from hashell.status.history.losses import Loss, losses
+from hashell.status.history.names import Names
 from hashell.status.history.records import Records, read_input
 from hashell.status.history.timeline import drawn
 

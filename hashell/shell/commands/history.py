@@ -21,7 +21,7 @@ from hashell.shell.voters import voters_by_id
 from hashell.status.history.gathering import Answer, Progress
 from hashell.status.history.liverecords import LiveRecords, live_records
 from hashell.status.history.logtext import LogLine
-from hashell.status.history.losses import Names
+from hashell.status.history.names import Names
 from hashell.status.history.records import Records, read_input, stored_records
 from hashell.status.times import parse_time
 

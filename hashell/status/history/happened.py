@@ -13,7 +13,8 @@ from hashell.model.agentcodes import ExecStatus, outcome_words
 from hashell.model.dates import stamp
 from hashell.stack.wire.stonithd.operation import A_HUMAN
 from hashell.status.history.logtext import LogLine
-from hashell.status.history.losses import Names, losses
+from hashell.status.history.losses import losses
+from hashell.status.history.names import Names
 
 #: Seconds within which several nodes say the same.
 _SAME = 10.0

@@ -11,11 +11,9 @@ import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from enum import StrEnum
 
-from lxml import etree
-
-from hashell.lightclass import dataclass, field, replace
-from hashell.model.operation.history import was_active
+from hashell.lightclass import dataclass, field
 from hashell.status.history.logtext import LogLine
+from hashell.status.history.names import Names
 
 RING = "ring"  #: who takes the steps that all nodes take together
 JOINT = ", "  #: between the names of several nodes
@@ -120,48 +118,6 @@ class Loss:
         return [name for name, nodes in found.items() if set(self.nodes) <= nodes]
 
 
-@dataclass(frozen=True)
-class Names:
-    """What logs leave to the configuration: whose the ring's node ids are, and which resources are fence devices."""
-
-    nodes: Mapping[str, str] = field(default_factory=dict)
-    devices: frozenset[str] = frozenset()
-    members: Mapping[str, frozenset[str]] = field(default_factory=dict)  #: the primitives of each group and clone
-    copied: frozenset[str] = frozenset()  #: the primitives that run on several nodes
-    voters: Mapping[str, str] = field(default_factory=dict)  #: by their ids, as far as the ring was asked
-    running: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  #: the resources of each node
-
-    @classmethod
-    def of(cls, cib: etree._Element) -> Names:
-        listed = [each for each in cib.iterfind("configuration/nodes/node") if each.get("type") != "remote"]
-        nodes = {each.get("id", ""): each.get("uname", "") for each in listed}
-        devices = cib.iterfind("configuration/resources//primitive[@class='stonith']")
-        tops = [top for top in cib.iterfind("configuration/resources/*") if top.tag != "primitive"]
-        members = {top.get("id", ""): frozenset(e.get("id", "") for e in top.iter("primitive")) for top in tops}
-        copied = frozenset(e.get("id", "") for top in tops if top.tag != "group" for e in top.iter("primitive"))
-        running = {
-            state.get("uname", ""): tuple(each.get("id", "") for each in state.iter("lrm_resource") if was_active(each))
-            for state in cib.iterfind("status/node_state")
-        }
-        return cls(nodes, frozenset(each.get("id", "") for each in devices), members, copied, running=running)
-
-    def beside(self, former: Names) -> Names:
-        """With the nodes and devices of an earlier configuration, which may be gone by now, and what ran then."""
-        nodes = {**self.nodes, **former.nodes}
-        return replace(self, nodes=nodes, devices=self.devices | former.devices, running=former.running)
-
-    def resources(self, name: str) -> frozenset[str]:
-        """The primitives that a name stands for: itself, or what is in a group or clone."""
-        return self.members.get(name, frozenset((name,)))
-
-    def of_ids(self, ids: str) -> tuple[str, ...]:
-        return tuple(self.nodes.get(id) or self.voters.get(id) or f"node {id}" for id in ids.split())
-
-    def only_vote(self, ids: str) -> bool:
-        """Whether the CIB has nodes, and none of these."""
-        return bool(self.nodes) and self.nodes.keys().isdisjoint(ids.split())
-
-
 _FORMED = re.compile(r"A new membership \((\S+)\) was formed")
 _GONE = re.compile(r"Failed to receive the leave message\. failed: (\d[\d ]*)")
 #: The first doubt; how long the token had been away by then is in the second.
@@ -224,7 +180,7 @@ class _Ring:
 
 def losses(lines: list[LogLine], names: Names) -> Iterator[Loss]:
     """What happened at each loss that lines in order of time tell of, the last one first."""
-    rings = sorted(_rings(lines), key=lambda ring: ring.when)
+    rings = sorted(_rings(lines, {*names.voters.values()}), key=lambda ring: ring.when)
     rings = [ring for ring in rings if not any(_cut_off(ring, other, lines, names) for other in rings)]
     rings = [ring for ring in rings if not _was_away(ring, lines) and ring.formed.keys() - names.voters.values()]
     until = math.inf
@@ -348,7 +304,7 @@ def _was_away(ring: _Ring, lines: list[LogLine]) -> bool:
     return False
 
 
-def _rings(lines: list[LogLine]) -> list[_Ring]:
+def _rings(lines: list[LogLine], voters: set[str]) -> list[_Ring]:
     latest: dict[str, tuple[str, float]] = {}
     found: dict[str, _Ring] = {}
     for line in lines:
@@ -357,6 +313,11 @@ def _rings(lines: list[LogLine]) -> list[_Ring]:
         elif (gone := _GONE.search(line.text)) and line.node in latest:
             name, when = latest[line.node]
             found.setdefault(name, _Ring(name, gone[1])).formed.setdefault(line.node, when)
+    for line in lines if voters else ():
+        # Who joins just as another one is lost does not miss that one, and may be all that is left to serve.
+        ring = found.get(formed[1]) if (formed := _FORMED.search(line.text)) else None
+        if ring is not None and ring.formed.keys() <= voters and abs(line.when - ring.when) < _FORMING:
+            ring.formed.setdefault(line.node, line.when)
     return list(found.values())
 
 

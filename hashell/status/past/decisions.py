@@ -10,7 +10,7 @@ from lxml import etree
 from hashell.client.undo.change import Change, change_between, put_back
 from hashell.model.diagnostics import HashellError
 from hashell.model.version import CibVersion
-from hashell.status.history.losses import Names
+from hashell.status.history.names import Names
 from hashell.status.history.records import PeInput, read_input
 from hashell.status.past.moments import Kind, Moment
 from hashell.status.simulation.plans import Plan, plan_of

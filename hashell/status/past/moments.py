@@ -9,7 +9,7 @@ from enum import StrEnum
 from hashell.lightclass import dataclass
 from hashell.status.history.happened import happenings
 from hashell.status.history.logtext import LogLine
-from hashell.status.history.losses import Names
+from hashell.status.history.names import Names
 from hashell.status.history.records import is_event
 from hashell.status.live.events import Event
 

@@ -18,7 +18,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.status.history.gathering import Progress
 from hashell.status.history.liverecords import LiveRecords, hosts_with_records
-from hashell.status.history.losses import Names
+from hashell.status.history.names import Names
 from hashell.status.history.records import PeInput, Records, read_input, stored_records
 from hashell.status.history.replay import replay_of
 from hashell.status.past.decisions import decisions, undecided

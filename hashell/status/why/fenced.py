@@ -9,7 +9,8 @@ from hashell.lightclass import replace
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
 from hashell.model.ids import base_name
-from hashell.status.history.losses import JOINT, Event, Loss, Names, fencing_seconds, losses
+from hashell.status.history.losses import JOINT, Event, Loss, fencing_seconds, losses
+from hashell.status.history.names import Names
 from hashell.status.history.records import read_input
 from hashell.status.simulation.effects import listed
 from hashell.status.simulation.plans import plan_of

@@ -6,7 +6,7 @@ import pytest
 
 from hashell.status.history.happened import happenings
 from hashell.status.history.logtext import LogLine
-from hashell.status.history.losses import Names
+from hashell.status.history.names import Names
 
 NAMES = Names({"1": "node1", "2": "node2", "3": "node3"}, frozenset({"power"}))
 FORMED = "membership[4] NOTICE: A new membership (1.9) was formed. Members "

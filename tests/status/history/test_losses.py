@@ -11,7 +11,8 @@ from pathlib import Path
 import pytest
 
 from hashell.status.history.logtext import Clock, LogLine, read_lines
-from hashell.status.history.losses import Event, Loss, Names, losses
+from hashell.status.history.losses import Event, Loss, losses
+from hashell.status.history.names import Names
 from hashell.status.history.timeline import drawn
 
 NAMES = Names({"1": "node1", "2": "node2", "3": "node3"}, frozenset({"power-node1"}))
@@ -241,6 +242,14 @@ def test_or_when_it_is_the_dc_and_at_rest() -> None:
 
 def test_without_the_log_of_the_voter_that_one_is_cut_off_which_has_lost_more() -> None:
     assert only(_said(*_lost("45:00", "node1", "1.a", "2 3"), *_lost("45:00", "node2", "2.a", "1"))).nodes == ("node1",)
+
+
+def test_a_loss_that_only_the_voter_has_seen_counts_when_a_server_comes_just_then() -> None:
+    came = ("45:00", "node2", "A new membership (2.a) was formed. Members joined: 3")
+    started = ("45:08", "node2", "result of web-ip_start_0 on node2: rc=0 status=0")
+    names = replace(NAMES, nodes={"1": "node1", "2": "node2"}, voters={"3": "node3"})
+    (loss,) = losses(_said(*_lost("45:00", "node3", "2.a", "1"), came, started), names)
+    assert loss.nodes == ("node1",) and round(loss.away("web-ip")) == 8
 
 
 def test_who_did_not_run_for_a_while_has_not_lost_the_others() -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.status.history.logtext import LogLine
-from hashell.status.history.losses import Names
+from hashell.status.history.names import Names
 from hashell.status.live.events import Event
 from hashell.status.past.moments import Kind, Moment, about, age, from_logs, one_line
 

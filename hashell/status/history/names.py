@@ -1,0 +1,52 @@
+"""The names that logs do not have, out of the configuration. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from lxml import etree
+
+from hashell.lightclass import dataclass, field, replace
+from hashell.model.operation.history import was_active
+
+
+@dataclass(frozen=True)
+class Names:
+    """What logs leave to the configuration: whose the ring's node ids are, and which resources are fence devices."""
+
+    nodes: Mapping[str, str] = field(default_factory=dict)
+    devices: frozenset[str] = frozenset()
+    members: Mapping[str, frozenset[str]] = field(default_factory=dict)  #: the primitives of each group and clone
+    copied: frozenset[str] = frozenset()  #: the primitives that run on several nodes
+    voters: Mapping[str, str] = field(default_factory=dict)  #: by their ids, as far as the ring was asked
+    running: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  #: the resources of each node
+
+    @classmethod
+    def of(cls, cib: etree._Element) -> Names:
+        listed = [each for each in cib.iterfind("configuration/nodes/node") if each.get("type") != "remote"]
+        nodes = {each.get("id", ""): each.get("uname", "") for each in listed}
+        devices = cib.iterfind("configuration/resources//primitive[@class='stonith']")
+        tops = [top for top in cib.iterfind("configuration/resources/*") if top.tag != "primitive"]
+        members = {top.get("id", ""): frozenset(e.get("id", "") for e in top.iter("primitive")) for top in tops}
+        copied = frozenset(e.get("id", "") for top in tops if top.tag != "group" for e in top.iter("primitive"))
+        running = {
+            state.get("uname", ""): tuple(each.get("id", "") for each in state.iter("lrm_resource") if was_active(each))
+            for state in cib.iterfind("status/node_state")
+        }
+        return cls(nodes, frozenset(each.get("id", "") for each in devices), members, copied, running=running)
+
+    def beside(self, former: Names) -> Names:
+        """With the nodes and devices of an earlier configuration, which may be gone by now, and what ran then."""
+        nodes = {**self.nodes, **former.nodes}
+        return replace(self, nodes=nodes, devices=self.devices | former.devices, running=former.running)
+
+    def resources(self, name: str) -> frozenset[str]:
+        """The primitives that a name stands for: itself, or what is in a group or clone."""
+        return self.members.get(name, frozenset((name,)))
+
+    def of_ids(self, ids: str) -> tuple[str, ...]:
+        return tuple(self.nodes.get(id) or self.voters.get(id) or f"node {id}" for id in ids.split())
+
+    def only_vote(self, ids: str) -> bool:
+        """Whether the CIB has nodes, and none of these."""
+        return bool(self.nodes) and self.nodes.keys().isdisjoint(ids.split())

@@ -246,9 +246,10 @@ def test_without_the_log_of_the_voter_that_one_is_cut_off_which_has_lost_more() 
 
 def test_a_loss_that_only_the_voter_has_seen_counts_when_a_server_comes_just_then() -> None:
     came = ("45:00", "node2", "A new membership (2.a) was formed. Members joined: 3")
+    fenced = ("45:07", "node2", "reboot of node1 by node2 for crmd.5@node2 succeeded")
     started = ("45:08", "node2", "result of web-ip_start_0 on node2: rc=0 status=0")
     names = replace(NAMES, nodes={"1": "node1", "2": "node2"}, voters={"3": "node3"})
-    (loss,) = losses(_said(*_lost("45:00", "node3", "2.a", "1"), came, started), names)
+    (loss,) = losses(_said(*_lost("45:00", "node3", "2.a", "1"), came, fenced, started), names)
     assert loss.nodes == ("node1",) and round(loss.away("web-ip")) == 8
 
 

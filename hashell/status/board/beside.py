@@ -6,10 +6,12 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from hashell.client.fencing import FencingEvent
-from hashell.lightclass import dataclass, field
-from hashell.status.board.silence import ANSWER_SECONDS
+from hashell.lightclass import dataclass, field, replace
+from hashell.status.board.silence import AGAIN_SECONDS, ANSWER_SECONDS
 
 if TYPE_CHECKING:
+    from lxml.etree import _Element
+
     from hashell.client.cluster import Cluster
     from hashell.status.ring.lease import LeaseView
     from hashell.status.ring.nodelists import NodeLists
@@ -35,10 +37,17 @@ def of_ring(fencing: Sequence[FencingEvent], ring: RingView | None, lease: Lease
     )
 
 
-async def ask_beside(cluster: Cluster) -> Beside:
-    """All of it at once, as far as daemons answer in time."""
-    if not cluster.live:
-        return Beside()
+async def ask_beside(cluster: Cluster) -> tuple[Beside, _Element]:
+    """All of it, as far as daemons answer in time, and the CIB as it is then. Raises HashellError."""
+    beside = await _at_once(cluster) if cluster.live else Beside()
+    cib = await cluster.cib()
+    if beside.silent == "" and cib.find("status/node_state[@join='member']") is not None:
+        # The DC may have been elected since it was asked.
+        beside = replace(beside, silent=await cluster.silent_controller(AGAIN_SECONDS))
+    return beside, cib
+
+
+async def _at_once(cluster: Cluster) -> Beside:
     import asyncio  # these take as long to load as the status of a file to tell
     import contextlib
 

@@ -39,7 +39,7 @@ from hashell.status.board.fenced import explaining
 from hashell.status.board.monitored import with_unmonitored
 from hashell.status.board.partial import is_partial, veiled
 from hashell.status.board.resting import demoted, resting
-from hashell.status.board.silence import AGAIN_SECONDS, with_silent
+from hashell.status.board.silence import with_silent
 from hashell.status.board.starting import with_starts
 from hashell.status.board.views import Board, HeldView, NodeView, ResourceView
 from hashell.status.board.wanted import idle_parts, is_unled, missing_ticket, with_given_up
@@ -111,15 +111,11 @@ async def read_board(cluster: Cluster) -> Board:
 
 async def read_with_ring(cluster: Cluster) -> Board:
     """The same with what the ring knows: whoever tells or counts problems needs it. Raises HashellError."""
-    beside = await ask_beside(cluster)
-    cib = await cluster.cib()
+    beside, cib = await ask_beside(cluster)
     board = with_warnings(build_board(cib, beside), cib)
     if not cluster.live:
         return as_file(board, cib)
-    silent = beside.silent
-    if silent == "" and board.dc:  # it may have been elected since it was asked
-        silent = await cluster.silent_controller(AGAIN_SECONDS)
-    return with_silent(with_starts(board, cib, time.time()), silent)
+    return with_silent(with_starts(board, cib, time.time()), beside.silent)
 
 
 #: Members come first: they are few, and decide for the others.

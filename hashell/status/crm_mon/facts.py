@@ -63,9 +63,9 @@ async def gather(cluster: Cluster, display: Display, request: str) -> Facts:
 
     Raises HashellError when the CIB cannot be had or used.
     """
-    beside = await ask_beside(cluster)
+    beside, cib = await ask_beside(cluster)
     silent = beside.lease.silent if beside.lease is not None else ()
-    facts = facts_of(await cluster.cib(), display, int(time.time()), request, silent)
+    facts = facts_of(cib, display, int(time.time()), request, silent)
     facts.beside = beside
     if isinstance(cluster.source, LiveSource):
         import socket

@@ -3,7 +3,8 @@
 The original's DC orders a node to go in the same transition in which it has it probed, and waits for no result. If the
 node obeyed, or were lost after that order, what runs there would be taken for stopped. It may have the wish of the dead
 controller still, so it is told at the join what the CIB last knew to run here: that it has stopped first. Of the rest
-it hears from the probes, and until they have ended it is told no wish to stop, and is not obeyed.
+it hears from the probes, and until they have ended it is not obeyed. Where the CIB knew nothing, it is not even told of
+a wish to stop before; elsewhere it is at once, or it would stop what has moved away, to bring it back.
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ _LOOK = 1.0  #: seconds
 _LOOKS = 10
 #: An operation that may not have ended, and what holds as long as it has not.
 _BEFORE = {"stop": "start", "demote": "promote"}
+_PENDING = str(int(ExecStatus.PENDING))
 
 
 class Inheritance:
@@ -40,13 +42,14 @@ class Inheritance:
         self._known = False
         self._vain = 0  #: how often a wish was kept back while nothing was being probed
         self._offers = 0
+        self._stopped: set[str] = set()  #: as the CIB had it
 
     def offered(self) -> None:
         """A DC begins anew: its answer to an earlier request counts no more."""
         self._offers += 1
 
-    def take_over(self, confirm: Callable[[], None]) -> None:
-        """Read what is to be told of the dead controller's resources, then `confirm` the join.
+    def take_over(self, wish: Callable[[], None], confirm: Callable[[], None]) -> None:
+        """Read what is to be told of the dead controller's resources, then tell the `wish` and `confirm` the join.
 
         Only now the CIB is that of the cluster, and the DC is about to put our history in the place of the former one.
         """
@@ -57,18 +60,27 @@ class Inheritance:
 
         def read(rc: int, lrm: etree._Element | None) -> None:
             for resource in lrm.iter("lrm_resource") if rc == 0 and lrm is not None else ():
-                if resource.get("id") in self._executor.registered and was_active(resource):
-                    self._executor.inherited[resource.get("id", "")] = _as_running(resource)
+                self._inherit(resource)
             if offers == self._offers and self.ctx.state is State.PEN:
+                wish()
                 confirm()
 
         self.ctx.cib("cib_query", f"//node_state[@uname={literal(self.ctx.name)}]/lrm", None, CallOption.XPATH, read)
+
+    def _inherit(self, resource: etree._Element) -> None:
+        id = resource.get("id", "")
+        pending = [op.get("operation") for op in resource if op.get("op-status") == _PENDING]
+        if id in self._executor.registered and was_active(resource):
+            self._executor.inherited[id] = _as_running(resource)
+            self._executor.going.update([id] if _BEFORE.keys() & pending else [])
+        elif len(resource) > len(pending):
+            self._stopped.add(id)
 
     def keeps_wish_back(self) -> bool:
         """Whether it is too early to tell the original's DC that this node wants to go: if the node were lost before
         its probes have ended, that one would take it for stopped in order."""
         may_be_theirs = self.ctx.dc is None or self.ctx.led_by == THEIRS
-        if not may_be_theirs or not self._executor.unprobed():
+        if not may_be_theirs or not self._executor.unprobed(but=self._stopped):
             return False
         self._vain += self.ctx.dc is not None and not self._probing()
         return self._vain <= _LOOKS
@@ -106,7 +118,7 @@ def _as_running(resource: etree._Element) -> etree._Element:
         if op.get("id", "").endswith("_last_0"):
             kept.append(last := shallow(op))
             task = _BEFORE.get(op.get("operation", ""))
-            if task is not None and op.get("op-status") == str(int(ExecStatus.PENDING)):
+            if task is not None and op.get("op-status") == _PENDING:
                 last.attrib.update({"operation": task, "operation_key": f"{resource.get('id')}_{task}_0"})
                 last.attrib.update({"op-status": "0", "rc-code": "0", "call-id": "0"})
                 last.set("transition-magic", f"0:0;{op.get('transition-key')}")

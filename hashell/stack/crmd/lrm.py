@@ -173,8 +173,12 @@ class NodeExecutor:
         return asker.system == "tengine" and known
 
     def _too_late(self, op: Operation) -> bool:
-        """What is inherited may have stopped since it was last heard of: nothing is built on it, or looks after it."""
-        builds = bool(self.state.inherited) and (op.action == "promote" or op.interval_ms > 0)
+        """What an earlier controller was stopping is told as running: nothing is built on it, or looks after it.
+
+        Other monitors are ordered also of a node that is known to leave, and again for ever when they are refused.
+        """
+        going = self.state.going.intersection(self.state.untouched())
+        builds = op.resource in going if op.interval_ms else bool(going) and op.action == "promote"
         return self.ctx.shutting_down and (op.action == "start" or builds)
 
     def _register(self, target: etree._Element, op: Operation) -> Resource:

@@ -116,6 +116,7 @@ class ExecutorState:
         self.resources: dict[str, Resource] = {}
         self.registered: dict[str, AgentId] = {}  #: what the executor knew before us: it has outlived a controller
         self.inherited: dict[str, etree._Element] = {}  #: the `<lrm_resource>` of those that it had running
+        self.going: set[str] = set()  #: those of them that it was stopping or demoting
         self.running: dict[int, Operation] = {}
 
     def resource(self, rsc_id: str, agent: AgentId, *, begins: bool) -> tuple[Resource, bool]:
@@ -154,9 +155,9 @@ class ExecutorState:
     def _has_result(self, rsc_id: str) -> bool:
         return rsc_id in self.resources and self.resources[rsc_id].last is not None
 
-    def unprobed(self) -> bool:
-        """Whether an earlier controller has left resources of which the DC knows nothing yet."""
-        return any(not self._has_result(id) and id not in self.inherited for id in self.registered)
+    def unprobed(self, but: Collection[str] = ()) -> bool:
+        """Whether an earlier controller has left resources, other than these, of which the DC knows nothing yet."""
+        return any(not (self._has_result(id) or id in self.inherited or id in but) for id in self.registered)
 
     def untouched(self) -> list[str]:
         """What an earlier controller had running, and this one has not dealt with."""

@@ -252,7 +252,9 @@ class StateMachine:
         if message.get("crm_task") != "join_ack_nack":
             return
         if self.startup.leaves:
-            self.router.inheritance.take_over(lambda: self.clearance.answered(message))
+            self.router.inheritance.take_over(
+                lambda: self._request_shutdown(None), lambda: self.clearance.answered(message)
+            )
         else:
             self.clearance.answered(message)
 

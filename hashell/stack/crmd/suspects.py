@@ -23,12 +23,14 @@ def suspects(cib: etree._Element) -> frozenset[str]:
         if state.get("crmd") not in ("0", "offline"):
             for resource in filter(was_active, state.iterfind("lrm/lrm_resources/lrm_resource")):
                 (doubted if _probe_failed(resource) else running).add(resource.get("id", ""))
-    return frozenset(doubted - running)
+    # That one instance runs says nothing of another.
+    tops = (top for top in cib.iterfind("configuration/resources/*") if top.tag not in ("primitive", "group"))
+    return frozenset(doubted - running.difference(each.get("id") for top in tops for each in top.iter("primitive")))
 
 
 def _probe_failed(resource: etree._Element) -> bool:
     """And nothing has followed that says more: the recovery of what seems promoted begins with a demote."""
-    once = (op for op in resource.iterchildren("lrm_rsc_op") if not integer_of(op, "interval"))
-    telling = [op for op in once if op.get("operation") != "demote"]
+    ops = (op for op in resource.iterchildren("lrm_rsc_op") if op.get("operation") != "demote")
+    telling = [op for op in ops if not integer_of(op, "interval") or integer_of(op, "rc-code") in _FOUND]
     last = max(telling, key=lambda op: integer_of(op, "call-id", -1), default=None)
     return last is not None and last.get("operation") == "monitor" and integer_of(last, "rc-code") not in _FOUND

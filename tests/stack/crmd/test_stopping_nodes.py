@@ -4,7 +4,9 @@ fenced."""
 from __future__ import annotations
 
 import pytest
+from lxml import etree
 
+from hashell.model.operation import Operation
 from hashell.stack.crmd import inheritance
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.transitioner import Transitioner
@@ -141,8 +143,23 @@ def test_the_original_is_told_at_the_join_what_the_dead_controller_had_running(
     host.core.startup.inherit()
     world.run_until(lambda: host.core.state is State.NDC, 60)
     confirmation = next(m for _, _, m in world.trace[told:] if m.find(".//node_state[@uname='n1']/lrm") is not None)
+    tasks = [m.get("crm_task") for node, _, m in world.trace[told:] if node == 1]
+    assert tasks.index("req_shutdown") < tasks.index("join_confirm"), "or services would be brought back first"
     ops = {op.get("operation_key"): op.get("op-status") for op in confirmation.iter("lrm_rsc_op")}
     assert ops == {f"{name}_start_0": "0" for name in running}
     world.run_until(lambda: not host.alive, 60)
     assert all(key.endswith(("_stop_0", "_monitor_0")) for key in host.operations)
     assert host.exit_code == 0 and not world.machines[1].active and "n1" not in fenced(world)
+
+
+def test_only_the_monitor_of_what_was_being_stopped_is_refused() -> None:
+    """Others are ordered of a node that leaves, too, and a refusal ends the transition each time."""
+    core = world_of().hosts[1].core
+    core.ctx.shutting_down = True
+    core.lrm.state.inherited = {name: etree.Element("lrm_resource") for name in ("going", "unmanaged")}
+    core.lrm.state.going = {"going"}
+    assert [core.lrm._too_late(Operation(name, "monitor", 10000, "")) for name in ("going", "unmanaged", "a")] == [
+        True,
+        False,
+        False,
+    ]

@@ -55,3 +55,18 @@ def test_what_has_followed_the_probe(history: str, suspected: bool) -> None:
     lrm = f'<lrm><lrm_resources><lrm_resource id="a">{ops}</lrm_resource></lrm_resources></lrm>'
     cib = etree.fromstring(f'<cib><status><node_state crmd="1">{lrm}</node_state></status></cib>')
     assert ("a" in suspects(cib)) == suspected
+
+
+@pytest.mark.parametrize(
+    ("tag", "interval", "suspected"), [("clone", 0, True), ("group", 0, False), ("clone", 9, False)]
+)
+def test_what_runs_beside_it_or_is_monitored_since(tag: str, interval: int, suspected: bool) -> None:
+    def state(ops: str) -> str:
+        lrm = f'<lrm><lrm_resources><lrm_resource id="a">{ops}</lrm_resource></lrm_resources></lrm>'
+        return f'<node_state crmd="1">{lrm}</node_state>'
+
+    well = f'<lrm_rsc_op operation="monitor" rc-code="0" call-id="2" interval="{interval}"/>'
+    failed = '<lrm_rsc_op operation="monitor" rc-code="1" call-id="1"/>'
+    status = state(failed + well) if interval else state(failed) + state(well)
+    resources = f'<configuration><resources><{tag}><primitive id="a"/></{tag}></resources></configuration>'
+    assert ("a" in suspects(etree.fromstring(f"<cib>{resources}<status>{status}</status></cib>"))) == suspected

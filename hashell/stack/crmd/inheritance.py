@@ -29,6 +29,7 @@ _LOOK = 1.0  #: seconds
 _LOOKS = 10
 #: An operation that may not have ended, and what holds as long as it has not.
 _BEFORE = {"stop": "start", "demote": "promote"}
+_UNRECORDED = "//nvpair[@name='record-pending'] | //op[@record-pending]"
 _PENDING = str(int(ExecStatus.PENDING))
 
 
@@ -61,11 +62,14 @@ class Inheritance:
         def read(rc: int, lrm: etree._Element | None) -> None:
             for resource in lrm.iter("lrm_resource") if rc == 0 and lrm is not None else ():
                 self._inherit(resource)
+            if lrm is not None and next(lrm.iter("nvpair", "op"), None) is not None:
+                self._stopped.clear()  # a start may be under way that nobody has recorded
             if offers == self._offers and self.ctx.state is State.PEN:
                 wish()
                 confirm()
 
-        self.ctx.cib("cib_query", f"//node_state[@uname={literal(self.ctx.name)}]/lrm", None, CallOption.XPATH, read)
+        path = f"//node_state[@uname={literal(self.ctx.name)}]/lrm | {_UNRECORDED}"
+        self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
 
     def _inherit(self, resource: etree._Element) -> None:
         id = resource.get("id", "")
@@ -112,14 +116,29 @@ class Inheritance:
 
 
 def _as_running(resource: etree._Element) -> etree._Element:
-    """An `<lrm_resource>` with its last operation alone: the monitors have ended with their controller."""
+    """An `<lrm_resource>` with its last operation: the monitors have ended with their controller.
+
+    A probe that has found it comes first. The record of a stop that begins takes the place of the last operation, and
+    alone says to the scheduler that nothing runs: the node would not be fenced if it were lost then.
+    """
     kept = shallow(resource)
     for op in resource.iterfind("lrm_rsc_op"):
         if op.get("id", "").endswith("_last_0"):
-            kept.append(last := shallow(op))
+            kept.extend((_found(op, resource.get("id", "")), last := shallow(op)))
             task = _BEFORE.get(op.get("operation", ""))
             if task is not None and op.get("op-status") == _PENDING:
                 last.attrib.update({"operation": task, "operation_key": f"{resource.get('id')}_{task}_0"})
-                last.attrib.update({"op-status": "0", "rc-code": "0", "call-id": "0"})
+                last.attrib.update({"op-status": "0", "rc-code": "0", "call-id": "1"})
                 last.set("transition-magic", f"0:0;{op.get('transition-key')}")
     return kept
+
+
+def _found(op: etree._Element, id: str) -> etree._Element:
+    """The record of a probe that expected nothing, under the id that such a one has."""
+    action, transition, _, uuid = (*op.get("transition-key", "").split(":"), "", "", "", "")[:4]
+    key = f"{action}:{transition}:7:{uuid}"
+    probe = shallow(op)
+    probe.attrib.update({"id": f"{id}_last_failure_0", "operation": "monitor", "operation_key": f"{id}_monitor_0"})
+    probe.attrib.update({"op-status": "0", "rc-code": "0", "call-id": "0"})
+    probe.attrib.update({"transition-key": key, "transition-magic": f"0:0;{key}"})
+    return probe

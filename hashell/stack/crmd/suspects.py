@@ -25,7 +25,8 @@ def suspects(cib: etree._Element) -> frozenset[str]:
                 (doubted if _probe_failed(resource) else running).add(resource.get("id", ""))
     # That one instance runs says nothing of another.
     tops = (top for top in cib.iterfind("configuration/resources/*") if top.tag not in ("primitive", "group"))
-    return frozenset(doubted - running.difference(each.get("id") for top in tops for each in top.iter("primitive")))
+    several = (top for top in tops if top.find("meta_attributes/nvpair[@name='clone-max'][@value='1']") is None)
+    return frozenset(doubted - running.difference(each.get("id") for top in several for each in top.iter("primitive")))
 
 
 def _probe_failed(resource: etree._Element) -> bool:

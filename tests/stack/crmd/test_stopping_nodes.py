@@ -3,6 +3,8 @@ fenced."""
 
 from __future__ import annotations
 
+from copy import deepcopy
+
 import pytest
 from lxml import etree
 
@@ -146,7 +148,7 @@ def test_the_original_is_told_at_the_join_what_the_dead_controller_had_running(
     tasks = [m.get("crm_task") for node, _, m in world.trace[told:] if node == 1]
     assert tasks.index("req_shutdown") < tasks.index("join_confirm"), "or services would be brought back first"
     ops = {op.get("operation_key"): op.get("op-status") for op in confirmation.iter("lrm_rsc_op")}
-    assert ops == {f"{name}_start_0": "0" for name in running}
+    assert ops == {f"{name}_{task}_0": "0" for name in running for task in ("monitor", "start")}
     world.run_until(lambda: not host.alive, 60)
     assert all(key.endswith(("_stop_0", "_monitor_0")) for key in host.operations)
     assert host.exit_code == 0 and not world.machines[1].active and "n1" not in fenced(world)
@@ -163,3 +165,17 @@ def test_only_the_monitor_of_what_was_being_stopped_is_refused() -> None:
         False,
         False,
     ]
+
+
+def test_a_node_that_is_lost_while_it_stops_what_it_has_inherited_is_fenced(monkeypatch: pytest.MonkeyPatch) -> None:
+    """By the CIB alone, as the original decides it: the node is marked as one that leaves."""
+    world = world_of()
+    monkeypatch.setattr(inheritance, "THEIRS", world.hosts[1].core.ctx.led_by)
+    world.crash(1, machine=False)
+    world.start(1)
+    world.hosts[1].core.startup.inherit()
+    world.run_until(lambda: bool(world.cib.xpath("//node_state[@id=1]//*[@operation='stop'][@op-status=-1]")), 60)
+    cib = deepcopy(world.cib)
+    for name, value in (("in_ccm", "0"), ("crmd", "0"), ("join", "down")):
+        cib.find("status/node_state[@id='1']").set(name, value)
+    assert decide(cib, 1).xpath("//crm_event[@operation='stonith'][@on_node='n1']")

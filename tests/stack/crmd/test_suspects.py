@@ -70,3 +70,12 @@ def test_what_runs_beside_it_or_is_monitored_since(tag: str, interval: int, susp
     status = state(failed + well) if interval else state(failed) + state(well)
     resources = f'<configuration><resources><{tag}><primitive id="a"/></{tag}></resources></configuration>'
     assert ("a" in suspects(etree.fromstring(f"<cib>{resources}<status>{status}</status></cib>"))) == suspected
+
+
+def test_the_only_instance_of_a_clone_belongs_where_it_runs() -> None:
+    lrm = '<lrm><lrm_resources><lrm_resource id="a">{}</lrm_resource></lrm_resources></lrm>'
+    probes = (lrm.format(f'<lrm_rsc_op operation="monitor" rc-code="{rc}" call-id="1"/>') for rc in (0, 1))
+    status = "".join(f'<node_state crmd="1">{each}</node_state>' for each in probes)
+    clone = '<clone><meta_attributes><nvpair name="clone-max" value="1"/></meta_attributes><primitive id="a"/></clone>'
+    cib = f"<cib><configuration><resources>{clone}</resources></configuration><status>{status}</status></cib>"
+    assert not suspects(etree.fromstring(cib))

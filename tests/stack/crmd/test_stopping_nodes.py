@@ -176,6 +176,9 @@ def test_a_node_that_is_lost_while_it_stops_what_it_has_inherited_is_fenced(monk
     world.hosts[1].core.startup.inherit()
     world.run_until(lambda: bool(world.cib.xpath("//node_state[@id=1]//*[@operation='stop'][@op-status=-1]")), 60)
     cib = deepcopy(world.cib)
-    for name, value in (("in_ccm", "0"), ("crmd", "0"), ("join", "down")):
+    for other in cib.xpath("//node_state[@id=1]//lrm_resource[not(*[@operation='stop'][@op-status=-1])]"):
+        other.getparent().remove(other)
+    assert cib.xpath("//node_state[@id=1]//nvpair[@name='shutdown']")
+    for name, value in (("in_ccm", "0"), ("crmd", "0"), ("join", "down"), ("expected", "down")):
         cib.find("status/node_state[@id='1']").set(name, value)
     assert decide(cib, 1).xpath("//crm_event[@operation='stonith'][@on_node='n1']")

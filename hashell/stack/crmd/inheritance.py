@@ -16,6 +16,7 @@ from lxml import etree
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.document import CallOption, shallow
 from hashell.model.operation.history import was_active
+from hashell.model.values import is_true
 from hashell.model.xmltext import literal
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fsa import State
@@ -62,8 +63,11 @@ class Inheritance:
         def read(rc: int, lrm: etree._Element | None) -> None:
             for resource in lrm.iter("lrm_resource") if rc == 0 and lrm is not None else ():
                 self._inherit(resource)
-            if lrm is not None and next(lrm.iter("nvpair", "op"), None) is not None:
-                self._stopped.clear()  # a start may be under way that nobody has recorded
+            options = lrm.iter("nvpair", "op") if lrm is not None else ()
+            if any(not is_true(each.get("record-pending") or each.get("value")) for each in options):
+                # A start or a stop may be under way that nobody has recorded.
+                self._stopped.clear()
+                self._executor.going.update(self._executor.inherited)
             if offers == self._offers and self.ctx.state is State.PEN:
                 wish()
                 confirm()

@@ -116,7 +116,7 @@ class ExecutorState:
         self.resources: dict[str, Resource] = {}
         self.registered: dict[str, AgentId] = {}  #: what the executor knew before us: it has outlived a controller
         self.inherited: dict[str, etree._Element] = {}  #: the `<lrm_resource>` of those that it had running
-        self.going: set[str] = set()  #: those of them that it was stopping or demoting
+        self.going: set[str] = set()  #: those of them that it may have been stopping, until the DC knows that we go
         self.running: dict[int, Operation] = {}
 
     def resource(self, rsc_id: str, agent: AgentId, *, begins: bool) -> tuple[Resource, bool]:

@@ -285,6 +285,8 @@ class StateMachine:
         Nobody would move our resources away then."""
 
         def found(rc: int, _output: etree._Element | None) -> None:
+            if rc == 0:
+                self.lrm.state.going.clear()  # what the DC still orders now, it would order again for ever
             if rc == Rc.ENXIO and self.ctx.state in (State.NDC, State.IDLE) and not self.clearance.put_off:
                 self._request_shutdown(None)
             else:

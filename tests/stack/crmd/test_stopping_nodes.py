@@ -182,3 +182,21 @@ def test_a_node_that_is_lost_while_it_stops_what_it_has_inherited_is_fenced(monk
     for name, value in (("in_ccm", "0"), ("crmd", "0"), ("join", "down"), ("expected", "down")):
         cib.find("status/node_state[@id='1']").set(name, value)
     assert decide(cib, 1).xpath("//crm_event[@operation='stonith'][@on_node='n1']")
+
+
+@pytest.mark.parametrize("recorded", ["true", "false"])
+def test_without_pending_records_nothing_inherited_is_monitored(monkeypatch: pytest.MonkeyPatch, recorded: str) -> None:
+    """It may be stopping, and its monitor would fail."""
+    world = world_of()
+    pair = f'<meta_attributes id="d"><nvpair id="r" name="record-pending" value="{recorded}"/></meta_attributes>'
+    world.cib.find("configuration").append(etree.fromstring(f"<op_defaults>{pair}</op_defaults>"))
+    monkeypatch.setattr(inheritance, "THEIRS", world.hosts[1].core.ctx.led_by)
+    world.crash(1, machine=False)
+    world.start(1)
+    host = world.hosts[1]
+    host.core.startup.inherit()
+    world.run_until(lambda: host.core.state is State.NDC, 60)
+    state = host.core.lrm.state
+    assert state.inherited and state.going == ({*state.inherited} if recorded == "false" else set())
+    world.run_until(lambda: not host.alive, 120)
+    assert host.exit_code == 0 and not world.machines[1].active

@@ -215,6 +215,8 @@ class Interference(Mishaps):
         self._net.heal()
 
         def is_right() -> bool:
+            if not node.up:
+                return True  # the end of an earlier trouble has mended the device, and the value went with the node
             managers = [each.processes.get("attrd") for each in self._cluster.nodes.values()]
             tables = [manager.core.table.get(MARK) for manager in managers if manager is not None and manager.ready]
             return len(tables) == len(managers) and all(found and found.text(node.name) == own for found in tables)

@@ -66,8 +66,8 @@ FAULTS = (
         "decides-without-quorum",
         f"{_CRMD}.scheduling",
         "Scheduling._schedule",
-        "if self.ctx.have_quorum else",
-        "if True else",
+        '"true" if self.ctx.have_quorum else',
+        '"true" if True else',
         "refusing_device",
     ),
     Fault(

@@ -32,7 +32,7 @@ from hashell.stack.pengine.unpack.upgrade import upgrade
 from hashell.stack.pengine.workingset import WorkingSet
 from hashell.status.board.advice import with_warnings
 from hashell.status.board.beside import Beside, ask_beside
-from hashell.status.board.confined import confined
+from hashell.status.board.confined import confined, parked_devices
 from hashell.status.board.drawn import as_file
 from hashell.status.board.failures import failures_of
 from hashell.status.board.fenced import explaining
@@ -179,6 +179,7 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Bo
         stop_all=working_set.stop_all,
         no_quorum=working_set.no_quorum_policy,
         confined=tuple(confined(working_set, rests)),
+        parked=tuple(parked_devices(working_set)),
         resting_tickets=tuple(one.id for one in working_set.tickets.values() if one.granted and one.standby),
         fencers=tuple(fencers_of(cib, unclean).items()) if unclean and working_set.fencing_enabled else (),
         turns=tuple(turns_in(cib)),

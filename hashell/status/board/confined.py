@@ -1,4 +1,4 @@
-"""Services that rules keep off the nodes that are up: off all of them, or off all but one."""
+"""Services and fencing devices that rules keep off the nodes that are up: off all of them, or off all but one."""
 
 from __future__ import annotations
 
@@ -10,33 +10,65 @@ from hashell.stack.pengine.unpack.constraints.location import unpack_location
 from hashell.status.board.views import ConfinedView
 
 if TYPE_CHECKING:
+    from lxml import etree
+
     from hashell.stack.pengine.state import Node, Resource
     from hashell.stack.pengine.workingset import WorkingSet
 
 
 def confined(ws: WorkingSet, rests: Collection[str]) -> Iterator[ConfinedView]:
     """rests: the keys of what is not to run. Where nothing may run without a rule, only the wishes would tell."""
-    rules = ws.cib.findall("configuration/constraints/rsc_location")
-    if not rules or not ws.symmetric_cluster:
+    if not ws.symmetric_cluster or not (rules := _read_rules(ws)):
         return
-    if not ws.location_constraints:
-        for element in rules:
-            unpack_location(ws, element)
     up = [node.name for node in ws.nodes if _takes_services(node) and not node.is_guest()]
     named = {rule.get("id", ""): each.get("id", "") for each in rules for rule in each.iter("rule")}
     for top in ws.resources:
         if top.id in rests or top.removed or not _is_service(top):
             continue
-        off: dict[str, str] = {}
-        for part in top.walk():
-            for location in part.location_constraints:
-                if location.role_filter != Role.PROMOTED:
-                    banned = [scored.name for scored in location.nodes if scored.score <= -INF]
-                    off |= {name: named.get(location.id, location.id) for name in banned if name not in off}
+        off = _bans(top)
         places = [name for name in up if name not in off]
-        kept = {name: off[name] for name in up if name in off}
+        kept = {name: named.get(off[name], off[name]) for name in up if name in off}
         if kept and len(places) <= 1:
             yield ConfinedView(top.id, tuple(places), tuple(dict.fromkeys(kept.values())), tuple(kept))
+
+
+def parked_devices(ws: WorkingSet) -> Iterator[str]:
+    """Fencing devices that are stopped only because each node that they may run on is offline or takes no services.
+
+    A node in standby or maintenance fences with its device all the same, and one that is offline needs none.
+    """
+    members = [node for node in ws.nodes if not node.is_pacemaker_remote()]
+    if all(map(_takes_services, members)):
+        return
+    devices = [top for top in ws.resources if top.agent_class() == "stonith" and not top.active_nodes]
+    if devices:
+        _read_rules(ws)
+    for top in devices:
+        named = {scored.name for location in top.location_constraints for scored in location.nodes if scored.score >= 0}
+        off = _bans(top)
+        places = [node for node in members if node.name not in off and (ws.symmetric_cluster or node.name in named)]
+        if places and not any(map(_takes_services, places)):
+            yield top.id
+
+
+def _read_rules(ws: WorkingSet) -> list[etree._Element]:
+    """The location constraints; the resources know theirs afterwards."""
+    rules = ws.cib.findall("configuration/constraints/rsc_location")
+    if not ws.location_constraints:
+        for element in rules:
+            unpack_location(ws, element)
+    return rules
+
+
+def _bans(top: Resource) -> dict[str, str]:
+    """The nodes that any part of it must not run on, each with the first constraint or rule that says so."""
+    off: dict[str, str] = {}
+    for part in top.walk():
+        for location in part.location_constraints:
+            if location.role_filter != Role.PROMOTED:
+                banned = [scored.name for scored in location.nodes if scored.score <= -INF]
+                off |= {name: location.id for name in banned if name not in off}
+    return off
 
 
 def _takes_services(node: Node) -> bool:

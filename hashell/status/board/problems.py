@@ -140,7 +140,7 @@ def _down(board: Board) -> Iterator[Problem]:
             continue
         current = replace(board, failures=tuple(f for f in board.failures if not f.over))
         failures = list(_alike(current, {name})) if board.have_quorum or board.no_quorum != "stop" else []
-        if not failures and not _rests_in_standby(board, name):
+        if not failures and not (board.have_quorum and name in board.parked):
             waiting.append(name)
         for failed in failures:
             yield replace(failed, what=f"{name} does not run: {failed.what}", grave=True, down=True)
@@ -157,17 +157,6 @@ def _down(board: Board) -> Iterator[Problem]:
         if r.unled and not r.coming:
             where = "nowhere, and has no primary" if board.have_quorum else "on no node that can be reached"
             yield Problem(f"{r.id} is promoted {where}", f"why {r.id}", _WHY, "resource", r.id, down=True)
-
-
-def _rests_in_standby(board: Board, name: str) -> bool:
-    """A device that has only a node in standby is stopped, and that node fences with it all the same. One that has only
-    a node that is offline is not needed before that is back."""
-    is_device = any(r.id == name and r.agent.startswith("stonith:") for r in board.resources)
-    return (
-        is_device
-        and board.have_quorum
-        and any(n.kind == "member" and n.state in (STANDBY, "offline") for n in board.nodes)
-    )
 
 
 def _silent(board: Board) -> Iterator[Problem]:

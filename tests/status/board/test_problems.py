@@ -15,7 +15,7 @@ from hashell.model.turns import Turn
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of
-from hashell.status.board.views import Board, NodeView, ResourceView
+from hashell.status.board.views import Board, NodeView
 from hashell.status.crm_mon.facts import facts_of
 from hashell.status.crm_mon.report import full_report, status_report
 from hashell.status.listing.display import Display
@@ -124,11 +124,31 @@ def test_nobody_is_told_to_bring_the_vote_that_has_a_stopped_node_fenced() -> No
     assert "would be fenced: `cluster start --all` starts the others first" in said
 
 
-@pytest.mark.parametrize(("agent", "told"), [("stonith:fence_ipmilan", False), ("ocf:heartbeat:Dummy", True)])
-def test_a_device_that_rests_with_its_node_in_standby_is_no_problem(agent: str, told: bool) -> None:
-    resource = ResourceView("p1", "p1", "primitive", 0, agent, "Stopped", idle=True)
-    board = Board(dc="node1", have_quorum=True, nodes=(NodeView("node2", "2", "standby"),), resources=(resource,))
-    assert bool(problems_of(board)) is told
+_DEVICE = 'class="stonith" type="fence_ipmilan"'
+
+
+@pytest.mark.parametrize("away", ["standby", "lost"])
+@pytest.mark.parametrize(
+    ("agent", "scores", "symmetric", "told"),
+    [
+        (_DEVICE, {1: "-INFINITY", 2: "-INFINITY"}, True, False),
+        (_DEVICE, {1: "-INFINITY"}, True, True),
+        (_DEVICE, {1: "-INFINITY", 2: "-INFINITY", 3: "-INFINITY"}, True, True),
+        (_DEVICE, {3: "0"}, False, False),
+        (_DEVICE, {}, False, True),
+        ('class="ocf" provider="pacemaker" type="Dummy"', {1: "-INFINITY", 2: "-INFINITY"}, True, True),
+    ],
+    ids=["only there", "elsewhere too", "nowhere", "wished only there", "wished nowhere", "no device"],
+)
+def test_a_stopped_device_is_no_problem_if_it_may_run_only_on_a_node_that_is_away(
+    away: str, agent: str, scores: dict[int, str], symmetric: bool, told: bool
+) -> None:
+    cib = cluster(lost=3) if away == "lost" else cluster(standby=3)
+    SubElement(cib.find(".//cluster_property_set"), "nvpair", id="o3", name="symmetric-cluster", value=str(symmetric))
+    cib.find(".//resources").append(fromstring(f'<primitive id="p1" {agent}/>'))
+    for n, score in scores.items():
+        SubElement(cib.find(".//constraints"), "rsc_location", id=f"l{n}", rsc="p1", node=f"node{n}", score=score)
+    assert any("p1" in problem.text for problem in problems_of(build_board(cib, now=NOW))) is told
 
 
 _TO_HASHELL, _UPGRADE = "`cluster migrate --to hashell`", "`cluster upgrade` on node3"

@@ -9,21 +9,21 @@ from __future__ import annotations
 
 import contextlib
 import statistics
-import subprocess
-import sys
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from tests.benchmarks.noticed import noticed
 from tests.lab import peerlab
-from tests.lab.visited import COLD, WARM, Ring, Takeover, VisitedLab
+from tests.lab.hogs import hogs
+from tests.lab.visited import COLD, WARM, Ring, Takeover, VisitedLab, load
 
 SERVICES = {"warm": WARM, "cold": COLD}
 STACKS = {"hashell": False, "Corosync + Pacemaker": True}
 TOKEN = 300
 BUSY = 10  #: processes that do nothing but compute
 _CALM = 2.0  #: seconds between a restored cluster and the next loss
+_NEARLY, _RISE = 0.95, 300.0  #: of the load that is wanted, and seconds within which the average has risen to that
 
 
 @dataclass(frozen=True)
@@ -81,16 +81,15 @@ def line(row: Row, dc: bool, reference: list[float]) -> str:
 def measure(stack: str, case: Case, runs: int) -> Row:
     """`runs` losses of the active host, each second one being the DC."""
     row = Row(stack, case)
-    with VisitedLab.up(Ring(case.transport, TOKEN), SERVICES[case.service], real=STACKS[stack]) as lab:
+    with VisitedLab.up(Ring(case.transport, TOKEN), SERVICES[case.service], real=STACKS[stack]) as lab, busy(case.busy):
         for run in range(runs):
             lab.restore()
             wants_dc, dc = bool(run % 2), lab.dc()
             lab.move(dc if wants_dc else next(host for host in lab.nodes if host is not dc))
             lab.wait_idle()
             time.sleep(_CALM)
-            with busy(case.busy):
-                victim, is_dc = lab.active(), lab.active() is lab.dc()
-                found = lab.lose(victim)
+            victim, is_dc = lab.active(), lab.active() is lab.dc()
+            found = lab.lose(victim)
             row.losses[is_dc].append(found)
             print(
                 f"  {stack}, {case}: {found.gap:.2f} s{' (the DC)' if is_dc else ''}, load {found.load:.1f}", flush=True
@@ -100,13 +99,7 @@ def measure(stack: str, case: Case, runs: int) -> Row:
 
 @contextlib.contextmanager
 def busy(count: int) -> Iterator[None]:
-    """So many processes that compute for ever, for long enough to matter before anything else is done."""
-    hogs = [subprocess.Popen([sys.executable, "-c", "while True: pass"]) for _ in range(count)]
-    if hogs:
-        time.sleep(_CALM)
-    try:
+    """So many processes that only compute, from when the load average shows them."""
+    with hogs(count):
+        peerlab.wait_for(f"a load of {count}", lambda: load() >= _NEARLY * count, _RISE)
         yield
-    finally:
-        for hog in hogs:
-            hog.kill()
-            hog.wait()

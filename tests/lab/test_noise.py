@@ -12,7 +12,6 @@ import random
 import re
 import shutil
 import subprocess
-import sys
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -20,6 +19,7 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from tests.lab import record
+from tests.lab.hogs import hogs
 from tests.lab.pausing import paused, processes
 from tests.lab.peerlab import HOME, PEERLAB, PREFIX, Host
 from tests.lab.test_speakers import TOKEN
@@ -59,7 +59,7 @@ def _running(count: int, *command: str) -> Iterator[None]:
 
 def processors(_host: Host, seconds: float, chance: random.Random) -> None:
     """More processes than processors compute."""
-    with _running(chance.randint(2, 10), sys.executable, "-c", "while True: pass"):
+    with hogs(chance.randint(2, 10)):
         time.sleep(seconds)
 
 

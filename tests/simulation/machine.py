@@ -74,7 +74,7 @@ class Machine:
                 others = self._world.nodes.values()
                 self._world.judge.touch(*(node.id for node in others if job.resource in node.machine.active))
             return OcfCode.UNKNOWN_ERROR
-        if job.action != "monitor":
+        if not job.interval:  # also a probe: whoever has lost the history has only the agent's word
             self.failed.discard(job.resource)
         if job.action == "monitor":
             silenced = self.filter.is_silenced(job.resource)

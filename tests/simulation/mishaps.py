@@ -101,8 +101,7 @@ class Mishaps(Teller):
         self._is_taken_over(name, lost)
 
     def _is_taken_over(self, name: str, lost: Node) -> None:
-        seconds = 40.0 + self._cluster.power.held_up
-        self._expect(seconds, lambda: self._holder(name), f"{name} is not taken over from {lost.name}")
+        self._expect(40.0, lambda: self._holder(name), f"{name} is not taken over from {lost.name}")
 
     def _lose_for_good(self) -> tuple[str, Node]:
         """Wait until a lost node, which does not come back by itself, is being fenced. The service has to wait."""

@@ -63,7 +63,8 @@ class Teller:
         node.freeze(self._pick.choice((0.4, 1.2, 3.0)))
 
     def _expect(self, seconds: float, condition: Callable[[], object], failing: str) -> None:
-        """It has to come true within so many seconds, while all agents are quick."""
+        """It has to come true within so many seconds, while all agents are quick, from when none hangs any more."""
+        seconds += self._cluster.power.held_up
         if not self._net.run_until(lambda: bool(condition()), seconds):
             self._cluster.violated(f"{failing} within {seconds:.0f} s")
 

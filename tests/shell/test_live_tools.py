@@ -6,6 +6,7 @@ import contextlib
 import io
 import os
 import stat
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from unittest.mock import AsyncMock, patch
@@ -14,6 +15,8 @@ import pytest
 
 from hashell.cli import main
 from hashell.model.release import VERSION
+from hashell.status.history.logtext import LogLine
+from hashell.status.history.records import Records
 from hashell.status.ring.services import NodeVotes, Quorum
 from tests.hashellcommand import Result
 
@@ -382,6 +385,13 @@ def test_a_conflict_shows_both_and_changes_nothing() -> None:
     assert result.code != 0 and "changed meanwhile" in result.err
     assert "-\tparams" in result.out and "fake=theirs" in result.out and "fake=mine" in result.out, result.out
     assert "fake=theirs" in run("configure", "show", "q").out
+
+
+def test_a_loss_has_names_though_no_log_of_a_dc_is_at_hand() -> None:
+    said = ("A new membership (1.8) was formed. Members left: 2", "Failed to receive the leave message. failed: 2")
+    lines = [LogLine(time.time(), "node1", text) for text in said]
+    with patch.object(Records, "inputs", return_value=[]), patch.object(Records, "lines", return_value=lines):
+        assert run("history", "failover").out.startswith("node2 was lost")
 
 
 def test_history_and_report_of_the_running_cluster(cluster: Path, monkeypatch: pytest.MonkeyPatch) -> None:

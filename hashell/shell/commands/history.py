@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from lxml import etree
@@ -15,6 +15,7 @@ from hashell.client.source import Source, find_source
 from hashell.lightclass import replace
 from hashell.model import patterns
 from hashell.model.dates import stamp
+from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import without_secrets
 from hashell.shell.session import Session
 from hashell.shell.voters import voters_by_id
@@ -213,10 +214,18 @@ def events(session: Session, words: list[str]) -> None:
 
 
 def names_of(session: Session, found: Records) -> Names:
-    """What the logs leave to the configuration, by its last state."""
+    """What the logs leave to the configuration, by its last state.
+
+    Only a DC saves states, and it may be the node that is lost: then the running cluster has the names.
+    """
     inputs = found.inputs()
     names = Names.of(read_input(inputs[-1].path)) if inputs else Names()
-    return replace(names, voters=voters_by_id(session)) if isinstance(found, LiveRecords) else names
+    if not isinstance(found, LiveRecords):
+        return names
+    if not inputs:
+        with suppress(HashellError):
+            names = replace(Names.of(session.cib().root), running={})
+    return replace(names, voters=voters_by_id(session))
 
 
 def node(session: Session, words: list[str]) -> None:

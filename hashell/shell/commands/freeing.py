@@ -8,6 +8,7 @@ from copy import deepcopy
 from lxml import etree
 
 from hashell.grammar.cib import Cib
+from hashell.grammar.edit.nodes import transient
 from hashell.model.coverage.nodes import is_member
 from hashell.model.values import is_true
 from hashell.shell.session import Session
@@ -45,6 +46,17 @@ def agree_to_edit(session: Session, before: etree._Element, edit: Callable[[Cib]
         agree_to_free(session, before, after.root)
 
 
+def agree_to_transient(session: Session, node: str, attribute: str, value: str | None) -> None:
+    """The same for an attribute that lasts until its node restarts; None deletes it. Raises HashellError."""
+
+    def edit(cib: Cib) -> None:
+        for pair in transient(cib.root, node, attribute):
+            pair.set("value", value or "false")
+
+    if attribute == "maintenance" and not session.has_agreed and not session.is_file:
+        agree_to_edit(session, session.cib().root, edit)
+
+
 def agree_to_commit(session: Session, *, replace: bool = False) -> None:
     """The same for the working copy, where somebody is there to answer: a script is committed unasked."""
     if session.terminal and not session.is_file:
@@ -80,6 +92,6 @@ def agree_to_free(session: Session, before: etree._Element, after: etree._Elemen
 def _holds_back(cib: etree._Element) -> bool:
     """Whether something may be left to itself while the quorum or a node is missing."""
     whole = all(is_member(state) and state.get("crmd") != "0" for state in cib.iterfind("status/node_state"))
-    pairs = (pair for pair in cib.iterfind("configuration//nvpair") if pair.get("name") in _LEFT_WHEN)
+    pairs = (pair for pair in cib.iter("nvpair") if pair.get("name") in _LEFT_WHEN)
     left = any(is_true(pair.get("value")) is _LEFT_WHEN[pair.get("name", "")] for pair in pairs)
     return left and not (whole and cib.get("have-quorum") != "0")

@@ -16,6 +16,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.nodekinds import NodeKind, RemoteNode
 from hashell.model.nodenames import hint
 from hashell.model.selffencing import waiting_ms
+from hashell.shell.commands.freeing import agree_to_transient
 from hashell.shell.commands.leaving import agree_to_change, agree_to_standby, also_lost
 from hashell.shell.commands.resource import change
 from hashell.shell.diagnostics import WrongArguments
@@ -286,10 +287,10 @@ def status_attr(session: Session, words: list[str]) -> None:
             raise failed(f"status attribute '{attribute}' of {name} is not set")
         session.out(f"scope=status name={attribute} value={value}")
         return
-    if verb == "set" and len(words) == 4:
-        session.run(session.cluster().set_attribute(name, attribute, words[3]))
-    elif verb == "delete":
-        session.run(session.cluster().set_attribute(name, attribute, None))
+    if (verb == "set" and len(words) == 4) or verb == "delete":
+        value = words[3] if verb == "set" else None
+        agree_to_transient(session, name, attribute, value)
+        session.run(session.cluster().set_attribute(name, attribute, value))
     else:
         raise HashellError(
             WrongArguments(

@@ -9,6 +9,7 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.model.agentcodes import OcfCode
+from hashell.model.coverage.metas import Metas
 from hashell.model.operation.history import was_active
 from hashell.model.values import integer_of
 
@@ -25,8 +26,17 @@ def suspects(cib: etree._Element) -> frozenset[str]:
                 (doubted if _probe_failed(resource) else running).add(resource.get("id", ""))
     # That one instance runs says nothing of another.
     tops = (top for top in cib.iterfind("configuration/resources/*") if top.tag not in ("primitive", "group"))
-    several = (top for top in tops if top.find("meta_attributes/nvpair[@name='clone-max'][@value='1']") is None)
+    tops = (top for top in tops if any(each.get("id") in doubted for each in top.iter("primitive")))
+    several = (top for top in tops if not _is_single(top))
     return frozenset(doubted - running.difference(each.get("id") for top in several for each in top.iter("primitive")))
+
+
+def _is_single(top: etree._Element) -> bool:
+    """Whether it is a clone with one instance only, by its own word or by default."""
+    configuration = next(top.iterancestors("configuration"))
+    metas = Metas(configuration)
+    said = ({*metas.values(each, "clone-max")} for each in (top, *configuration.iterfind("rsc_defaults")))
+    return top.tag != "bundle" and next(filter(None, said), None) == {"1"}
 
 
 def _probe_failed(resource: etree._Element) -> bool:

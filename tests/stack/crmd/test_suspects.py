@@ -72,10 +72,24 @@ def test_what_runs_beside_it_or_is_monitored_since(tag: str, interval: int, susp
     assert ("a" in suspects(etree.fromstring(f"<cib>{resources}<status>{status}</status></cib>"))) == suspected
 
 
-def test_the_only_instance_of_a_clone_belongs_where_it_runs() -> None:
+_ONE = '<meta_attributes id="one"><nvpair name="clone-max" value="1"/></meta_attributes>'
+
+
+@pytest.mark.parametrize(
+    ("own", "defaults", "single"),
+    [
+        (_ONE, "", True),
+        ("", _ONE, True),
+        ('<meta_attributes id-ref="one"/>', "", True),
+        (_ONE.replace("1", "2"), _ONE, False),
+    ],
+    ids=["its own", "by default", "by reference", "more than the default"],
+)
+def test_the_only_instance_of_a_clone_belongs_where_it_runs(own: str, defaults: str, single: bool) -> None:
     lrm = '<lrm><lrm_resources><lrm_resource id="a">{}</lrm_resource></lrm_resources></lrm>'
     probes = (lrm.format(f'<lrm_rsc_op operation="monitor" rc-code="{rc}" call-id="1"/>') for rc in (0, 1))
     status = "".join(f'<node_state crmd="1">{each}</node_state>' for each in probes)
-    clone = '<clone><meta_attributes><nvpair name="clone-max" value="1"/></meta_attributes><primitive id="a"/></clone>'
-    cib = f"<cib><configuration><resources>{clone}</resources></configuration><status>{status}</status></cib>"
-    assert not suspects(etree.fromstring(cib))
+    resources = f'<resources><clone>{own}<primitive id="a"/></clone><clone>{_ONE}</clone></resources>'
+    configuration = f"<configuration>{resources}<rsc_defaults>{defaults}</rsc_defaults></configuration>"
+    cib = f"<cib>{configuration}<status>{status}</status></cib>"
+    assert ("a" not in suspects(etree.fromstring(cib))) == single

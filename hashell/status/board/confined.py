@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.kinds import INF, Role, Variant
 from hashell.stack.pengine.unpack.constraints.location import unpack_location
 from hashell.status.board.views import ConfinedView
+from hashell.status.fencedevices import fencers_of
 
 if TYPE_CHECKING:
     from lxml import etree
@@ -33,22 +34,39 @@ def confined(ws: WorkingSet, rests: Collection[str]) -> Iterator[ConfinedView]:
 
 
 def parked_devices(ws: WorkingSet) -> Iterator[str]:
-    """Fencing devices that are stopped only because each node that they may run on is offline or takes no services.
+    """Fencing devices that are stopped as no node that they may run on takes services, and that nobody misses.
 
-    A node in standby or maintenance fences with its device all the same, and one that is offline needs none.
+    A node in standby or maintenance fences with a stopped device all the same. One whose nodes are all away is missed
+    if it is for a node that is here or UNCLEAN, and another one is here that could use it.
     """
     members = [node for node in ws.nodes if not node.is_pacemaker_remote()]
     if all(map(_takes_services, members)):
         return
-    devices = [top for top in ws.resources if top.agent_class() == "stonith" and not top.active_nodes]
+    devices = [top for top in ws.resources if _is_device(top) and not top.active_nodes]
     if devices:
         _read_rules(ws)
     for top in devices:
-        named = {scored.name for location in top.location_constraints for scored in location.nodes if scored.score >= 0}
-        off = _bans(top)
-        places = [node for node in members if node.name not in off and (ws.symmetric_cluster or node.name in named)]
-        if places and not any(map(_takes_services, places)):
+        places = _places(ws, top, members)
+        if places and not any(map(_takes_services, places)) and (any(map(_is_here, places)) or not _is_missed(ws, top)):
             yield top.id
+
+
+def _places(ws: WorkingSet, top: Resource, nodes: Iterable[Node]) -> list[Node]:
+    """Those of the nodes on which the location constraints let it run."""
+    rules = [location for part in top.walk() for location in part.location_constraints]
+    named, off = {scored.name for rule in rules for scored in rule.nodes if scored.score >= 0}, _bans(top)
+    return [node for node in nodes if node.name not in off and (ws.symmetric_cluster or node.name in named)]
+
+
+def _is_missed(ws: WorkingSet, top: Resource) -> bool:
+    users = {node.name for node in ws.nodes if _is_here(node) and not node.is_pacemaker_remote()}
+    targets = [node.name for node in ws.nodes if (node.online or node.unclean) and users - {node.name}]
+    ids = {leaf.xml_id() for leaf in top.leaves()}
+    return any(ids.intersection(devices) for devices in fencers_of(ws.cib, targets).values())
+
+
+def _is_here(node: Node) -> bool:
+    return node.online and not (node.unclean or node.pending or node.shutdown)
 
 
 def _read_rules(ws: WorkingSet) -> list[etree._Element]:
@@ -72,11 +90,15 @@ def _bans(top: Resource) -> dict[str, str]:
 
 
 def _takes_services(node: Node) -> bool:
-    away = (node.unclean, node.pending, node.shutdown, node.standby, node.fail_standby, node.maintenance)
-    return node.online and not any(away)
+    return _is_here(node) and not (node.standby or node.fail_standby or node.maintenance)
 
 
 def _is_service(top: Resource) -> bool:
     """A device fences from wherever it is, and a clone has an instance for each node."""
     single = top.variant in (Variant.PRIMITIVE, Variant.GROUP)
-    return single and not top.is_remote_connection and top.agent_class() != "stonith"
+    return single and not top.is_remote_connection and not _is_device(top)
+
+
+def _is_device(top: Resource) -> bool:
+    """Or a group or clone of nothing else."""
+    return all(leaf.agent_class() == "stonith" for leaf in top.leaves())

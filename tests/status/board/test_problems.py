@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from lxml.etree import SubElement, fromstring, tostring
+from lxml.etree import SubElement, _Element, fromstring, tostring
 
 from hashell.client.fencing import FencingEvent
 from hashell.model.silentdaemons import ATTRIBUTE, written
@@ -124,31 +124,51 @@ def test_nobody_is_told_to_bring_the_vote_that_has_a_stopped_node_fenced() -> No
     assert "would be fenced: `cluster start --all` starts the others first" in said
 
 
-_DEVICE = 'class="stonith" type="fence_ipmilan"'
+def _device(*targets: int) -> str:
+    hosts = f'<nvpair id="p1-h" name="pcmk_host_list" value="{" ".join(f"node{n}" for n in targets)}"/>'
+    params = f'<instance_attributes id="p1-i">{hosts}</instance_attributes>'
+    return f'<primitive id="p1" class="stonith" type="fence_ipmilan">{params}</primitive>'
 
 
-@pytest.mark.parametrize("away", ["standby", "lost"])
+_ONLY_3 = {1: "-INFINITY", 2: "-INFINITY"}
+_SERVICE = '<primitive id="p1" class="ocf" provider="pacemaker" type="Dummy"/>'
+
+
 @pytest.mark.parametrize(
-    ("agent", "scores", "symmetric", "told"),
+    ("away", "resource", "scores", "symmetric", "told"),
     [
-        (_DEVICE, {1: "-INFINITY", 2: "-INFINITY"}, True, False),
-        (_DEVICE, {1: "-INFINITY"}, True, True),
-        (_DEVICE, {1: "-INFINITY", 2: "-INFINITY", 3: "-INFINITY"}, True, True),
-        (_DEVICE, {3: "0"}, False, False),
-        (_DEVICE, {}, False, True),
-        ('class="ocf" provider="pacemaker" type="Dummy"', {1: "-INFINITY", 2: "-INFINITY"}, True, True),
+        pytest.param({"standby": 3}, _device(1), _ONLY_3, True, False, id="a node in standby fences with it"),
+        pytest.param({"standby": 3}, f'<group id="gp1">{_device(1)}</group>', _ONLY_3, True, False, id="in a group"),
+        pytest.param({"standby": 3}, f'<clone id="cp1">{_device(1)}</clone>', _ONLY_3, True, False, id="in a clone"),
+        pytest.param({"standby": 3}, _device(1), {1: "-INFINITY"}, True, True, id="it may run elsewhere"),
+        pytest.param({"standby": 3}, _device(1), _ONLY_3 | {3: "-INFINITY"}, True, True, id="it may run nowhere"),
+        pytest.param({"standby": 3}, _device(1), {3: "0"}, False, False, id="wished only there"),
+        pytest.param({"standby": 3}, _device(1), {}, False, True, id="wished nowhere"),
+        pytest.param({"standby": 3}, _SERVICE, _ONLY_3, True, True, id="no device"),
+        pytest.param({"lost": 3}, _device(1), _ONLY_3, True, True, id="nobody can fence node1"),
+        pytest.param({"lost": 3}, _device(3), _ONLY_3, True, False, id="it is for the node that is off"),
     ],
-    ids=["only there", "elsewhere too", "nowhere", "wished only there", "wished nowhere", "no device"],
 )
-def test_a_stopped_device_is_no_problem_if_it_may_run_only_on_a_node_that_is_away(
-    away: str, agent: str, scores: dict[int, str], symmetric: bool, told: bool
+def test_a_stopped_device_is_no_problem_if_its_nodes_take_no_services_and_nobody_misses_it(
+    away: dict[str, int], resource: str, scores: dict[int, str], symmetric: bool, told: bool
 ) -> None:
-    cib = cluster(lost=3) if away == "lost" else cluster(standby=3)
+    assert _is_told(cluster(**away), resource, scores, symmetric=symmetric) is told
+
+
+def test_the_last_node_does_not_miss_its_own_device() -> None:
+    cib = cluster(lost=3)
+    for each in cib.xpath("//node[@id='2'] | //node_state[@id='2'] | //rsc_location"):
+        each.getparent().remove(each)
+    assert not _is_told(cib, _device(1), {1: "-INFINITY"})
+
+
+def _is_told(cib: _Element, resource: str, scores: dict[int, str], *, symmetric: bool = True) -> bool:
     SubElement(cib.find(".//cluster_property_set"), "nvpair", id="o3", name="symmetric-cluster", value=str(symmetric))
-    cib.find(".//resources").append(fromstring(f'<primitive id="p1" {agent}/>'))
+    cib.find(".//resources").append(top := fromstring(resource))
     for n, score in scores.items():
-        SubElement(cib.find(".//constraints"), "rsc_location", id=f"l{n}", rsc="p1", node=f"node{n}", score=score)
-    assert any("p1" in problem.text for problem in problems_of(build_board(cib, now=NOW))) is told
+        rule = {"id": f"l{n}", "rsc": top.get("id"), "node": f"node{n}", "score": score}
+        SubElement(cib.find(".//constraints"), "rsc_location", rule)
+    return any("p1" in problem.text for problem in problems_of(build_board(cib, now=NOW)))
 
 
 _TO_HASHELL, _UPGRADE = "`cluster migrate --to hashell`", "`cluster upgrade` on node3"

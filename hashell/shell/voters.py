@@ -17,6 +17,15 @@ if TYPE_CHECKING:
 
 def voters_by_id(session: Session) -> dict[str, str]:
     """Their names by their node ids, as corosync.conf has them; none where that cannot be read."""
+    return _listed(session, voting=True)
+
+
+def servers_by_id(session: Session) -> dict[str, str]:
+    """The same of the other nodes, for whoever has no CIB to ask."""
+    return _listed(session, voting=False)
+
+
+def _listed(session: Session, *, voting: bool) -> dict[str, str]:
     try:
         source = find_source(session.base_environ(), session.options.node)
         text = own_cluster(source.settings) if isinstance(source, LiveSource) else None
@@ -24,7 +33,8 @@ def voters_by_id(session: Session) -> dict[str, str]:
         return {}
     if text is None:
         return {}
-    return {node.get("nodeid", ""): name for name, node in zip(text.names(), text.nodes()) if name in text.voters()}
+    listed = zip(text.names(), text.nodes())
+    return {node.get("nodeid", ""): name for name, node in listed if (name in text.voters()) is voting}
 
 
 def knowing_voters(session: Session, told: Iterable[Diagnostic]) -> Iterator[Diagnostic]:

@@ -38,6 +38,7 @@ def test_who_counts_on_the_vote_of_a_voter_looks_whether_it_is_there() -> None:
         two.kill()
         lab.boot(voter)
         wait_for("quorum", lambda: "the ring has quorum" in voter.run("hashell", "cluster", "health").stdout, 60)
+        assert "without the logs of node1, node2" in voter.run("hashell", "history", "failover").stderr
         refused = voter.run("hashell", "cluster", "stop")
         assert refused.returncode and "the other nodes have no quorum" in refused.stderr, refused.stderr
         wait_for("the service", lambda: lab.active() is one, 60)
@@ -48,6 +49,11 @@ def test_who_counts_on_the_vote_of_a_voter_looks_whether_it_is_there() -> None:
         refused = one.run("hashell", "maintenance", "off")
         assert refused.returncode and "services would stop" in refused.stderr, refused.stderr
         assert "to lift it: maintenance off" in one.run("hashell", "why", "ip").stdout
+        one.run("hashell", "node", "status-attr", one.name, "set", "maintenance", "true", check=True)
+        wait_for("it to be written", lambda: '"maintenance"' in one.run("cibadmin", "-Q").stdout, 60)
+        one.run("hashell", "maintenance", "off", check=True)
+        for words in (("ready", one.name), ("status-attr", one.name, "delete", "maintenance")):
+            assert "services would stop" in one.run("hashell", "node", *words).stderr
 
 
 def test_what_was_left_running_on_a_stopped_node_is_not_forgotten() -> None:

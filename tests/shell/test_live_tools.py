@@ -15,6 +15,7 @@ import pytest
 
 from hashell.cli import main
 from hashell.model.release import VERSION
+from hashell.shell.session import Session
 from hashell.status.history.logtext import LogLine
 from hashell.status.history.records import Records
 from hashell.status.ring.services import NodeVotes, Quorum
@@ -328,7 +329,6 @@ def meanwhile(*typed: str) -> Result:
     """Lines of a configure session; lines of another one, marked with `!`, are run between them."""
     from hashell.grammar.lines import logical_lines
     from hashell.shell.execute import run_line
-    from hashell.shell.session import Session
 
     out, err = io.StringIO(), io.StringIO()
     with contextlib.redirect_stdout(out), contextlib.redirect_stderr(err):

@@ -18,7 +18,7 @@ from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import without_secrets
 from hashell.shell.session import Session
-from hashell.shell.voters import voters_by_id
+from hashell.shell.voters import servers_by_id, voters_by_id
 from hashell.status.history.gathering import Answer, Progress
 from hashell.status.history.liverecords import LiveRecords, live_records
 from hashell.status.history.logtext import LogLine
@@ -216,7 +216,8 @@ def events(session: Session, words: list[str]) -> None:
 def names_of(session: Session, found: Records) -> Names:
     """What the logs leave to the configuration, by its last state.
 
-    Only a DC saves states, and it may be the node that is lost: then the running cluster has the names.
+    Only a DC saves states, and it may be the node that is lost: then the running cluster has the names, and
+    on a voter or a stopped node corosync.conf those of the nodes.
     """
     inputs = found.inputs()
     names = Names.of(read_input(inputs[-1].path)) if inputs else Names()
@@ -225,7 +226,7 @@ def names_of(session: Session, found: Records) -> Names:
     if not inputs:
         with suppress(HashellError):
             names = replace(Names.of(session.cib().root), running={})
-    return replace(names, voters=voters_by_id(session))
+    return replace(names, nodes=names.nodes or servers_by_id(session), voters=voters_by_id(session))
 
 
 def node(session: Session, words: list[str]) -> None:

@@ -18,7 +18,7 @@ from hashell.stack.crmd.graph import Completion, GraphError, unpack
 from hashell.stack.crmd.leavings import leavings
 from hashell.stack.crmd.lrmstate import CONNECTION, agent_of
 from hashell.stack.crmd.standing.core import StandingOrdersOfNode
-from hashell.stack.crmd.suspects import suspects
+from hashell.stack.crmd.suspects import Suspects
 from hashell.stack.crmd.transitioner import Transitioner
 from hashell.stack.effects import CancelTimer, SetTimer
 from hashell.stack.wire.access.verdicts import SHUTDOWN
@@ -40,7 +40,7 @@ class Scheduling:
         self.te = te
         self.fencing = fencing
         self._bundles = Bundles()
-        self._suspects: frozenset[str] = frozenset()
+        self._suspects = Suspects()
         self._query = 0
         self._awaited = ""
         self._waiting = False
@@ -99,7 +99,7 @@ class Scheduling:
             self.ctx.emit(AttrdClearFailures(node, resource, remote=self.ctx.remote(node) is not None))
         self._keep_who_stays(cib)
         self.fencing.resting = _resting(cib)
-        self._suspects = frozenset() if self.ctx.have_quorum else suspects(cib)
+        self._suspects = Suspects() if self.ctx.have_quorum else Suspects.of(cib)
         self.te.counts.decided(cib)
         self.standing.mark(cib)
         if self.ctx.had_quorum and not self.ctx.have_quorum:
@@ -184,8 +184,7 @@ class Scheduling:
             self._try_again()
             return
         self.standing.decided()
-        stopped = {action.resource_id for action in transition.actions.values() if action.task == "stop"}
-        self.te.start(transition, unstarted=self._suspects & stopped)
+        self.te.start(transition, unstarted=self._suspects.unstarted(transition.actions.values()))
         if self._bundles.stopping:  # what is left of them then is only their history
             transition.abort(0, Completion.RESTART, "A deleted bundle was stopped")
 

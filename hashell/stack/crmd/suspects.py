@@ -6,37 +6,45 @@ never have run there, and serve in the other part. Once it is stopped, the next 
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from dataclasses import dataclass
+
 from lxml import etree
 
 from hashell.model.agentcodes import OcfCode
-from hashell.model.coverage.metas import Metas
 from hashell.model.operation.history import was_active
-from hashell.model.values import integer_of
+from hashell.model.values import integer, integer_of
+from hashell.stack.crmd.graph import Action
 
 _FOUND = (OcfCode.OK, OcfCode.PROMOTED, OcfCode.DEGRADED, OcfCode.DEGRADED_PROMOTED)
 
 
-def suspects(cib: etree._Element) -> frozenset[str]:
-    """Their ids. It counts only what nodes say whose controllers are here."""
-    doubted: set[str] = set()
-    running: set[str] = set()
-    for state in cib.iterfind("status/node_state"):
-        if state.get("crmd") not in ("0", "offline"):
-            for resource in filter(was_active, state.iterfind("lrm/lrm_resources/lrm_resource")):
-                (doubted if _probe_failed(resource) else running).add(resource.get("id", ""))
-    # That one instance runs says nothing of another.
-    tops = (top for top in cib.iterfind("configuration/resources/*") if top.tag not in ("primitive", "group"))
-    tops = (top for top in tops if any(each.get("id") in doubted for each in top.iter("primitive")))
-    several = (top for top in tops if not _is_single(top))
-    return frozenset(doubted - running.difference(each.get("id") for top in several for each in top.iter("primitive")))
+@dataclass(frozen=True)
+class Suspects:
+    """Ids of resources: those of which a node knows only a failed probe, and those that a node knows to run."""
 
+    doubted: frozenset[str] = frozenset()
+    running: frozenset[str] = frozenset()
 
-def _is_single(top: etree._Element) -> bool:
-    """Whether it is a clone with one instance only, by its own word or by default."""
-    configuration = next(top.iterancestors("configuration"))
-    metas = Metas(configuration)
-    said = ({*metas.values(each, "clone-max")} for each in (top, *configuration.iterfind("rsc_defaults")))
-    return top.tag != "bundle" and next(filter(None, said), None) == {"1"}
+    @classmethod
+    def of(cls, cib: etree._Element) -> Suspects:
+        """It counts only what nodes say whose controllers are here."""
+        doubted: set[str] = set()
+        running: set[str] = set()
+        for state in cib.iterfind("status/node_state"):
+            if state.get("crmd") not in ("0", "offline"):
+                for resource in filter(was_active, state.iterfind("lrm/lrm_resources/lrm_resource")):
+                    (doubted if _probe_failed(resource) else running).add(resource.get("id", ""))
+        return cls(frozenset(doubted), frozenset(running))
+
+    def unstarted(self, actions: Iterable[Action]) -> frozenset[str]:
+        """What a transition stops and must not start again. That one instance runs says nothing of another."""
+        stops = (action for action in actions if action.task == "stop" and action.resource_id in self.doubted)
+        return frozenset(
+            stop.resource_id
+            for stop in stops
+            if stop.resource_id not in self.running or integer(stop.attributes.get("CRM_meta_clone_max"), 1) > 1
+        )
 
 
 def _probe_failed(resource: etree._Element) -> bool:

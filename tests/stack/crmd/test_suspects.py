@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.stack.crmd.suspects import suspects
+from hashell.stack.crmd.suspects import Suspects
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 
@@ -13,10 +13,11 @@ OPTIONS = (
     '<crm_config><cluster_property_set id="x"><nvpair id="x-f" name="stonith-enabled" value="false"/>'
     '<nvpair id="x-q" name="no-quorum-policy" value="freeze"/></cluster_property_set></crm_config>'
 )
-SERVICE = (
-    '<resources><primitive id="a" class="ocf" provider="heartbeat" type="Dummy">'
-    '<operations><op id="m" name="monitor" interval="10s"/></operations></primitive></resources>'
+PRIMITIVE = (
+    '<primitive id="a" class="ocf" provider="heartbeat" type="Dummy">'
+    '<operations><op id="m" name="monitor" interval="10s"/></operations></primitive>'
 )
+SERVICE = f"<resources>{PRIMITIVE}</resources>"
 
 
 def alone() -> PerfectWorld:
@@ -25,6 +26,11 @@ def alone() -> PerfectWorld:
     world.run_until(world.settled, 60)
     world.configure("crm_config", OPTIONS)
     return world
+
+
+def with_history(ops: str) -> etree._Element:
+    lrm = f'<lrm><lrm_resources><lrm_resource id="a">{ops}</lrm_resource></lrm_resources></lrm>'
+    return etree.fromstring(f'<cib><status><node_state crmd="1">{lrm}</node_state></status></cib>')
 
 
 def test_a_probe_that_fails_starts_nothing() -> None:
@@ -52,44 +58,42 @@ def test_what_was_found_running_is_restarted() -> None:
 def test_what_has_followed_the_probe(history: str, suspected: bool) -> None:
     steps = enumerate((step.split("=") for step in history.split()), 1)
     ops = "".join(f'<lrm_rsc_op operation="{op}" rc-code="{rc}" call-id="{call}"/>' for call, (op, rc) in steps)
-    lrm = f'<lrm><lrm_resources><lrm_resource id="a">{ops}</lrm_resource></lrm_resources></lrm>'
-    cib = etree.fromstring(f'<cib><status><node_state crmd="1">{lrm}</node_state></status></cib>')
-    assert ("a" in suspects(cib)) == suspected
+    assert ("a" in Suspects.of(with_history(ops)).doubted) == suspected
+
+
+def test_what_is_monitored_since_is_not_doubted() -> None:
+    ops = '<lrm_rsc_op operation="monitor" rc-code="1" call-id="1"/>'
+    ops += '<lrm_rsc_op operation="monitor" rc-code="0" call-id="2" interval="9"/>'
+    assert not Suspects.of(with_history(ops)).doubted
+
+
+def _max(id: str, count: int, *, expired: bool = False) -> str:
+    rule = '<rule id="r" score="1"><date_expression id="e" operation="lt" end="1960-01-01"/></rule>' * expired
+    pair = f'<nvpair id="{id}-max" name="clone-max" value="{count}"/>'
+    return f'<meta_attributes id="{id}">{rule}{pair}</meta_attributes>'
 
 
 @pytest.mark.parametrize(
-    ("tag", "interval", "suspected"), [("clone", 0, True), ("group", 0, False), ("clone", 9, False)]
-)
-def test_what_runs_beside_it_or_is_monitored_since(tag: str, interval: int, suspected: bool) -> None:
-    def state(ops: str) -> str:
-        lrm = f'<lrm><lrm_resources><lrm_resource id="a">{ops}</lrm_resource></lrm_resources></lrm>'
-        return f'<node_state crmd="1">{lrm}</node_state>'
-
-    well = f'<lrm_rsc_op operation="monitor" rc-code="0" call-id="2" interval="{interval}"/>'
-    failed = '<lrm_rsc_op operation="monitor" rc-code="1" call-id="1"/>'
-    status = state(failed + well) if interval else state(failed) + state(well)
-    resources = f'<configuration><resources><{tag}><primitive id="a"/></{tag}></resources></configuration>'
-    assert ("a" in suspects(etree.fromstring(f"<cib>{resources}<status>{status}</status></cib>"))) == suspected
-
-
-_ONE = '<meta_attributes id="one"><nvpair name="clone-max" value="1"/></meta_attributes>'
-
-
-@pytest.mark.parametrize(
-    ("own", "defaults", "single"),
+    ("tag", "own", "defaults"),
     [
-        (_ONE, "", True),
-        ("", _ONE, True),
-        ('<meta_attributes id-ref="one"/>', "", True),
-        (_ONE.replace("1", "2"), _ONE, False),
+        pytest.param("group", "", "", id="a group"),
+        pytest.param("clone", "", "", id="several instances"),
+        pytest.param("clone", _max("one", 1), "", id="one instance"),
+        pytest.param("clone", "", _max("one", 1), id="one by default"),
+        pytest.param("clone", "", _max("one", 1, expired=True), id="several since a rule expired"),
+        pytest.param("clone", _max("two", 2, expired=True) + _max("one", 1), "", id="one since a rule expired"),
     ],
-    ids=["its own", "by default", "by reference", "more than the default"],
 )
-def test_the_only_instance_of_a_clone_belongs_where_it_runs(own: str, defaults: str, single: bool) -> None:
-    lrm = '<lrm><lrm_resources><lrm_resource id="a">{}</lrm_resource></lrm_resources></lrm>'
-    probes = (lrm.format(f'<lrm_rsc_op operation="monitor" rc-code="{rc}" call-id="1"/>') for rc in (0, 1))
-    status = "".join(f'<node_state crmd="1">{each}</node_state>' for each in probes)
-    resources = f'<resources><clone>{own}<primitive id="a"/></clone><clone>{_ONE}</clone></resources>'
-    configuration = f"<configuration>{resources}<rsc_defaults>{defaults}</rsc_defaults></configuration>"
-    cib = f"<cib>{configuration}<status>{status}</status></cib>"
-    assert ("a" not in suspects(etree.fromstring(cib))) == single
+def test_what_runs_beside_a_failed_probe_goes_on_and_no_more_of_it(tag: str, own: str, defaults: str) -> None:
+    world = PerfectWorld(5, listed=True, scheduler=decide)
+    world.start(1, 2)
+    world.run_until(world.settled, 60)
+    world.configure("crm_config", OPTIONS)
+    world.configure("rsc_defaults", f"<rsc_defaults>{defaults}</rsc_defaults>")
+    world.machines[1].fail["a", "monitor"] = 1
+    world.machines[2].active["a"] = None
+    world.configure("resources", f'<resources><{tag} id="top">{own}{PRIMITIVE}</{tag}></resources>')
+    world.run_until(lambda: "a_stop_0" in world.hosts[1].operations, 30)
+    world.machines[1].fail.clear()
+    world.run(30)
+    assert len(world.holders("a")) == 1

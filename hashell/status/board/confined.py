@@ -36,8 +36,7 @@ def confined(ws: WorkingSet, rests: Collection[str]) -> Iterator[ConfinedView]:
 def parked_devices(ws: WorkingSet) -> Iterator[str]:
     """Fencing devices that are stopped as no node that they may run on takes services, and that nobody misses.
 
-    A node in standby or maintenance fences with a stopped device all the same. One whose nodes are all away is missed
-    if it is for a node that is here or UNCLEAN, and another one is here that could use it.
+    A node in standby or maintenance fences others with a stopped device all the same.
     """
     members = [node for node in ws.nodes if not node.is_pacemaker_remote()]
     if all(map(_takes_services, members)):
@@ -47,7 +46,7 @@ def parked_devices(ws: WorkingSet) -> Iterator[str]:
         _read_rules(ws)
     for top in devices:
         places = _places(ws, top, members)
-        if places and not any(map(_takes_services, places)) and (any(map(_is_here, places)) or not _is_missed(ws, top)):
+        if places and not any(map(_takes_services, places)) and not _is_missed(ws, top, places):
             yield top.id
 
 
@@ -58,9 +57,12 @@ def _places(ws: WorkingSet, top: Resource, nodes: Iterable[Node]) -> list[Node]:
     return [node for node in nodes if node.name not in off and (ws.symmetric_cluster or node.name in named)]
 
 
-def _is_missed(ws: WorkingSet, top: Resource) -> bool:
-    users = {node.name for node in ws.nodes if _is_here(node) and not node.is_pacemaker_remote()}
-    targets = [node.name for node in ws.nodes if (node.online or node.unclean) and users - {node.name}]
+def _is_missed(ws: WorkingSet, top: Resource, places: Iterable[Node]) -> bool:
+    """Whether it is for a node that is up or UNCLEAN, beside which others are here, and none of them may use it."""
+    here = {node.name for node in ws.nodes if _is_here(node) and not node.is_pacemaker_remote()}
+    users = here.intersection(node.name for node in places)
+    up = (node.name for node in ws.nodes if node.online or node.unclean)
+    targets = [name for name in up if here - {name} and not users - {name}]
     ids = {leaf.xml_id() for leaf in top.leaves()}
     return any(ids.intersection(devices) for devices in fencers_of(ws.cib, targets).values())
 

@@ -144,6 +144,7 @@ _SERVICE = '<primitive id="p1" class="ocf" provider="pacemaker" type="Dummy"/>'
         pytest.param({"standby": 3}, _device(1), _ONLY_3 | {3: "-INFINITY"}, True, True, id="it may run nowhere"),
         pytest.param({"standby": 3}, _device(1), {3: "0"}, False, False, id="wished only there"),
         pytest.param({"standby": 3}, _device(1), {}, False, True, id="wished nowhere"),
+        pytest.param({"standby": 3}, _device(3), _ONLY_3, True, True, id="only its target may use it"),
         pytest.param({"standby": 3}, _SERVICE, _ONLY_3, True, True, id="no device"),
         pytest.param({"lost": 3}, _device(1), _ONLY_3, True, True, id="nobody can fence node1"),
         pytest.param({"lost": 3}, _device(3), _ONLY_3, True, False, id="it is for the node that is off"),

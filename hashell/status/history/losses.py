@@ -182,7 +182,7 @@ def losses(lines: list[LogLine], names: Names) -> Iterator[Loss]:
     """What happened at each loss that lines in order of time tell of, the last one first."""
     rings = sorted(_rings(lines, {*names.voters.values()}), key=lambda ring: ring.when)
     rings = [ring for ring in rings if not any(_cut_off(ring, other, lines, names) for other in rings)]
-    rings = [ring for ring in rings if not _was_away(ring, lines) and ring.formed.keys() - names.voters.values()]
+    rings = [ring for ring in rings if not _was_away(ring, lines) and _concerns_servers(ring, lines, names)]
     until = math.inf
     while rings:
         outage = [rings.pop()]
@@ -288,6 +288,14 @@ def _cut_off(ring: _Ring, other: _Ring, lines: list[LogLine], names: Names) -> b
     after = (line for line in lines if 0 < line.when - other.when < _LONGEST)
     fenced = (down["about"] for line in after if (down := _DOWN.search(line.text)))
     return next(fenced, "") in ring.formed
+
+
+def _concerns_servers(ring: _Ring, lines: list[LogLine], names: Names) -> bool:
+    """A server has seen it, or may have: a voter's word counts where one stayed whose log nobody has."""
+    if ring.formed.keys() - names.voters.values():
+        return True
+    stayed = {*names.nodes.values()}.difference(names.of_ids(ring.ids))
+    return bool(stayed) and not any(line.node in stayed for line in lines)
 
 
 def _was_away(ring: _Ring, lines: list[LogLine]) -> bool:

@@ -253,6 +253,12 @@ def test_a_loss_that_only_the_voter_has_seen_counts_when_a_server_comes_just_the
     assert loss.nodes == ("node1",) and round(loss.away("web-ip")) == 8
 
 
+@pytest.mark.parametrize(("ids", "told"), [("1", [("node1",)]), ("1 2", [])])
+def test_a_voter_without_other_logs_tells_of_a_loss_unless_it_was_left_alone(ids: str, told: list[object]) -> None:
+    names = replace(NAMES, nodes={"1": "node1", "2": "node2"}, voters={"3": "node3"})
+    assert [loss.nodes for loss in losses(_said(*_lost("45:00", "node3", "2.a", ids)), names)] == told
+
+
 def test_who_did_not_run_for_a_while_has_not_lost_the_others() -> None:
     said = "2026-12-23 17:45:15,500 node2 membership[9] NOTICE: {}\n".format
     formed = said("A new membership (1.cc) was formed. Members joined: 1 3 left: 1 3")

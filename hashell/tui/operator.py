@@ -15,7 +15,7 @@ from hashell.client.cluster import Cluster
 from hashell.client.connect import open_cluster
 from hashell.client.diagnostics import Refused
 from hashell.client.elsewhere import neighbours
-from hashell.client.nodeattributes import end_transient
+from hashell.client.nodeattributes import end_objection, end_transient
 from hashell.client.source import LiveSource, Source
 from hashell.client.tickets import written_by
 from hashell.client.undo.change import Change, standing
@@ -82,8 +82,9 @@ class ClusterOperator:
 
     async def _follow(self, cluster: Cluster, action: Action, tell: Tell) -> None:
         """Until the cluster has done it. Of a node that was fenced, another one tells that."""
-        if action.verb in ("standby", "maintenance") and action.argument == "off":
-            await end_transient(cluster, action.subject, action.verb)
+        if action.verb in ("standby", "maintenance"):
+            end = end_transient if action.argument == "off" else end_objection
+            await end(cluster, action.subject, action.verb)
         source = self._source
         if not (isinstance(source, LiveSource) and action.verb == "fence" and action.subject == source.settings.name):
             await settle(cluster, action, tell)

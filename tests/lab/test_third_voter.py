@@ -52,8 +52,12 @@ def test_who_counts_on_the_vote_of_a_voter_looks_whether_it_is_there() -> None:
         one.run("hashell", "node", "status-attr", one.name, "set", "maintenance", "true", check=True)
         wait_for("it to be written", lambda: '"maintenance"' in one.run("cibadmin", "-Q").stdout, 60)
         one.run("hashell", "maintenance", "off", check=True)
-        for words in (("ready", one.name), ("status-attr", one.name, "delete", "maintenance")):
+        for words in (("ready", one.name), ("status-attr", one.name.upper(), "delete", "maintenance")):
             assert "services would stop" in one.run("hashell", "node", *words).stderr
+        one.run("hashell", "node", "maintenance", one.name, check=True)
+        one.run("hashell", "node", "status-attr", one.name, "delete", "maintenance", check=True)
+        refused = one.run("hashell", "node", "status-attr", one.name, "set", "maintenance", "false")
+        assert "services would stop" in refused.stderr
 
 
 def test_what_was_left_running_on_a_stopped_node_is_not_forgotten() -> None:

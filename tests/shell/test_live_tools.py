@@ -20,6 +20,7 @@ from hashell.status.history.logtext import LogLine
 from hashell.status.history.records import Records
 from hashell.status.ring.services import NodeVotes, Quorum
 from tests.hashellcommand import Result
+from tests.patience import DEADLINE
 
 SCRIPT = """\
 property stonith-enabled=false no-quorum-policy=ignore
@@ -385,6 +386,18 @@ def test_a_conflict_shows_both_and_changes_nothing() -> None:
     assert result.code != 0 and "changed meanwhile" in result.err
     assert "-\tparams" in result.out and "fake=theirs" in result.out and "fake=mine" in result.out, result.out
     assert "fake=theirs" in run("configure", "show", "q").out
+
+
+def test_a_maintenance_begins_though_an_attribute_until_the_restart_says_no() -> None:
+    assert run("node", "status-attr", "node2", "set", "maintenance", "false").code == 0
+    until = time.monotonic() + DEADLINE
+    while 'name="maintenance"' not in run("cibstatus", "show").out:
+        assert time.monotonic() < until, "the attribute is not written"
+    try:
+        assert run("node", "maintenance", "node2").code == 0
+        assert "node2 is in maintenance" in run("cluster", "health").out
+    finally:
+        assert run("node", "ready", "node2").code == 0
 
 
 def test_a_loss_has_names_though_no_log_of_a_dc_is_at_hand() -> None:

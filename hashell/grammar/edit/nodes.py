@@ -1,4 +1,4 @@
-"""Nodes: their permanent attributes, and removing one."""
+"""Nodes: their attributes, and removing one."""
 
 from __future__ import annotations
 
@@ -31,13 +31,31 @@ def end_node_attribute(cib: Cib, name: str, attribute: str) -> None:
     A running cluster takes the latter from its attribute manager alone: `hashell.client.nodeattributes` tells it.
     """
     set_node_attribute(cib, name, attribute, None)
-    for pair in transient(cib.root, name, attribute):
+    set_transient(cib.root, name, attribute, None)
+
+
+def set_transient(cib: Element, name: str, attribute: str, value: str | None) -> None:
+    """Leave the CIB as the attribute manager would, when it is told to set or (None) delete an attribute."""
+    for pair in transient(cib, name, attribute):
         detach(pair)
+    for state in _states(cib, name) if value is not None else ():
+        id = f"status-{state.get('id')}"
+        block = state.find("transient_attributes/instance_attributes")
+        if block is None:
+            attributes = state.find("transient_attributes")
+            if attributes is None:
+                attributes = etree.SubElement(state, "transient_attributes", id=state.get("id", ""))
+            block = etree.SubElement(attributes, "instance_attributes", id=id)
+        etree.SubElement(block, "nvpair", id=f"{id}-{attribute}", name=attribute, value=value or "")
+
+
+def _states(cib: Element, name: str) -> list[Element]:
+    return [state for state in cib.iterfind("status/node_state") if state.get("uname", "").lower() == name.lower()]
 
 
 def transient(cib: Element, name: str, attribute: str) -> list[Element]:
     """The pairs of an attribute that lasts until the node restarts."""
-    states = [state for state in cib.iterfind("status/node_state") if state.get("uname") == name]
+    states = _states(cib, name)
     pairs = [pair for state in states for pair in state.iterfind("transient_attributes/instance_attributes/nvpair")]
     return [pair for pair in pairs if pair.get("name") == attribute]
 

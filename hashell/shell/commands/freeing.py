@@ -8,7 +8,7 @@ from copy import deepcopy
 from lxml import etree
 
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit.nodes import transient
+from hashell.grammar.edit.nodes import set_transient
 from hashell.model.coverage.nodes import is_member
 from hashell.model.values import is_true
 from hashell.shell.session import Session
@@ -48,13 +48,8 @@ def agree_to_edit(session: Session, before: etree._Element, edit: Callable[[Cib]
 
 def agree_to_transient(session: Session, node: str, attribute: str, value: str | None) -> None:
     """The same for an attribute that lasts until its node restarts; None deletes it. Raises HashellError."""
-
-    def edit(cib: Cib) -> None:
-        for pair in transient(cib.root, node, attribute):
-            pair.set("value", value or "false")
-
     if attribute == "maintenance" and not session.has_agreed and not session.is_file:
-        agree_to_edit(session, session.cib().root, edit)
+        agree_to_edit(session, session.cib().root, lambda cib: set_transient(cib.root, node, attribute, value))
 
 
 def agree_to_commit(session: Session, *, replace: bool = False) -> None:

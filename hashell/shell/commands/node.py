@@ -8,7 +8,7 @@ from contextlib import suppress
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.histories import check_nothing_left
-from hashell.client.nodeattributes import end_transient
+from hashell.client.nodeattributes import end_objection, end_transient
 from hashell.grammar.cib import Cib, no_node
 from hashell.grammar.edit import nodes
 from hashell.grammar.edit.nodetraces import also_about, delete_traces, only_about
@@ -65,7 +65,9 @@ def _set(session: Session, words: list[str], attribute: str, value: str) -> list
         for name in names:
             nodes.set_node_attribute(cib, name, attribute, value)
 
-    change(session, work)
+    cib = change(session, work)
+    for name in (name for name in names if nodes.transient(cib.root, name, attribute)):
+        session.run(end_objection(session.cluster(), name, attribute))
     return names
 
 

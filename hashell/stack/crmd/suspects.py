@@ -13,7 +13,7 @@ from lxml import etree
 
 from hashell.model.agentcodes import OcfCode
 from hashell.model.operation.history import was_active
-from hashell.model.values import integer, integer_of
+from hashell.model.values import integer, integer_of, is_true
 from hashell.stack.crmd.graph import Action
 
 _FOUND = (OcfCode.OK, OcfCode.PROMOTED, OcfCode.DEGRADED, OcfCode.DEGRADED_PROMOTED)
@@ -40,11 +40,13 @@ class Suspects:
     def unstarted(self, actions: Iterable[Action]) -> frozenset[str]:
         """What a transition stops and must not start again. That one instance runs says nothing of another."""
         stops = (action for action in actions if action.task == "stop" and action.resource_id in self.doubted)
-        return frozenset(
-            stop.resource_id
-            for stop in stops
-            if stop.resource_id not in self.running or integer(stop.attributes.get("CRM_meta_clone_max"), 1) > 1
-        )
+        return frozenset(stop.resource_id for stop in stops if stop.resource_id not in self.running or _shares_id(stop))
+
+
+def _shares_id(action: Action) -> bool:
+    """Whether other instances have the id of its resource: they have in a clone that is not unique."""
+    several = integer(action.attributes.get("CRM_meta_clone_max"), 1) > 1
+    return several and not is_true(action.attributes.get("CRM_meta_globally_unique"))
 
 
 def _probe_failed(resource: etree._Element) -> bool:

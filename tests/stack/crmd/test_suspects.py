@@ -85,15 +85,25 @@ def _max(id: str, count: int, *, expired: bool = False) -> str:
     ],
 )
 def test_what_runs_beside_a_failed_probe_goes_on_and_no_more_of_it(tag: str, own: str, defaults: str) -> None:
+    assert len(beside_a_failed_probe("a", f'<{tag} id="top">{own}{PRIMITIVE}</{tag}>', defaults)) == 1
+
+
+def test_an_instance_of_a_unique_clone_is_known_by_its_id() -> None:
+    unique = '<meta_attributes id="u"><nvpair id="u-u" name="globally-unique" value="true"/></meta_attributes>'
+    assert len(beside_a_failed_probe("a:0", f'<clone id="top">{unique}{_max("two", 2)}{PRIMITIVE}</clone>')) == 1
+
+
+def beside_a_failed_probe(id: str, resource: str, defaults: str = "") -> list[int]:
+    """Who has it in the end, of two nodes without quorum: it runs on the second, and its probe fails on the first."""
     world = PerfectWorld(5, listed=True, scheduler=decide)
     world.start(1, 2)
     world.run_until(world.settled, 60)
     world.configure("crm_config", OPTIONS)
     world.configure("rsc_defaults", f"<rsc_defaults>{defaults}</rsc_defaults>")
-    world.machines[1].fail["a", "monitor"] = 1
-    world.machines[2].active["a"] = None
-    world.configure("resources", f'<resources><{tag} id="top">{own}{PRIMITIVE}</{tag}></resources>')
-    world.run_until(lambda: "a_stop_0" in world.hosts[1].operations, 30)
+    world.machines[1].fail[id, "monitor"] = 1
+    world.machines[2].active[id] = None
+    world.configure("resources", f"<resources>{resource}</resources>")
+    world.run_until(lambda: f"{id}_stop_0" in world.hosts[1].operations, 30)
     world.machines[1].fail.clear()
     world.run(30)
-    assert len(world.holders("a")) == 1
+    return world.holders(id)

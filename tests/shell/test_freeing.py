@@ -11,7 +11,7 @@ import pytest
 from lxml import etree
 
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit import roles, values
+from hashell.grammar.edit import nodes, roles, values
 from hashell.model.diagnostics import HashellError
 from hashell.shell.commands.freeing import agree_to_edit
 from hashell.shell.session import Session
@@ -99,3 +99,18 @@ def test_a_maintenance_that_ends_with_the_stop_of_its_node(cib: etree._Element) 
     state = cib.find("status/node_state[@uname='node1']")
     state.append(etree.fromstring(f'<transient_attributes id="1">{attributes}</transient_attributes>'))
     assert fenced_by_stop(cib, ["node1"]) == ["node1"] and fenced_by_stop(cib, ["node2"]) == []
+    nodes.set_node_attribute(Cib(cib), "node1", "maintenance", "true")
+    assert fenced_by_stop(cib, ["node1"]) == []
+
+
+@pytest.mark.parametrize(
+    ("name", "before", "after"), [("node1", "true", None), ("NODE1", "true", "off"), ("node1", None, "false")]
+)
+def test_an_attribute_until_the_restart_ends_it_too(
+    cib: etree._Element, name: str, before: str | None, after: str | None
+) -> None:
+    nodes.set_node_attribute(Cib(cib), "node1", "maintenance", None if before else "true")
+    nodes.set_transient(cib, "node1", "maintenance", before)
+    cib.set("have-quorum", "0")
+    asked = questions(cib, lambda edited: nodes.set_transient(edited.root, name, "maintenance", after))
+    assert asked and "services would stop" in asked[0]

@@ -16,6 +16,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.nodekinds import NodeKind, RemoteNode
 from hashell.model.nodenames import hint
 from hashell.model.selffencing import waiting_ms
+from hashell.model.values import is_true
 from hashell.shell.commands.freeing import agree_to_transient
 from hashell.shell.commands.leaving import agree_to_change, agree_to_standby, also_lost
 from hashell.shell.commands.resource import change
@@ -292,6 +293,8 @@ def status_attr(session: Session, words: list[str]) -> None:
     if (verb == "set" and len(words) == 4) or verb == "delete":
         value = words[3] if verb == "set" else None
         agree_to_transient(session, name, attribute, value)
+        if attribute == "standby" and is_true(value):
+            agree_to_standby(session, _names(session, [name]))
         session.run(session.cluster().set_attribute(name, attribute, value))
     else:
         raise HashellError(

@@ -10,7 +10,7 @@ from lxml import etree
 from hashell.client.diagnostics import failed
 from hashell.client.histories import check_nothing_left, places_of
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit.nodes import set_node_attribute
+from hashell.grammar.edit.nodes import node_attribute, set_node_attribute, set_transient
 from hashell.lightclass import dataclass
 from hashell.model.coverage.nodes import is_member
 from hashell.model.values import is_true
@@ -65,12 +65,13 @@ def freed_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
 
 
 def fenced_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
-    """The nodes whose maintenance is a transient attribute: it ends with their stop, which leaves services running."""
+    """The nodes whose maintenance is only a transient attribute: it ends with their stop, and services go on."""
     if decision_of(cib).working_set.in_maintenance:
         return []
     pairs = cib.iterfind("status/node_state/transient_attributes/*/nvpair[@name='maintenance']")
     resting = (next(pair.iterancestors("node_state")).get("uname", "") for pair in pairs if is_true(pair.get("value")))
-    return [name for name in resting if name in nodes and kept_on(cib, [name])]
+    ending = (name for name in resting if name in nodes and not is_true(node_attribute(Cib(cib), name, "maintenance")))
+    return [name for name in ending if kept_on(cib, [name])]
 
 
 def check_leaves_nothing(cib: Element, node: str) -> None:
@@ -101,6 +102,7 @@ def in_standby(cib: Element, nodes: Sequence[str]) -> Leaving:
     def edit(after: Cib) -> None:
         for name in nodes:
             set_node_attribute(after, name, "standby", "on")
+            set_transient(after.root, name, "standby", None)
 
     return changed(cib, edit, nodes)
 

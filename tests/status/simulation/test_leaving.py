@@ -7,6 +7,7 @@ from copy import deepcopy
 import pytest
 
 from hashell.grammar.cib import Cib
+from hashell.grammar.edit.nodes import set_transient
 from hashell.grammar.edit.placement import ban
 from hashell.grammar.edit.values import set_option
 from hashell.model.xmltext import parse
@@ -38,6 +39,12 @@ def test_what_may_run_nowhere_else_is_lost(standby: bool) -> None:
     text = parse(running(AWAY))
     found = in_standby(text, ["n1"]) if standby else stopping(text, ["n1"], quorum_lost=False)
     assert found.words() == "no other node is left for db"
+
+
+def test_a_standby_counts_though_an_attribute_until_the_restart_says_no() -> None:
+    text = parse(running(AWAY))
+    set_transient(text, "n1", "standby", "off")
+    assert in_standby(text, ["n1"]).services == ["db"]
 
 
 def test_a_ban_leaves_nothing_to_run_on() -> None:

@@ -83,7 +83,7 @@ def _maintenance(cib: Cib, subject: str, on: bool) -> None:
 
 def _node(cib: Cib, name: str, attribute: str, on: bool) -> None:
     if on:
-        nodes.set_node_attribute(cib, name, attribute, "on")
+        nodes.begin_node_attribute(cib, name, attribute)
     else:
         nodes.end_node_attribute(cib, name, attribute)
 

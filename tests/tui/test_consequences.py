@@ -9,6 +9,7 @@ import pytest
 from lxml import etree
 
 from hashell.client.undo.change import change_between
+from hashell.grammar.edit.nodes import set_transient
 from hashell.shell.meaning import meaning_of
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.why.story import node_story
@@ -42,6 +43,12 @@ def test_nothing_migrates_from_a_node_that_is_fenced(command: str, says: str) ->
     machine = primitive("vm", allow_migrate="true")
     root = etree.fromstring(cib(machine, nodes=3, states=state(1, ran("vm")) + state(2) + state(3)))
     assert forecast_command(command, meaning_of(shlex.split(command)), root) == [says]
+
+
+def test_a_standby_is_foreseen_though_an_attribute_until_the_restart_says_no() -> None:
+    root = etree.fromstring(cib(primitive("web"), states=state(1, ran("web")) + state(2)))
+    set_transient(root, "n1", "standby", "off")
+    assert forecast(Action("standby", "n1", "on"), root) == ["web moves to n2"]
 
 
 def test_what_all_nodes_lose_is_told() -> None:

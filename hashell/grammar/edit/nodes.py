@@ -25,6 +25,15 @@ def set_node_attribute(
         set_pair(cib, node, f"nodes-{node.get('id')}{suffix}", attribute, value, tag=tag)
 
 
+def begin_node_attribute(cib: Cib, name: str, attribute: str) -> None:
+    """Switch an attribute of a node on, in the place of one that was to last until the node restarts and may say no.
+
+    A running cluster takes the latter from its attribute manager alone: `hashell.client.nodeattributes` tells it.
+    """
+    set_node_attribute(cib, name, attribute, "on")
+    set_transient(cib.root, name, attribute, None)
+
+
 def end_node_attribute(cib: Cib, name: str, attribute: str) -> None:
     """Delete an attribute of a node, also one that was to last until the node restarts.
 

@@ -10,7 +10,7 @@ from lxml import etree
 from hashell.client.diagnostics import failed
 from hashell.client.histories import check_nothing_left, places_of
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit.nodes import node_attribute, set_node_attribute, set_transient
+from hashell.grammar.edit.nodes import begin_node_attribute, node_attribute
 from hashell.lightclass import dataclass
 from hashell.model.coverage.nodes import is_member
 from hashell.model.values import is_true
@@ -101,8 +101,7 @@ def in_standby(cib: Element, nodes: Sequence[str]) -> Leaving:
 
     def edit(after: Cib) -> None:
         for name in nodes:
-            set_node_attribute(after, name, "standby", "on")
-            set_transient(after.root, name, "standby", None)
+            begin_node_attribute(after, name, "standby")
 
     return changed(cib, edit, nodes)
 

@@ -80,7 +80,9 @@ class Questions:
             asked.waiting = True
             if asked.question is None:
                 self._put(name, asked)
-        return hanging
+        if not hanging:
+            return []
+        return [name for name, asked in self._asked.items() if name in hanging or asked.silence.hangs_too()]
 
     def _put(self, name: str, asked: _Asked) -> None:
         question = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)

@@ -11,6 +11,9 @@ and did nothing instead. It does not count when
 A daemon that was stopped by a signal or a debugger is the plainest case: that one counts even before its first answer.
 Whoever works without an end, or waits for a disk that does not come back, is given up after `LONGEST`. Where the kernel
 does not tell what a process does, all wait for so long.
+
+Daemons that hang together are ended together, though one may have answered a question more than another. A new
+controller that waited for a CIB manager whose turn comes a period later would be back too late: its node is fenced.
 """
 
 from __future__ import annotations
@@ -73,9 +76,19 @@ class Silence:
         self.idle += seconds if life.stopped else max(0.0, seconds - _worked(before, life))
         if self.idle < self._patience and self._whole < LONGEST:
             return False
+        self._give_up()
+        return True
+
+    def hangs_too(self) -> bool:
+        """Another daemon was found to hang; whether this one is at most a question behind."""
+        if self.idle + PERIOD < self._patience:
+            return False
+        self._give_up()
+        return True
+
+    def _give_up(self) -> None:
         self.idle = self._whole = 0.0
         self._patience = min(2 * self._patience, LONGEST)
-        return True
 
 
 def _worked(before: Life, life: Life) -> float:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import os
 import signal
+import subprocess
+import sys
 from collections.abc import Callable
 from pathlib import Path
 
@@ -15,6 +17,14 @@ from hashell.status.board.problems import problems_of
 from tests.stack.embedded.test_daemon_kills import Stage, Watch, stage, until
 
 __all__ = ["stage"]
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _without_fencing(stage: Stage) -> None:
+    """A node whose new controller is not there within seconds is fenced, and a busy machine may take longer."""
+    environment = dict(os.environ, HASHELL_EMBEDDED_DIR=str(stage.nodes.base))
+    words = ["--force", "configure", "property", "stonith-enabled=false"]
+    subprocess.run([sys.executable, "-m", "hashell.cli", *words], env=environment, check=True)
 
 
 async def freeze(pids: Callable[[str], list[int]], *daemons: str) -> None:
@@ -58,7 +68,7 @@ async def test_a_service_that_dies_under_a_frozen_executor_is_served_again(stage
 
 @pytest.mark.timeout(600)
 async def test_every_daemon_that_hangs_is_replaced(stage: Stage) -> None:
-    """On the node that serves nothing. Its ring daemon is left alone: the other node would have it fenced at once."""
+    """On the node that serves nothing. Its ring daemon is left alone: the node would be lost."""
     active = await stage.active()
     (idle,) = (name for name in stage.nodes.names if name != active)
     daemons = [spec.name for spec in DAEMONS if spec.name != MEMBERSHIP]

@@ -61,6 +61,7 @@ class AttributeTable:
     def __init__(self) -> None:
         self._attributes: dict[str, Attribute] = {}
         self.complete = True  #: False: our node has run on without its manager, and its values could not be had
+        self.resumed = False  #: they were taken over from the CIB
 
     def __iter__(self) -> Iterator[Attribute]:
         return iter(list(self._attributes.values()))

@@ -12,7 +12,7 @@ from hashell.model.ids import sanitize_id, sanitize_nvpair_id
 from hashell.model.nodekinds import NAMING, names_in
 from hashell.model.xmltext import literal
 from hashell.stack.attrd.attributes import Attribute, AttributeTable, Value
-from hashell.stack.attrd.resuming import leftovers_path
+from hashell.stack.attrd.resuming import leftovers_path, values_path
 from hashell.stack.effects import AskCib, Effect, TellAlerts
 from hashell.stack.wire.cib.messages import command, transaction
 
@@ -27,6 +27,7 @@ class CibWrites:
         self._last = 0
         self._unplaced: set[str] = set()  #: nodes of values that were not written, as the nodes had no id yet
         self._question = 0  #: the number of the question which remote nodes there are
+        self._look = 0  #: that of the question for the values of our node
         self._sweeps = ""  #: the node whose leftovers are to be deleted
         self._sweep = 0  #: the number of that deletion
         self._spared: list[str] = []
@@ -81,6 +82,15 @@ class CibWrites:
             return False
         host, self._sweeps = self._sweeps, ""
         return self._table.names_of(host) != self._spared
+
+    def ask_for_values(self, host: str) -> Effect:
+        """Ask what the CIB has of our node."""
+        self._last += 1
+        self._look = self._last
+        return AskCib(self._last, "cib_query", values_path(host), None, CallOption.XPATH)
+
+    def asked_for_values(self, number: int) -> bool:
+        return number == self._look
 
     def _ask_for_remotes(self) -> list[Effect]:
         """Who is no member of the ring may be a remote node, and nobody has said so yet."""

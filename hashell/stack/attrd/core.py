@@ -33,10 +33,11 @@ from lxml import etree
 
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import quoted
-from hashell.model.document import Rc, copy_tree, rc_text
-from hashell.stack.attrd import messages
-from hashell.stack.attrd.attributes import Attribute, AttributeTable, Value, expand, failure_pattern, seconds, truth
+from hashell.model.document import Rc, rc_text
+from hashell.stack.attrd import messages, resuming
+from hashell.stack.attrd.attributes import Attribute, AttributeTable, Value, failure_pattern, seconds, truth
 from hashell.stack.attrd.cibwrites import CibWrites
+from hashell.stack.attrd.updates import to_broadcast
 from hashell.stack.attrd.waitlist import Waitlist
 from hashell.stack.effects import AckClient, CancelTimer, Effect, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.election.core import TIMER as ELECTION_TIMER
@@ -47,6 +48,7 @@ _RETRY_SECONDS = 2.0
 _LONGEST_VALUE = 100_000  #: every node keeps it, and the CIB, which everybody reads as a whole
 _CONFIRM_PROTOCOL = 5
 _DAMPENING = "dampening:"
+_SECOND_LOOK = "second look"
 _WRITER = str(int(ElectionState.WON))
 _UPDATES = ("update", "update-both", "update-delay")
 
@@ -136,10 +138,8 @@ class AttrdCore:
                 return [LogLine("warning", text), AckClient(ack.client_id, ack.request_id, ExitCode.INVALID_PARAM)]
             if part.get("task") not in _UPDATES:
                 problems.append(LogLine("error", f"ignored {quoted(part.get('task', ''))} among updates"))
-            elif part.get("attr_regex"):
-                updates += self._by_pattern(part)
-            elif part.get("attr_name"):
-                updates.append(self._localised(part))
+            elif part.get("attr_regex") or part.get("attr_name"):
+                updates += to_broadcast(part, self.table, self.node, self._ids())
             else:
                 problems.append(LogLine("error", "ignored an update without attribute name and pattern"))
         point = element.get("attr_sync_point", "")
@@ -150,31 +150,6 @@ class AttrdCore:
             update.set("call-id", str(call))
         sends = [self._send(u, confirm=u is updates[-1]) for u in updates]
         return [*problems, *sends]
-
-    def _by_pattern(self, part: etree._Element) -> list[etree._Element]:
-        updates = []
-        for attribute in self.table.matching(part.get("attr_regex", "")):
-            update = copy_tree(part)
-            del update.attrib["attr_regex"]
-            update.set("attr_name", attribute.name)
-            updates.append(self._localised(update))
-        return updates
-
-    def _localised(self, update: etree._Element) -> etree._Element:
-        """The update as it is broadcast: with a node and with increments worked out."""
-        host = update.get("attr_host")
-        if host is None or host == "localhost":
-            host = self.node
-            update.set("attr_host", host)
-        if ident := self._ids().get(host.lower()):
-            update.set("attr_host_id", ident)  # whatever the client takes for it
-        attribute = self.table.get(update.get("attr_name", ""))
-        value = expand(attribute.text(host) if attribute else None, update.get("attr_value"))
-        if value is not None:
-            update.set("attr_value", value)
-        for child in list(update):
-            update.remove(child)
-        return update
 
     def _client_remove(self, ack: AckClient, element: etree._Element, _now: float) -> list[Effect]:
         wanted = element.get("attr_host_id")
@@ -198,6 +173,8 @@ class AttrdCore:
                 effects += self._peer_lost(name, now)
         if self._is_writer() and any(name not in before and name != self.node for name in self.members):
             effects.append(self._send_list(messages.sync_response(list(self.table))))
+        if self.table.resumed and self.node in self.members and self.node not in before:
+            effects.append(SetTimer(_SECOND_LOOK, resuming.SECOND_LOOK))
         effects += self._write_placed()
         return effects + self._elected(self.election.check(list(self.members)), now)
 
@@ -451,10 +428,12 @@ class AttrdCore:
         return []
 
     def cib_reply(self, call_id: int, rc: int, output: etree._Element | None, now: float) -> list[Effect]:
-        """A transaction ended with this code, or the CIB manager says which remote nodes there are."""
+        """A transaction ended with this code, or the CIB manager answers a question."""
         if (remotes := self._writes.remotes(call_id, output)) is not None:
             self._remotes = {name.lower(): name for name in remotes}
             return self._write_placed()
+        if self._writes.asked_for_values(call_id):
+            return self._take_latecomers(rc, output)
         if self._writes.swept_too_much(call_id, rc):
             return self._refresh(now, wiped=True)
         attribute = self._writes.finished(call_id)
@@ -473,8 +452,16 @@ class AttrdCore:
             effects += self._write(attribute)
         return effects
 
+    def _take_latecomers(self, rc: int, found: etree._Element | None) -> list[Effect]:
+        if rc == Rc.ENOTCONN:
+            return [SetTimer(_SECOND_LOOK, resuming.SECOND_LOOK)]
+        new = [] if rc or found is None else resuming.take_over(self.table, self.node, self.node_id, found)
+        return [self._send_list(messages.sync_response(new))] if new else []
+
     def timer(self, name: str, now: float) -> list[Effect]:
-        """A timer ran out: an election or a dampening."""
+        """A timer ran out: an election, a dampening, or that for a second look at the values of our node."""
+        if name == _SECOND_LOOK:
+            return [self._writes.ask_for_values(self.node)]
         if name == ELECTION_TIMER:
             return self._elected(self.election.timeout(), now)
         attribute = self.table.get(name.removeprefix(_DAMPENING))

@@ -2,7 +2,8 @@
 
 One that is started again alone takes over the values of its node. Its peers forget them when it dies, and without them
 a rule on a ping attribute moves a service that is well. The original loses them. What was private, and dampening, is
-lost here, too.
+lost here, too. What the former one had sent last may reach the CIB later than that, the more so while the ring waits
+for a lost node. So the new one looks a second time, when it has been among its peers for a moment.
 
 One that starts with its node deletes them, but perhaps only from a CIB that the cluster's is going to replace. The DC
 deletes them there when the node is lost, unless it is lost itself just then. So what is still there when the node joins
@@ -16,11 +17,12 @@ from collections.abc import Iterable
 from lxml import etree
 
 from hashell.model.xmltext import literal
-from hashell.stack.attrd.attributes import INSTANCE, UTILIZATION, AttributeTable
+from hashell.stack.attrd.attributes import INSTANCE, UTILIZATION, Attribute, AttributeTable
 
 #: How often a manager asks for the values of its node, and the seconds in between. A node that has joined always has
 #: some, but a CIB manager that was started anew just now has them only when it has heard its peers.
 TRIES, PAUSE = 20, 0.1
+SECOND_LOOK = 2.0  #: seconds
 
 
 def values_path(host: str) -> str:
@@ -34,9 +36,13 @@ def leftovers_path(host: str, names: Iterable[str]) -> str:
     return f"{values_path(host)}/*/nvpair[not(contains({spared}, concat('|', @name, '|')))]"
 
 
-def take_over(table: AttributeTable, host: str, node_id: str, found: etree._Element) -> None:
-    """Put the values of the node, as `values_path` finds them, into the table."""
-    table.complete = True
+def take_over(table: AttributeTable, host: str, node_id: str, found: etree._Element) -> list[Attribute]:
+    """Put the values of the node, as `values_path` finds them, into the table, unless that knows better.
+
+    Returns the attributes that got one.
+    """
+    table.complete = table.resumed = True
+    taken = []
     for kind in (INSTANCE, UTILIZATION):
         for block in found.iter(kind):
             set_id = block.get("id", "")
@@ -44,5 +50,9 @@ def take_over(table: AttributeTable, host: str, node_id: str, found: etree._Elem
                 source = etree.Element("op", attr_set_type=kind)
                 if set_id != f"status-{node_id}":
                     source.set("attr_set", set_id)
-                value = table.make(pair.get("name", ""), source).entry(host)
-                value.text, value.node_id = pair.get("value"), node_id
+                attribute = table.make(pair.get("name", ""), source)
+                if attribute.value(host) is None:
+                    value = attribute.entry(host)
+                    value.text, value.node_id = pair.get("value"), node_id
+                    taken.append(attribute)
+    return taken

@@ -91,6 +91,21 @@ class Network:
         self.settle()
         return node
 
+    def restart(self, name: str) -> Node:
+        """Its manager dies, and a new one reads the CIB before what is on its way has been delivered."""
+        node = Node(self, name, name[1:])
+        found = query(self.cib, resuming.values_path(name), CallOption.XPATH)[1]
+        resuming.take_over(node.core.table, name, node.node_id, found)
+        del self.nodes[name]
+        self.settle()
+        self.members()
+        self.nodes[name] = node
+        self.members()
+        node.run(node.core.start(self.now))
+        node.run(node.core.cib_connected(self.now))
+        self.settle()
+        return node
+
     def leave(self, name: str) -> None:
         """A node is gone; the controller erases its transient attributes."""
         del self.nodes[name]

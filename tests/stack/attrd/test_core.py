@@ -8,6 +8,7 @@ import pytest
 
 from hashell.model.xmltext import compact, parse
 from hashell.stack.attrd.attributes import expand, failure_pattern, seconds
+from hashell.stack.attrd.resuming import SECOND_LOOK
 from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 from tests.stack.attrd.network import Network
 
@@ -474,3 +475,29 @@ def test_a_manager_that_could_not_take_its_values_over_deletes_nothing(net):
     net["n2"].core.table.complete = False
     net["n2"].set(FEATURE_SET_ATTRIBUTE, "3.20.0")
     assert net.written("master-db") == {"2": "9"}
+
+
+def _restarted_behind_an_update(net):
+    """A node that does not write has set `late`, and its manager has died before that was delivered."""
+    name = next(name for name in net.nodes if name not in net.writers())
+    net[name].set("early", "1")
+    net[name].set("late", "1", settle=False)
+    return net.restart(name)
+
+
+def test_the_last_update_of_a_manager_that_dies_is_known_to_all_in_the_end(net):
+    node = _restarted_behind_an_update(net)
+    assert net.written("late") == {node.node_id: "1"} and node.values("late") == {}
+    net.wait(SECOND_LOOK)
+    assert all(each.values("late") == {node.name: "1"} for each in net.nodes.values())
+    node.set("late", None)
+    assert (net.written("late"), net.written("early")) == ({}, {node.node_id: "1"})
+
+
+def test_the_second_look_gives_way_to_what_is_newer(net):
+    node = _restarted_behind_an_update(net)
+    node.set("early", None, attr_dampening="60s", task="update-both")
+    node.set("late", "2", settle=False)
+    net.wait(SECOND_LOOK)
+    assert all(each.values("late") == {node.name: "2"} and not each.values("early") for each in net.nodes.values())
+    assert net.written("late") == {node.node_id: "2"}

@@ -1,0 +1,47 @@
+"""A client's update as it is broadcast: one for each attribute, with a node, and with increments worked out. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from lxml import etree
+
+from hashell.model.document import copy_tree
+from hashell.stack.attrd.attributes import AttributeTable, expand
+
+
+def to_broadcast(
+    part: etree._Element, table: AttributeTable, node: str, ids: Mapping[str, str]
+) -> list[etree._Element]:
+    """The updates for one part of a request, which names an attribute or has a pattern; the element becomes ours.
+
+    `node` is meant where it names none. `ids` gives the node id of each known node by its name in lower case.
+    """
+    updates = _by_pattern(part, table) if part.get("attr_regex") else [part]
+    return [_localised(update, table, node, ids) for update in updates]
+
+
+def _by_pattern(part: etree._Element, table: AttributeTable) -> list[etree._Element]:
+    updates = []
+    for attribute in table.matching(part.get("attr_regex", "")):
+        update = copy_tree(part)
+        del update.attrib["attr_regex"]
+        update.set("attr_name", attribute.name)
+        updates.append(update)
+    return updates
+
+
+def _localised(update: etree._Element, table: AttributeTable, node: str, ids: Mapping[str, str]) -> etree._Element:
+    host = update.get("attr_host")
+    if host is None or host == "localhost":
+        host = node
+        update.set("attr_host", host)
+    if ident := ids.get(host.lower()):
+        update.set("attr_host_id", ident)  # whatever the client takes for it
+    attribute = table.get(update.get("attr_name", ""))
+    value = expand(attribute.text(host) if attribute else None, update.get("attr_value"))
+    if value is not None:
+        update.set("attr_value", value)
+    for child in list(update):
+        update.remove(child)
+    return update

@@ -13,6 +13,7 @@ from typing import Final
 from lxml import etree
 
 from hashell.lightclass import dataclass
+from hashell.model.values import is_true
 
 Element = etree._Element
 
@@ -113,3 +114,10 @@ def inside(bundle: Element) -> Iterator[RemoteNode]:
 
 def _pairs(element: Element, tag: str) -> dict[str, str]:
     return {pair.get("name", ""): pair.get("value") or "" for pair in element.iterfind(f"{tag}/nvpair")}
+
+
+def has_resting_remote_node(cib: Element) -> bool:
+    """Whether a node that is not in the ring has an attribute that puts it in maintenance, for good or for now."""
+    holders = ("configuration/nodes/node[@type='remote']", "status/node_state[@remote_node='true']")
+    pairs = (pair for holder in holders for pair in cib.iterfind(f"{holder}//nvpair[@name='maintenance']"))
+    return any(is_true(pair.get("value")) for pair in pairs)

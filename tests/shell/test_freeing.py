@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from copy import deepcopy
 from pathlib import Path
 from types import SimpleNamespace
 from typing import cast
@@ -15,6 +16,7 @@ from hashell.grammar.edit import nodes, roles, values
 from hashell.model.diagnostics import HashellError
 from hashell.shell.commands.freeing import agree_to_edit
 from hashell.shell.session import Session
+from hashell.status.simulation.effects import effects
 from hashell.status.simulation.leaving import check_leaves_nothing, fenced_by_stop
 from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
@@ -114,3 +116,65 @@ def test_an_attribute_until_the_restart_ends_it_too(
     cib.set("have-quorum", "0")
     asked = questions(cib, lambda edited: nodes.set_transient(edited.root, name, "maintenance", after))
     assert asked and "services would stop" in asked[0]
+
+
+@pytest.fixture
+def with_remote(hashell: Hashell, cib_file: Path) -> etree._Element:
+    """`far` runs on a remote node, which is in maintenance until it restarts."""
+    text = """
+property stonith-enabled=false
+primitive power stonith:fence_embedded
+primitive edge ocf:pacemaker:remote
+primitive far Dummy
+"""
+    assert hashell("-F", "configure", "load", "update", "-", stdin=text).code == 0
+    let_run(cib_file, edge="node1", far="node2")
+    root = etree.parse(cib_file).getroot()
+    state = etree.SubElement(root.find("status"), "node_state", id="edge", uname="edge", remote_node="true")
+    state.set("in_ccm", "true")
+    history = etree.SubElement(etree.SubElement(state, "lrm", id="edge"), "lrm_resources")
+    history.append(root.find("status/node_state[@uname='node2']//lrm_resource[@id='far']"))
+    nodes.set_transient(root, "edge", "maintenance", "true")
+    return root
+
+
+def _ban_everywhere(cib: Cib) -> None:
+    for node in ("node1", "node2", "node3"):
+        etree.SubElement(cib.section("constraints"), "rsc_location", id=node, rsc="edge", node=node, score="-INFINITY")
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [
+        lambda cib: roles.set_target_role(cib, "edge", "Stopped", follow=True),
+        _ban_everywhere,
+        lambda cib: cib.section("resources").remove(cib.resource("edge")),
+    ],
+)
+@pytest.mark.parametrize(("fencing", "harm"), [("false", "far would go on running"), ("true", "edge would be fenced")])
+def test_however_the_connection_of_a_remote_node_stops(
+    with_remote: etree._Element, edit: Callable[[Cib], object], fencing: str, harm: str
+) -> None:
+    with_remote.find(".//nvpair[@name='stonith-enabled']").set("value", fencing)
+    (asked,) = questions(with_remote, edit)
+    assert asked.startswith(harm)
+    assert any(said.startswith(harm) for said in effects(with_remote, _edited(with_remote, edit)))
+    assert questions(with_remote, lambda cib: roles.set_target_role(cib, "far", "Stopped", follow=True)) == []
+    nodes.set_transient(with_remote, "edge", "maintenance", None)
+    assert questions(with_remote, edit) == []
+
+
+def _edited(root: etree._Element, edit: Callable[[Cib], object]) -> etree._Element:
+    after = Cib(deepcopy(root))
+    edit(after)
+    return after.root
+
+
+@pytest.mark.parametrize(("transient", "warned"), [("false", True), ("on", False), (None, False)])
+def test_an_attribute_that_is_overruled_is_warned_of(
+    hashell: Hashell, cib_file: Path, cib: etree._Element, transient: str | None, warned: bool
+) -> None:
+    nodes.set_transient(cib, "node1", "maintenance", transient)
+    cib_file.write_bytes(etree.tostring(cib))
+    done = hashell("node", "attribute", "node1", "set", "maintenance", "true")
+    assert done.code == 0 and ("node status-attr node1 delete maintenance" in done.err) is warned

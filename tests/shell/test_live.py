@@ -56,6 +56,8 @@ def _use(live: Hashell, tmp_path: Path) -> None:
     assert live("resource", "refresh", "p").code == 0
     assert live("node", "status-attr", "node1", "set", "rack", "7").code == 0
     assert "value=7" in live("node", "status-attr", "node1", "show", "rack").out
+    mistyped = live("node", "status-attr", "nod1", "set", "standby", "on")
+    assert mistyped.code != 0 and "node1" in mistyped.err
     assert "quorate:        yes" in live("corosync", "status", "quorum").out
     assert "nodelist.node.0.name = node1" in live("corosync", "get", "nodelist").out
     assert live("cluster", "start", "--embedded", "2").code == 108

@@ -1,4 +1,7 @@
-"""The end of a maintenance, by whatever change: it may be all that keeps services running, or a node unfenced."""
+"""The end of a maintenance, by whatever change: it may be all that keeps services running, or a node unfenced.
+
+That of a remote node also ends with its connection.
+"""
 
 from __future__ import annotations
 
@@ -10,6 +13,7 @@ from lxml import etree
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import set_transient
 from hashell.model.coverage.nodes import is_member
+from hashell.model.nodekinds import has_resting_remote_node
 from hashell.model.values import is_true
 from hashell.shell.session import Session
 
@@ -65,8 +69,10 @@ def agree_to_free(session: Session, before: etree._Element, after: etree._Elemen
     """
     if session.has_agreed or not _holds_back(before):
         return
-    from hashell.status.simulation.leaving import set_free
+    from hashell.status.simulation.leaving import disconnected, set_free
 
+    if harm := disconnected(before, after):
+        session.confirm(f"{harm}. Do it all the same")
     freed = set_free(before, after)
     later = "" if before.get("have-quorum") != "0" else " once there is quorum"
     if freed.stopped and later:
@@ -85,7 +91,9 @@ def agree_to_free(session: Session, before: etree._Element, after: etree._Elemen
 
 
 def _holds_back(cib: etree._Element) -> bool:
-    """Whether something may be left to itself while the quorum or a node is missing."""
+    """Whether something may be left to itself while the quorum or a node is missing, or a remote node is."""
+    if has_resting_remote_node(cib):
+        return True
     whole = all(is_member(state) and state.get("crmd") != "0" for state in cib.iterfind("status/node_state"))
     pairs = (pair for pair in cib.iter("nvpair") if pair.get("name") in _LEFT_WHEN)
     left = any(is_true(pair.get("value")) is _LEFT_WHEN[pair.get("name", "")] for pair in pairs)

@@ -207,7 +207,10 @@ def events(session: Session, words: list[str]) -> None:
     if how == "log":
         _print(session, found.events(nodes))
         return
-    happened = happenings(found.lines(nodes), names_of(session, found))
+    if not (lines := found.lines(nodes)):
+        session.page(f"no log has a line {period(found)}: {found.more()}")
+        return
+    happened = happenings(lines, names_of(session, found))
     session.page("\n".join(map(str, happened if how else happened[-_LAST:])) or f"nothing happened {period(found)}")
     if not how and len(happened) > _LAST:
         session.note(f"{len(happened) - _LAST} more before that: `history events all`; the logs: `history events log`")

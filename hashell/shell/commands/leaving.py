@@ -5,7 +5,7 @@ Whoever names every node means the cluster as a whole, and is not asked.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Sequence
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
@@ -15,7 +15,6 @@ from hashell.client.source import LiveSource, find_source
 from hashell.client.voter import nodes_to_ask
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import HashellError
-from hashell.model.nodekinds import NodeKind, remote_nodes
 from hashell.settings import NodeSettings
 from hashell.shell.consequences import tell_doubled
 from hashell.shell.session import Session
@@ -30,43 +29,20 @@ def agree_to_stop(session: Session, names: Sequence[str]) -> bool:
 
     False: no cluster runs here that could tell what is lost.
     """
+    from hashell.status.simulation.leaving import left_running
+
     if session.has_agreed:
         return True
     try:
         cib = _known_cib(session)
         found = _lost_without(session, cib, names)
-        question = _left_running(cib, names) if found is not None else ""
+        harm = left_running(cib.root, names) if found is not None else ""
     except HashellError:
         return _agree_by_votes(session, names)
-    if question:
-        session.confirm(question)
+    if harm:
+        session.confirm(f"{harm}. Do it all the same")
     _agree(session, found)
     return True
-
-
-def agree_to_disconnect(session: Session, cib: Cib, resources: Collection[str]) -> None:
-    """Ask before the connections of remote nodes in maintenance stop. Raises HashellError unless somebody agreed."""
-    nodes = remote_nodes(cib.configuration)
-    names = [node.name for node in nodes if node.kind is NodeKind.REMOTE and node.resource in resources]
-    if names and not session.has_agreed and not session.is_file and (question := _left_running(cib, names)):
-        session.confirm(question)
-
-
-def _left_running(cib: Cib, names: Sequence[str]) -> str:
-    """What is to be asked where services would go on running on nodes that leave; "" where that does no harm."""
-    from hashell.status.simulation.leaving import fenced_by_stop, freed_by_stop
-
-    if doubled := freed_by_stop(cib.root, names):
-        return (
-            f"{' '.join(doubled)} would go on running in maintenance, and without fencing be started elsewhere too. "
-            "Do it all the same"
-        )
-    if fenced := fenced_by_stop(cib.root, names):
-        return (
-            f"{fenced[0]} would be fenced: its maintenance ends with its stop, and services go on there; "
-            f"`node maintenance {fenced[0]}` lasts. Do it all the same"
-        )
-    return ""
 
 
 def _agree_by_votes(session: Session, names: Sequence[str]) -> bool:

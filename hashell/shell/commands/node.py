@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shlex
 import time
 from contextlib import suppress
 
@@ -16,7 +17,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.nodekinds import NodeKind, RemoteNode
 from hashell.model.nodenames import hint
 from hashell.model.selffencing import waiting_ms
-from hashell.model.values import is_true
+from hashell.model.values import boolean, is_true
 from hashell.shell.commands.freeing import agree_to_transient
 from hashell.shell.commands.leaving import agree_to_change, agree_to_standby, also_lost
 from hashell.shell.commands.resource import change
@@ -258,7 +259,9 @@ def _attribute(session: Session, words: list[str], tag: str, label: str) -> None
             nodes.set_node_attribute(cib, name, attribute, value, tag=tag)
 
         agree_to_change(session, work)
-        change(session, work)
+        cib = change(session, work)
+        if tag == "instance_attributes" and value is not None:
+            _tell_overruled(session, cib, name, attribute, value)
     elif verb == "show" and len(words) == 3:
         value = nodes.node_attribute(Cib(session.connection.read_cib()), name, attribute, tag=tag)
         if value is None:
@@ -272,6 +275,15 @@ def _attribute(session: Session, words: list[str], tag: str, label: str) -> None
                 usage=f"{label} NODE set NAME VALUE | show NAME | delete NAME",
             )
         )
+
+
+def _tell_overruled(session: Session, cib: Cib, name: str, attribute: str, value: str) -> None:
+    """The policy engine takes a status attribute before the permanent one of that name."""
+    other = next((pair.get("value", "") for pair in nodes.transient(cib.root, name, attribute)), value)
+    if other != value and (boolean(value) is None or boolean(other) != boolean(value)):
+        message = f"that has no effect yet: until {name} restarts, its status attribute {attribute}={other} counts"
+        command = shlex.join(("node", "status-attr", name, "delete", attribute))
+        session.tell(Warned(message=message, hint=f"`{command}` takes that away"))
 
 
 def attribute(session: Session, words: list[str]) -> None:
@@ -292,6 +304,10 @@ def status_attr(session: Session, words: list[str]) -> None:
         return
     if (verb == "set" and len(words) == 4) or verb == "delete":
         value = words[3] if verb == "set" else None
+        # The attribute manager takes any name, and keeps a value for a node that there is not.
+        known = session.cib().node_names() if value is not None else [name]
+        if name.lower() not in map(str.lower, known):
+            raise no_node(name, hint(name, known))
         agree_to_transient(session, name, attribute, value)
         if attribute == "standby" and is_true(value):
             agree_to_standby(session, _names(session, [name]))

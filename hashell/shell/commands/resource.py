@@ -11,7 +11,7 @@ from hashell.grammar.tree import RESOURCES
 from hashell.model.diagnostics import HashellError
 from hashell.model.nodekinds import ADDRESS
 from hashell.shell.commands.freeing import change_if_agreed
-from hashell.shell.commands.leaving import agree_to_address, agree_to_change, agree_to_disconnect
+from hashell.shell.commands.leaving import agree_to_address, agree_to_change
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
@@ -71,10 +71,7 @@ def start(session: Session, words: list[str]) -> None:
 
 
 def stop(session: Session, words: list[str]) -> None:
-    cib = session.cib()
-    names = cib.untagged(words)
-    agree_to_disconnect(session, cib, names)
-    _set_target_role(session, names, "Stopped")
+    _set_target_role(session, untagged(session, words), "Stopped")
 
 
 def promote(session: Session, words: list[str]) -> None:

@@ -1,7 +1,4 @@
-"""What the CIB says about fencing for this node: devices it may use, levels, attributes and ids of nodes. Pure.
-
-Which devices this node may use is decided by the policy engine's location stage alone (docs/reference/daemons.md 5.1).
-"""
+"""What the CIB says about fencing for this node: devices it may use, levels, attributes and ids of nodes. Pure."""
 
 from __future__ import annotations
 
@@ -12,13 +9,13 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.dates import from_epoch
 from hashell.model.fencehosts import parse_host_list
 from hashell.model.scores import score
 from hashell.model.selffencing import waiting_ms
 from hashell.model.values import is_true
 from hashell.stack.stonithd.device import REBOOT_ACTION
 from hashell.stack.stonithd.devices import DeviceSpec
+from hashell.stack.stonithd.placement import device_id, located, place
 from hashell.stack.stonithd.selffencing import AGENT
 from hashell.stack.stonithd.topology import LevelKey, read_level
 
@@ -30,7 +27,6 @@ _RELEVANT = re.compile(
     r"/cib/configuration/(resources|constraints|rsc_defaults|nodes|fencing-topology|tags|crm_config)\b"
 )
 _WHOLE = ("/cib", "/cib/configuration")
-_INSTANCE = re.compile(r":\d+\Z")
 
 
 @dataclass
@@ -98,36 +94,25 @@ def _read_self_fencing(cib: etree._Element, found: FencingConfiguration) -> None
 
 
 def _read_devices(cib: etree._Element, local: str, wall: float, found: FencingConfiguration) -> None:
-    # The policy engine is the greater part of this daemon's memory, and a cluster without fencing needs none of it.
-    from hashell.stack.pengine import new_working_set, run
     from hashell.stack.pengine.operations.parameters import parameters
-    from hashell.stack.pengine.unpack.upgrade import upgrade
 
-    upgrade(cib)
-    ws = new_working_set(cib, now=from_epoch(int(wall)))
-    ws.location_only = True
-    run(ws)
-    leaves = [leaf for top in ws.resources for leaf in top.leaves() if leaf.fence_device]
+    ws, leaves = located(cib, wall)
     specs = [_device(ws, leaf, local) for leaf in leaves]
     found.devices = list({s.id: s for s in reversed(specs) if s is not None and s.agent != AGENT}.values())
     found.devices.reverse()
     found.stay_off = frozenset(
-        _INSTANCE.sub("", leaf.id)
+        device_id(leaf)
         for leaf in leaves
         if any(parameters(ws, leaf, node).get(REBOOT_ACTION) == "off" for node in ws.nodes)
     )
 
 
 def _device(ws: WorkingSet, rsc: Resource, local: str) -> DeviceSpec | None:
-    """The device as this node may use it; None when it is switched off or banned here."""
-    role = (rsc.meta.get("target-role") or "").lower()
-    if role == "stopped":
-        return None
-    allowed = next((c for c in rsc.allowed_nodes.values() if c.node.name.lower() == local.lower()), None)
-    if allowed is None or allowed.score < 0:
+    """The device as this node may use it, if it may."""
+    if (node := place(rsc, local)) is None:
         return None
     from hashell.stack.pengine.operations.parameters import parameters
 
-    params = dict(parameters(ws, rsc, allowed.node))
+    params = dict(parameters(ws, rsc, node))
     agent = rsc.xml.get("type") or ""
-    return DeviceSpec(_INSTANCE.sub("", rsc.id), agent, params, score(rsc.meta.get("priority"))) if agent else None
+    return DeviceSpec(device_id(rsc), agent, params, score(rsc.meta.get("priority"))) if agent else None

@@ -44,6 +44,7 @@ from hashell.status.board.starting import with_starts
 from hashell.status.board.views import Board, HeldView, NodeView, ResourceView
 from hashell.status.board.wanted import idle_parts, is_unled, missing_ticket, with_given_up
 from hashell.status.fencedevices import fencers_of, waiting_for_a_device
+from hashell.status.fencereach import device_users, out_of_reach
 from hashell.status.listing.resourceline import failed_probe, is_lost, pending_word, shown_role
 from hashell.status.nodehealth import health_of, takes_nothing
 from hashell.status.overwritten import LEAVING, recall_starts
@@ -141,6 +142,7 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Bo
     ends = _ends(working_set, rests, unled)
     partial = is_partial(cib)
     unclean = [node.name for node in working_set.nodes if node.unclean]
+    users = device_users(cib, working_set.now.epoch())
     board = Board(
         cluster_name=working_set.options.get("cluster-name", ""),
         dc=dc.name if dc else "",
@@ -157,6 +159,7 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Bo
             for daemon, since in (read_silent(node.attrs.get(SILENT, "")) if node.online else {}).items()
         ),
         unfenced=tuple(waiting_for_a_device(cib).items()) if working_set.fencing_enabled else (),
+        out_of_reach=tuple(out_of_reach(cib, users).items()) if working_set.fencing_enabled else (),
         no_device=working_set.fencing_enabled and not working_set.have_fencing,
         version=CibVersion.of(cib),
         last_change=cib.get("cib-last-written") or "",
@@ -179,7 +182,7 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Bo
         stop_all=working_set.stop_all,
         no_quorum=working_set.no_quorum_policy,
         confined=tuple(confined(working_set, rests)),
-        parked=tuple(parked_devices(working_set)),
+        parked=tuple(parked_devices(working_set, users)),
         resting_tickets=tuple(one.id for one in working_set.tickets.values() if one.granted and one.standby),
         fencers=tuple(fencers_of(cib, unclean).items()) if unclean and working_set.fencing_enabled else (),
         turns=tuple(turns_in(cib)),

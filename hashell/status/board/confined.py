@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
 from hashell.stack.pengine.kinds import INF, Role, Variant
 from hashell.stack.pengine.unpack.constraints.location import unpack_location
 from hashell.status.board.views import ConfinedView
-from hashell.status.fencedevices import fencers_of
 
 if TYPE_CHECKING:
     from lxml import etree
 
     from hashell.stack.pengine.state import Node, Resource
     from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.status.fencereach import Users
 
 
 def confined(ws: WorkingSet, rests: Collection[str]) -> Iterator[ConfinedView]:
@@ -33,42 +33,17 @@ def confined(ws: WorkingSet, rests: Collection[str]) -> Iterator[ConfinedView]:
             yield ConfinedView(top.id, tuple(places), tuple(dict.fromkeys(kept.values())), tuple(kept))
 
 
-def parked_devices(ws: WorkingSet) -> Iterator[str]:
-    """Fencing devices that are stopped as no node that they may run on takes services, and that nobody misses.
+def parked_devices(ws: WorkingSet, users: Users) -> Iterator[str]:
+    """Fencing devices that are stopped as no node that they may run on takes services.
 
-    A node in standby or maintenance fences others with a stopped device all the same.
+    Whether anybody misses one is told of the nodes that it is for.
     """
-    members = [node for node in ws.nodes if not node.is_pacemaker_remote()]
-    if all(map(_takes_services, members)):
-        return
-    devices = [top for top in ws.resources if _is_device(top) and not top.active_nodes]
-    if devices:
-        _read_rules(ws)
-    for top in devices:
-        places = _places(ws, top, members)
-        if places and not any(map(_takes_services, places)) and not _is_missed(ws, top, places):
-            yield top.id
-
-
-def _places(ws: WorkingSet, top: Resource, nodes: Iterable[Node]) -> list[Node]:
-    """Those of the nodes on which the location constraints let it run."""
-    rules = [location for part in top.walk() for location in part.location_constraints]
-    named, off = {scored.name for rule in rules for scored in rule.nodes if scored.score >= 0}, _bans(top)
-    return [node for node in nodes if node.name not in off and (ws.symmetric_cluster or node.name in named)]
-
-
-def _is_missed(ws: WorkingSet, top: Resource, places: Iterable[Node]) -> bool:
-    """Whether it is for a node that is up or UNCLEAN, beside which others are here, and none of them may use it."""
-    here = {node.name for node in ws.nodes if _is_here(node) and not node.is_pacemaker_remote()}
-    users = here.intersection(node.name for node in places)
-    up = (node.name for node in ws.nodes if node.online or node.unclean)
-    targets = [name for name in up if here - {name} and not users - {name}]
-    ids = {leaf.xml_id() for leaf in top.leaves()}
-    return any(ids.intersection(devices) for devices in fencers_of(ws.cib, targets).values())
-
-
-def _is_here(node: Node) -> bool:
-    return node.online and not (node.unclean or node.pending or node.shutdown)
+    serving = {node.name for node in ws.nodes if _takes_services(node) and not node.is_pacemaker_remote()}
+    for top in ws.resources if users else ():
+        if _is_device(top) and not top.active_nodes:
+            places = {name for leaf in top.leaves() for name in users.get(leaf.xml_id(), ())}
+            if places and places.isdisjoint(serving):
+                yield top.id
 
 
 def _read_rules(ws: WorkingSet) -> list[etree._Element]:
@@ -92,7 +67,8 @@ def _bans(top: Resource) -> dict[str, str]:
 
 
 def _takes_services(node: Node) -> bool:
-    return _is_here(node) and not (node.standby or node.fail_standby or node.maintenance)
+    here = node.online and not (node.unclean or node.pending or node.shutdown)
+    return here and not (node.standby or node.fail_standby or node.maintenance)
 
 
 def _is_service(top: Resource) -> bool:

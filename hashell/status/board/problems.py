@@ -10,6 +10,7 @@ from hashell.model.silentdaemons import CONTROLLER, EXECUTOR
 from hashell.status.board.migrating import begun, other_kinds
 from hashell.status.board.problem import Problem
 from hashell.status.board.views import Board, FailureView, NodeView, ResourceView, failure_text
+from hashell.status.fencereach import Lack
 from hashell.status.ring.advice import IN_VAIN
 from hashell.status.times import span
 
@@ -26,6 +27,7 @@ _UNHEARD = (
 )
 _BACK = ": {} brings it back"
 _AGAIN = "; it comes back by itself once its machine runs, and {} looks for it at once"
+_WHERE = "; {} shows where that may run"
 _RING = "; {} shows whether the nodes reach each other"
 STARTING = "no node has joined yet: the cluster is starting, waits a while for all nodes, and fences who stays away"
 #: States that problems, notices and events have in common, besides those of nodes.
@@ -258,6 +260,13 @@ def _without_device(board: Board) -> Iterator[Problem]:
         what = f"{device} is stopped, and nothing else fences {some(names)}: what runs there could not start elsewhere"
         since = next((r.ended for r in board.resources if r.id == device), 0)
         yield Problem(what, f"resource start {device}", "; {} lets it fence again", "resource", device, since=since)
+    barred: dict[str, list[str]] = {}
+    for name, device in board.out_of_reach:
+        if name not in lost:
+            barred.setdefault(device, []).append(name)
+    for device, names in barred.items():
+        what = f"nobody can fence {some(names)}, as {Lack(device, True)}: what runs there could not start elsewhere"
+        yield Problem(what, f"resource constraints {device}", _WHERE, "resource", device)
 
 
 def _fencing(board: Board) -> Iterator[Problem]:
@@ -293,6 +302,9 @@ def _fencing(board: Board) -> Iterator[Problem]:
             what, remedy, advice = "there is no fencing device", "help Fencing", "; {} tells how to set one up"
         if device:
             what, remedy, advice = f"{what}, as {device} is stopped", f"resource start {device}", "; {} has it fenced"
+        elif board.have_quorum and (barred := dict(board.out_of_reach).get(name)):
+            what, remedy = f"nobody can fence it, as {Lack(barred, True)}", f"resource constraints {barred}"
+            advice = _WHERE + f"; or make sure that {name} is off, then `node clearstate {name}`" * (name in unclean)
         elif failed := _failed_fencers(board).get(name):
             device, why = failed
             what += f", and {device}, which is to do that, does not run ({why})"

@@ -229,6 +229,7 @@ class Board:
     stonith_enabled: bool = True
     unguarded: tuple[str, ...] = ()  #: nodes that no watchdog resets although the cluster counts on that
     unfenced: tuple[tuple[str, str], ...] = ()  #: nodes that nobody can fence, and the stopped device that could, or ""
+    out_of_reach: tuple[tuple[str, str], ...] = ()  #: likewise, and a device that none of the other nodes may use
     silent: tuple[tuple[str, str, int], ...] = ()  #: nodes, their daemons that do not answer, and since when
     no_device: bool = False  #: it is enabled, and neither a device nor a watchdog fences anybody
     version: tuple[int, int, int] = (0, 0, 0)
@@ -244,7 +245,7 @@ class Board:
     stop_all: bool = False  #: an option keeps all resources stopped
     no_quorum: str = ""  #: what the cluster does without quorum: stop, freeze, ignore …
     confined: tuple[ConfinedView, ...] = ()
-    parked: tuple[str, ...] = ()  #: fencing devices that are stopped with their nodes, and that nobody misses
+    parked: tuple[str, ...] = ()  #: fencing devices that are stopped with their nodes
     resting_tickets: tuple[str, ...] = ()  #: that this site has, and does not use
     fencers: tuple[tuple[str, tuple[str, ...]], ...] = ()  #: UNCLEAN nodes, and the devices that can fence them
     voters: tuple[tuple[str, bool], ...] = ()  #: nodes that only vote, and whether each is in the ring

@@ -10,8 +10,10 @@ from hashell.grammar.fencedevices import is_fencing_on
 from hashell.model.ids import base_name
 from hashell.model.threeway import same
 from hashell.model.values import is_true
-from hashell.status.fencedevices import fencing_of_nodes, waiting_for_a_device
+from hashell.status.fencedevices import fencing_of_nodes
+from hashell.status.fencereach import lacks
 from hashell.status.simulation.forgiven import members, plan_in_the_end
+from hashell.status.simulation.leaving import disconnected
 from hashell.status.simulation.plans import Plan, plan_of, taken_over
 from hashell.status.simulation.served import unserved
 
@@ -65,6 +67,7 @@ def effects(
     quorum_lost = is_true(present.get("have-quorum")) and not is_true(wanted.get("have-quorum"))
     said = ["quorum is lost"] if quorum_lost else []
     said += unfenced(present, wanted)
+    said += filter(None, [disconnected(present, wanted)])
     said += [f"{node} is fenced: {why}" for node, why in fenced.items()]
     said += _noticed(present, wanted, Plan((), tuple(changes)))
     for names, kind, place, mine in _together(changes, own):
@@ -92,7 +95,7 @@ def _noticed(present: _Element, wanted: _Element, plan: Plan) -> Iterator[str]:
 def unfenced(present: _Element, wanted: _Element) -> list[str]:
     """A sentence about the nodes whose loss would hold their services for ever from now on; none without such."""
     if is_fencing_on(Cib(wanted)) and not is_fencing_on(Cib(present)):
-        bare, since = list(waiting_for_a_device(wanted)), ", and fencing is switched on"
+        bare, since = list(lacks(wanted)), ", and fencing is switched on"
     else:
         bare, since = _bared(present, wanted), " any more"
     return [f"nothing fences {listed(bare)}{since}: what runs there could not start elsewhere"] if bare else []
@@ -100,9 +103,9 @@ def unfenced(present: _Element, wanted: _Element) -> list[str]:
 
 def _bared(present: _Element, wanted: _Element) -> list[str]:
     """The nodes that something fences now, and nothing after the change. A first device is for some of them only."""
-    lacking, known = waiting_for_a_device(wanted), waiting_for_a_device(present)
+    lacking, known = lacks(wanted), lacks(present)
     fenced = {node.node for node in fencing_of_nodes(present) if node.is_safe} if lacking else set()
-    return [node for node, device in lacking.items() if node not in known and (device or node in fenced)]
+    return [node for node, lack in lacking.items() if node not in known and (lack.device or node in fenced)]
 
 
 def _together(changes: list[ResourceChange], own: set[str]) -> Iterator[tuple[list[str], str, dict[str, str], bool]]:

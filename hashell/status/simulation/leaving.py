@@ -13,6 +13,7 @@ from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import begin_node_attribute, node_attribute
 from hashell.lightclass import dataclass
 from hashell.model.coverage.nodes import is_member
+from hashell.model.nodekinds import NodeKind, has_resting_remote_node, remote_nodes
 from hashell.model.values import is_true
 from hashell.status.simulation.plans import decision_of, plan_of
 from hashell.status.simulation.record import as_if_down
@@ -70,8 +71,34 @@ def fenced_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
         return []
     pairs = cib.iterfind("status/node_state/transient_attributes/*/nvpair[@name='maintenance']")
     resting = (next(pair.iterancestors("node_state")).get("uname", "") for pair in pairs if is_true(pair.get("value")))
-    ending = (name for name in resting if name in nodes and not is_true(node_attribute(Cib(cib), name, "maintenance")))
-    return [name for name in ending if kept_on(cib, [name])]
+    return [name for name in resting if name in nodes and not _rests_for_good(Cib(cib), name) and kept_on(cib, [name])]
+
+
+def _rests_for_good(cib: Cib, node: str) -> bool:
+    """A remote node whose connection is deleted is none of the configuration any more."""
+    return cib.find_node(node) is not None and is_true(node_attribute(cib, node, "maintenance"))
+
+
+def left_running(cib: Element, nodes: Collection[str]) -> str:
+    """The harm where services would go on running on nodes that leave, without a full stop; "" for none."""
+    if doubled := freed_by_stop(cib, nodes):
+        return f"{' '.join(doubled)} would go on running in maintenance, and without fencing be started elsewhere too"
+    if fenced := fenced_by_stop(cib, nodes):
+        return (
+            f"{fenced[0]} would be fenced: its maintenance ends with its stop, and services go on there; "
+            f"`node maintenance {fenced[0]}` lasts"
+        )
+    return ""
+
+
+def disconnected(cib: Element, after: Element) -> str:
+    """The same for the remote nodes whose connection a change stops, however it does that."""
+    if not has_resting_remote_node(after):
+        return ""
+    ending = {*plan_of(after).stopped} - {*plan_of(cib).stopped}
+    remote = (node for node in remote_nodes(Cib(cib).configuration) if node.kind is NodeKind.REMOTE)
+    names = [node.name for node in remote if node.resource in ending]
+    return left_running(after, names) if names else ""
 
 
 def check_leaves_nothing(cib: Element, node: str) -> None:

@@ -17,7 +17,7 @@ from hashell.stack.pengine import Schedule, schedule
 from hashell.stack.pengine.changes import ResourceChange, resource_changes
 from hashell.stack.pengine.graph.dot import build_dot
 from hashell.stack.pengine.unpack.upgrade import upgrade
-from hashell.status.fencedevices import waiting_for_a_device
+from hashell.status.fencereach import lacks
 from hashell.status.overwritten import recall_starts
 from hashell.status.simulation.summary import CANNOT, NodeAction, node_actions
 from hashell.status.times import host_now
@@ -144,12 +144,8 @@ def plan_from(working_set: WorkingSet) -> Plan:
 
 def _possible(plan: Plan, working_set: WorkingSet) -> Plan:
     """The plan as the fencers can carry it out: the policy engine does not ask which nodes the devices are for."""
-    waiting = waiting_for_a_device(working_set.cib) if plan.fencing else {}
-    why = {
-        node: f"{device} is stopped" if device else "no device is for it"
-        for node, device in waiting.items()
-        if node in plan.fencing
-    }
+    lacking = lacks(working_set.cib) if plan.fencing else {}
+    why = {node: lack for node, lack in lacking.items() if node in plan.fencing}
     nodes = [
         one._replace(task=CANNOT, reason=f"{one.reason}; {why[one.node]}") if one.node in why else one
         for one in plan.nodes

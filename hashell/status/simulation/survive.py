@@ -24,6 +24,7 @@ from hashell.stack.pengine.operations.digests import operation_digests
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.unpack.upgrade import upgrade
 from hashell.status.fencedevices import waiting_for_a_device
+from hashell.status.fencereach import Users, device_users, out_of_reach
 from hashell.status.simulation.record import Recorder
 
 if TYPE_CHECKING:
@@ -106,7 +107,9 @@ class Survival:
         self.places = places(self.usual)
         self.names = [node.name for node in self.usual.nodes if not node.is_pacemaker_remote()]
         self._unfenced: Collection[str] = ()
+        self._users: Users = {}
         if self.usual.fencing_enabled:
+            self._users = device_users(self.cib, now.epoch())
             self._unfenced = waiting_for_a_device(self.cib) if self.usual.have_fencing else self.names
         online = [node.name for node in self.usual.nodes if not node.is_pacemaker_remote() and node.online]
         self.losses = [
@@ -154,8 +157,10 @@ class Survival:
 
     def outcome(self, loss: Loss) -> Outcome:
         """What one loss leads to, in the end."""
-        ws = self._decide(self.with_loss(loss))
-        outcome = Outcome(loss, quorum=ws.quorate, unfenced=[n for n in loss.nodes if n in self._unfenced])
+        cib = self.with_loss(loss)
+        unfenced = {*self._unfenced, *out_of_reach(cib, self._users)} if loss.nodes else ()
+        ws = self._decide(cib)
+        outcome = Outcome(loss, quorum=ws.quorate, unfenced=[n for n in loss.nodes if n in unfenced])
         compare(self.places, self._without_successors(places(ws), outcome.unfenced), outcome)
         outcome.restarted = restarted(ws, loss)
         return outcome

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.status.fencedevices import waiting_for_a_device
+from hashell.status.fencereach import Lack, lacks
 from hashell.status.why.answer import Cause
 
 if TYPE_CHECKING:
@@ -77,7 +77,11 @@ def _unclean(case: Case, node: Node) -> Cause:
         name = broken[0]
         text = f"{said}, and {name}, which is to fence it, does not run"
         return Cause(kind="unclean", node=node.name, text=text, remedy=f"why {name}")
-    bare = case.ws.fencing_enabled and waiting_for_a_device(case.original).get(node.name) == ""
+    lack = lacks(case.original).get(node.name) if case.ws.fencing_enabled else None
+    if lack is not None and lack.barred and case.ws.quorate:
+        text, remedy = f"{said}; it cannot be fenced, {lack}", f"resource constraints {lack.device}"
+        return Cause(kind="unclean", node=node.name, text=text, remedy=remedy)
+    bare = lack == Lack()
     if fencing is not None and not fencing.optional and fencing.runnable and not bare:
         return Cause(kind="unclean", node=node.name, text=f"{said}, it is being fenced (`status` tells if that fails)")
     if not case.ws.fencing_enabled:

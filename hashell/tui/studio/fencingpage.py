@@ -18,6 +18,7 @@ from hashell.grammar.fencedevices import is_fencing_on
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
 from hashell.status.fencedevices import FenceDevice, NodeFencing, fencing_of_nodes, monitored, waiting_for_a_device
+from hashell.status.fencereach import lacks
 from hashell.status.simulation.effects import listed
 from hashell.tui.grid import Grid, Row
 from hashell.tui.keyline import KeyLine
@@ -205,6 +206,9 @@ def summary(cib: etree._Element, found: Sequence[NodeFencing]) -> str:
         where = "No node is known yet: Esc leads to where `a` adds nodes."
         return f"{where} A lost one has to be fenced, by its power switch: `a` adds one here. {without}"
     bare = [node.node for node in found if not node.is_safe]
+    if not bare and (lacking := lacks(cib)):
+        node, lack = next(iter(lacking.items()))
+        return f"Nobody can fence {node}, as {lack}: see the rules of where that runs."
     if not bare:
         return "Every node has something that fences it."
     names = ", ".join(bare[:6]) + (f" and {len(bare) - 6} more" if len(bare) > 6 else "")

@@ -17,6 +17,7 @@ from hashell.model.ids import base_name
 from hashell.status.board.build import build_board
 from hashell.status.simulation.effects import listed, unfenced
 from hashell.status.simulation.forecast import Forecast
+from hashell.status.simulation.leaving import disconnected
 from hashell.status.simulation.served import unserved
 from hashell.tui.studio.colours import difference_text
 from hashell.tui.studio.keys import here
@@ -92,7 +93,7 @@ def _parts(
     for what, services in (("No longer served", gone), ("Interrupted for a moment", paused)):
         if services:
             happens.append(f"  {what}: {', '.join(services)}\n", warn)
-    for sentence in unfenced(before, wanted):
+    for sentence in filter(None, [*unfenced(before, wanted), disconnected(before, wanted)]):
         happens.append(f"  {sentence}\n", warn)
     for name in _led_later(before, wanted):
         happens.append(

@@ -165,6 +165,7 @@ def test_the_last_node_does_not_miss_its_own_device() -> None:
 
 def _is_told(cib: _Element, resource: str, scores: dict[int, str], *, symmetric: bool = True) -> bool:
     SubElement(cib.find(".//cluster_property_set"), "nvpair", id="o3", name="symmetric-cluster", value=str(symmetric))
+    cib.find(".//nvpair[@name='stonith-enabled']").set("value", "true")
     cib.find(".//resources").append(top := fromstring(resource))
     for n, score in scores.items():
         rule = {"id": f"l{n}", "rsc": top.get("id"), "node": f"node{n}", "score": score}

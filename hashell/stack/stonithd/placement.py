@@ -1,0 +1,53 @@
+"""Which nodes may use a fencing device. Pure.
+
+The policy engine's location stage alone decides that (docs/reference/daemons.md 5.1): the device need not run there.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from lxml import etree
+
+from hashell.model.dates import from_epoch
+from hashell.model.ids import base_name
+
+if TYPE_CHECKING:
+    from hashell.stack.pengine.state import Node, Resource
+    from hashell.stack.pengine.workingset import WorkingSet
+
+
+def users_of_devices(cib: etree._Element, wall: float) -> dict[str, set[str]]:
+    """For each device the nodes whose fencers may use it at `wall` (epoch seconds). The CIB becomes ours."""
+    ws, leaves = located(cib, wall)
+    users: dict[str, set[str]] = {}
+    for leaf in leaves:
+        able = (node.name for node in ws.nodes if place(leaf, node.name) is not None)
+        users.setdefault(device_id(leaf), set()).update(able)
+    return users
+
+
+def located(cib: etree._Element, wall: float) -> tuple[WorkingSet, list[Resource]]:
+    """The devices, which know their nodes afterwards. The CIB becomes ours."""
+    # The policy engine is the greater part of this daemon's memory, and a cluster without fencing needs none of it.
+    from hashell.stack.pengine import new_working_set, run
+    from hashell.stack.pengine.unpack.upgrade import upgrade
+
+    upgrade(cib)
+    ws = new_working_set(cib, now=from_epoch(int(wall)))
+    ws.location_only = True
+    run(ws)
+    return ws, [leaf for top in ws.resources for leaf in top.leaves() if leaf.fence_device]
+
+
+def place(rsc: Resource, name: str) -> Node | None:
+    """The node of that name, if it may use the device: None when that is switched off or banned there."""
+    if (rsc.meta.get("target-role") or "").lower() == "stopped":
+        return None
+    allowed = next((c for c in rsc.allowed_nodes.values() if c.node.name.lower() == name.lower()), None)
+    return None if allowed is None or allowed.score < 0 else allowed.node
+
+
+def device_id(rsc: Resource) -> str:
+    """The instances of a clone are one device."""
+    return base_name(rsc.id)

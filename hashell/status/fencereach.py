@@ -1,0 +1,110 @@
+"""Who can fence whom now. A device is of use only on the nodes that its location constraints let it run on.
+
+It need not run there: a node in standby or maintenance fences with it all the same. The rule is the fencer's own
+(docs/reference/daemons.md 5.1).
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection, Iterable, Mapping
+from copy import deepcopy
+from typing import NamedTuple
+
+from lxml import etree
+
+from hashell.grammar.cib import Cib
+from hashell.grammar.fencedevices import configured_devices
+from hashell.model.coverage.nodes import doubtful_nodes, is_member
+from hashell.model.diagnostics import HashellError
+from hashell.model.selffencing import waiting_ms
+from hashell.model.values import is_true
+from hashell.stack.stonithd.placement import users_of_devices
+from hashell.status.fencedevices import FenceDevice, fencing_of_nodes, waiting_for_a_device
+
+Element = etree._Element
+Users = Mapping[str, Collection[str]]
+_RULES = "configuration/constraints/rsc_location"
+
+
+class Lack(NamedTuple):
+    """Why nobody can fence a node: there is no device for it, or that is stopped, or `barred` from the other nodes."""
+
+    device: str = ""
+    barred: bool = False
+
+    def __str__(self) -> str:
+        if self.barred:
+            return f"no other node that is up may use {self.device}"
+        return f"{self.device} is stopped" if self.device else "no device is for it"
+
+
+def lacks(root: Element) -> dict[str, Lack]:
+    """The nodes that nobody can fence, for whichever reason. Nothing where there are no devices at all."""
+    waiting = {node: Lack(device) for node, device in waiting_for_a_device(root).items()}
+    barred = out_of_reach(root, device_users(root, time.time()))
+    return waiting | {node: Lack(device, barred=True) for node, device in barred.items()}
+
+
+def device_users(root: Element, wall: float) -> Users:
+    """For each device the nodes that may use it at `wall` (epoch seconds); nothing where no rule keeps any from one."""
+    devices = {device.id for device in configured_devices(Cib(root))}
+    symmetric = root.iterfind("configuration/crm_config//nvpair[@name='symmetric-cluster']")
+    if not devices or (root.find(_RULES) is None and all(is_true(pair.get("value")) for pair in symmetric)):
+        return {}
+    try:
+        return users_of_devices(_about(root, devices), wall)
+    except HashellError:  # whoever plans with such a CIB tells what is wrong with it
+        return {}
+
+
+def _about(root: Element, devices: set[str]) -> Element:
+    """A copy without what has no say in where the devices may be: a board is made with each change of the cluster."""
+    referring = f"configuration//@id-ref | configuration/tags//obj_ref/@id | {_RULES}//resource_ref/@id"
+    needed = devices.union(map(str, root.xpath(referring)))  # type: ignore[arg-type]
+    copy = etree.Element(root.tag)
+    copy.attrib.update(root.items())
+    configuration = etree.SubElement(copy, "configuration")
+    for section in Cib(root).configuration.iterchildren(etree.Element):
+        parts: Iterable[Element] = section
+        if section.tag == "resources":
+            parts = (top for top in section if top.tag == "template" or needed & {one.get("id") for one in top.iter()})
+        elif section.tag == "constraints":
+            parts = section.iterchildren("rsc_location")
+        etree.SubElement(configuration, section.tag).extend(map(deepcopy, parts))
+    etree.SubElement(copy, "status")
+    return copy
+
+
+def out_of_reach(root: Element, users: Users) -> dict[str, str]:
+    """The nodes that have devices and yet cannot be fenced, each with one that no other node here may use.
+
+    Left out is a node that has stopped in good order, and one beside which there is no other.
+    """
+    if not users or waiting_ms(root.iterfind("configuration/crm_config//nvpair")):
+        return {}
+    here, off = _presence(root)
+    found = {}
+    for each in fencing_of_nodes(root):
+        others = here - {each.node}
+        devices = [device for device in each.devices if not device.missing]
+        barred = [device for device in devices if others.isdisjoint(users.get(device.id, others))]
+        if barred and others and each.node not in off and not _has_a_way(devices, barred):
+            found[each.node] = barred[0].id
+    return found
+
+
+def _has_a_way(devices: list[FenceDevice], barred: list[FenceDevice]) -> bool:
+    """Any device will do, but a level needs all of its own."""
+    spoilt = {device.level for device in barred}
+    return any(device.level not in spoilt if device.level else device not in barred for device in devices)
+
+
+def _presence(root: Element) -> tuple[set[str], set[str]]:
+    """The names of the nodes in the ring, and of all that have stopped in good order. Without a status all are here."""
+    nodes = [node for node in root.iterfind("configuration/nodes/node") if node.get("type") != "remote"]
+    states = {state.get("id"): state for state in root.iterfind("status/node_state")}
+    here = (node for node in nodes if not states or (node.get("id") in states and is_member(states[node.get("id")])))
+    doubtful = doubtful_nodes(root, strict=False)
+    off = (state for id, state in states.items() if id not in doubtful and not is_member(state))
+    return {node.get("uname", "") for node in here}, {state.get("uname", "") for state in off}

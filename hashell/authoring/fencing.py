@@ -4,20 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from hashell.client.fencereach import bared_by_edit
 from hashell.grammar.cib import Cib, object_id, property_pair
 from hashell.grammar.diagnostics import CheckWarning
 from hashell.grammar.fencedevices import configured_devices, is_fencing_on
+from hashell.model.diagnostics import Diagnostic
 
 _HARM = "a node that is lost can hold its services for ever"
 
 
-def lost_fencing(before: Cib, after: Cib) -> Iterator[CheckWarning]:
-    """Fencing that is switched off, and the last device that goes while it is off: nothing else would tell of that."""
+def lost_fencing(before: Cib, after: Cib) -> Iterator[Diagnostic]:
+    """Fencing that is switched off, the last device that goes, and nodes that are left without one."""
     gone = sorted(_devices(before) - _devices(after))
     if is_fencing_on(after):
         if gone and not _devices(after) and _devices(after, stopped=True):  # without any it is an error
             message = f"{', '.join(gone)} is the last fencing device that is not stopped: without one {_HARM}"
             yield CheckWarning(owner=gone[0], message=message, hint="start another one first")
+        else:
+            yield from bared_by_edit(before, after)
         return
     pair = property_pair(after, "stonith-enabled")
     options = pair.getparent() if pair is not None else None

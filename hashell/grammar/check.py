@@ -15,7 +15,14 @@ from hashell.grammar.agents import AgentInfo, Parameter, is_for_the_fencer, pack
 from hashell.grammar.builtinattributes import rule_faults
 from hashell.grammar.checkaddresses import borrowed, mismasked, outside, unbrought, unconnected
 from hashell.grammar.checkclones import doubled
-from hashell.grammar.checkfencing import nameless, self_fencing, unknown_in_topology, unreachable, without_fencing
+from hashell.grammar.checkfencing import (
+    misspelt_targets,
+    nameless,
+    self_fencing,
+    unknown_in_topology,
+    unreachable,
+    without_fencing,
+)
 from hashell.grammar.checkolder import unwritable
 from hashell.grammar.checkproviders import late_providers
 from hashell.grammar.checkremotes import clashes
@@ -84,7 +91,7 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
         found += unusable_values(config, element)
         found += unwritable(config, element)
     found += self_fencing(config, elements)
-    found += [*unreachable(config, elements), *nameless(config, elements)]
+    found += [*unreachable(config, elements), *nameless(config, elements), *misspelt_targets(config, elements)]
     found += _unwatched(config, elements)
     found += clashes(config, elements)
     found += unbrought(config, elements)

@@ -13,6 +13,8 @@ from hashell.grammar.diagnostics import CheckError, CheckWarning
 from hashell.grammar.fencedevices import ConfiguredDevice, configured_devices, is_fencing_on
 from hashell.grammar.tree import keyword_of
 from hashell.model.diagnostics import Diagnostic
+from hashell.model.fencehosts import parse_host_list, parse_host_map
+from hashell.model.nodenames import meant
 from hashell.model.selffencing import waiting_ms
 from hashell.model.values import boolean, is_true
 
@@ -45,6 +47,18 @@ def nameless(config: Configuration, elements: list[Element]) -> Iterator[CheckWa
             yield CheckWarning(
                 owner=device.id, message=message, hint=f"add params {_FOR[0]}=NODE with the node that it is"
             )
+
+
+def misspelt_targets(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
+    """Names in a device's list that are nearly those of nodes. Others may be of machines that are still to come."""
+    names, nodes = {object_id(element) for element in elements}, config.node_names()
+    known = {node.lower() for node in nodes}
+    for device in (device for device in configured_devices(config) if device.id in names):
+        hosts = [*parse_host_list(device.params.get(_FOR[0], "")), *parse_host_map(device.params.get(_FOR[1], ""))]
+        left = [node for node in nodes if node.lower() not in map(str.lower, hosts)]
+        for host in hosts:
+            if host.lower() not in known and (question := meant(host, left)):
+                yield CheckWarning(owner=device.id, message=f"is for {host}, which is no node", hint=question)
 
 
 def _devices(config: Configuration, elements: list[Element]) -> Iterator[tuple[ConfiguredDevice, AgentInfo]]:

@@ -13,6 +13,7 @@ from hashell.client.source import Source
 from hashell.client.tickets import put_ticket, written_by
 from hashell.client.undo.change import Change
 from hashell.grammar.cib import Cib
+from hashell.grammar.edit.nodes import end_node_attribute
 from hashell.grammar.edit.values import set_parameter
 from hashell.lightclass import dataclass
 from hashell.model.coverage.nodes import is_member
@@ -196,6 +197,8 @@ def _without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *
     wanted = as_if_down(cib, away) if away else deepcopy(cib)
     for name in working:
         wanted = _edited(wanted, edit_of(Action("standby", name, "on")))
+        if killed:  # once it is off, its maintenance holds nothing back
+            wanted = _edited(wanted, partial(end_node_attribute, name=name, attribute="maintenance"))
     if killed:
         wanted = _edited(wanted, partial(_hold, names=working))
     if (working or voters) and not Survival(cib, 0, host_now(), ring).has_quorum_without(names):

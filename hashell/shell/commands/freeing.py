@@ -25,8 +25,11 @@ class _InDoubt(Exception):
     """The change was not made, as there may be something to ask first."""
 
 
-def change_if_agreed(session: Session, edit: Callable[[Cib], object]) -> Cib:
-    """Have `edit` change the cluster; it is read once where nothing is held back. Raises HashellError."""
+def change_if_agreed(session: Session, edit: Callable[[Cib], object]) -> tuple[etree._Element, Cib]:
+    """Have `edit` change the cluster: the CIB before, and the changed one. Raises HashellError.
+
+    It is read once where nothing is held back.
+    """
 
     def undoubted(cib: Cib) -> None:
         if _holds_back(cib.root):
@@ -35,11 +38,11 @@ def change_if_agreed(session: Session, edit: Callable[[Cib], object]) -> Cib:
 
     if not session.has_agreed and not session.is_file:
         try:
-            return session.connection.change(undoubted)
+            return session.connection.result_of(session.cluster().change(undoubted))
         except _InDoubt:
             pass
         agree_to_edit(session, session.cib().root, edit)
-    return session.connection.change(edit)
+    return session.connection.result_of(session.cluster().change(edit))
 
 
 def agree_to_edit(session: Session, before: etree._Element, edit: Callable[[Cib], object]) -> None:

@@ -104,6 +104,7 @@ def findings(session: Session) -> list[Finding]:
         return [Finding(f"{removed.text()}: {removed.remedy()}", False)]  # nothing else here is worth a look
     problems = problems_of(board)
     unwatched = bool(board.unwatched()) or any(daemon == EXECUTOR for _, daemon, _ in board.silent)
+    unwatched |= any(resource.lost for resource in board.resources)  # those are told of with their nodes
     for kind, well in _WELL.items():
         checks += [Finding(p.text, False) for p in problems if p.kind == kind] or (
             [] if kind == "resource" and unwatched else [Finding(well)]

@@ -261,7 +261,7 @@ def _attribute(session: Session, words: list[str], tag: str, label: str) -> None
         agree_to_change(session, work)
         cib = change(session, work)
         if tag == "instance_attributes" and value is not None:
-            _tell_overruled(session, cib, name, attribute, value)
+            _tell_in_vain(session, cib, name, attribute, value)
     elif verb == "show" and len(words) == 3:
         value = nodes.node_attribute(Cib(session.connection.read_cib()), name, attribute, tag=tag)
         if value is None:
@@ -277,8 +277,10 @@ def _attribute(session: Session, words: list[str], tag: str, label: str) -> None
         )
 
 
-def _tell_overruled(session: Session, cib: Cib, name: str, attribute: str, value: str) -> None:
-    """The policy engine takes a status attribute before the permanent one of that name."""
+def _tell_in_vain(session: Session, cib: Cib, name: str, attribute: str, value: str) -> None:
+    """The policy engine takes a status attribute before the permanent one of that name, and nonsense for no."""
+    if attribute in ("standby", "maintenance") and boolean(value) is None:
+        session.tell(Warned(message=f"{attribute}={value} counts as off", hint=f"`node {attribute} {name}` sets it"))
     other = next((pair.get("value", "") for pair in nodes.transient(cib.root, name, attribute)), value)
     if other != value and (boolean(value) is None or boolean(other) != boolean(value)):
         message = f"that has no effect yet: until {name} restarts, its status attribute {attribute}={other} counts"

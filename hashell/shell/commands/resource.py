@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from hashell.client.diagnostics import Warned, failed
+from hashell.client.fencereach import bared_by_edit
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import placement, roles, tracing, values
 from hashell.grammar.tree import RESOURCES
@@ -21,7 +22,8 @@ def change(session: Session, edit: Callable[[Cib], object], *, quietly: bool = F
 
     Raises HashellError, also when it ends a maintenance with harm and nobody agrees.
     """
-    cib = change_if_agreed(session, edit)
+    before, cib = change_if_agreed(session, edit)
+    session.tell(*bared_by_edit(Cib(before), cib))
     if not quietly:
         session.tell(*cib.notes)
     return cib

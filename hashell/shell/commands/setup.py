@@ -155,7 +155,7 @@ def join(session: Session, words: list[str]) -> ExitCode:
 
 def _tell_unfenced(session: Session) -> None:
     """A machine that joins may lack a device, although the others have theirs."""
-    from hashell.status.fencedevices import device_like_others
+    from hashell.client.fencedevices import device_like_others
 
     me = this_machine()
     try:

@@ -35,7 +35,8 @@ def node_level() -> Level:
         Command("online", "node:online", "end standby", (_NODES,), "online [--all|NODE…]", changes=True,
                 edits=True, example="online node2", crmsh="same"),
         Command("maintenance", "node:maintenance", "leave the node's resources alone", (_NODES,),
-                "maintenance [NODE…]\n\n`ready` ends it.", edits=True, example="maintenance node1", crmsh="same"),
+                "maintenance [NODE…]\n\n`ready` ends it. A node that is lost meanwhile is fenced all the same, and its "
+                "resources start elsewhere.", edits=True, example="maintenance node1", crmsh="same"),
         Command("ready", "node:ready", "end maintenance", (_NODES,), "ready [NODE…]", changes=True,
                 edits=True, example="ready node1", crmsh="same"),
         Command("fence", "node:fence", "have a node fenced now", (_ONE,),

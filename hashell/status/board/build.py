@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
+from hashell.client.fencedevices import fencers_of, waiting_for_a_device
+from hashell.client.fencereach import device_users, out_of_reach
 from hashell.lightclass import replace
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.agentmeta import agent_name
@@ -43,8 +45,6 @@ from hashell.status.board.silence import with_silent
 from hashell.status.board.starting import with_starts
 from hashell.status.board.views import Board, HeldView, NodeView, ResourceView
 from hashell.status.board.wanted import idle_parts, is_unled, missing_ticket, with_given_up
-from hashell.status.fencedevices import fencers_of, waiting_for_a_device
-from hashell.status.fencereach import device_users, out_of_reach
 from hashell.status.listing.resourceline import failed_probe, is_lost, pending_word, shown_role
 from hashell.status.nodehealth import health_of, takes_nothing
 from hashell.status.overwritten import LEAVING, recall_starts
@@ -137,12 +137,12 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Bo
     """The board of a CIB whose status has been read."""
     dc = working_set.dc_node
     rests = resting(working_set)
-    idle = idle_parts(working_set, rests)
+    users = device_users(cib, working_set.now.epoch())
+    idle = idle_parts(working_set, rests).difference(parked_devices(working_set, users) if working_set.quorate else ())
     unled = {top.id for top in demoted(working_set)}
     ends = _ends(working_set, rests, unled)
     partial = is_partial(cib)
     unclean = [node.name for node in working_set.nodes if node.unclean]
-    users = device_users(cib, working_set.now.epoch())
     board = Board(
         cluster_name=working_set.options.get("cluster-name", ""),
         dc=dc.name if dc else "",
@@ -182,7 +182,6 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Bo
         stop_all=working_set.stop_all,
         no_quorum=working_set.no_quorum_policy,
         confined=tuple(confined(working_set, rests)),
-        parked=tuple(parked_devices(working_set, users)),
         resting_tickets=tuple(one.id for one in working_set.tickets.values() if one.granted and one.standby),
         fencers=tuple(fencers_of(cib, unclean).items()) if unclean and working_set.fencing_enabled else (),
         turns=tuple(turns_in(cib)),

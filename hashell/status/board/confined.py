@@ -12,9 +12,9 @@ from hashell.status.board.views import ConfinedView
 if TYPE_CHECKING:
     from lxml import etree
 
+    from hashell.client.fencereach import Users
     from hashell.stack.pengine.state import Node, Resource
     from hashell.stack.pengine.workingset import WorkingSet
-    from hashell.status.fencereach import Users
 
 
 def confined(ws: WorkingSet, rests: Collection[str]) -> Iterator[ConfinedView]:
@@ -34,7 +34,7 @@ def confined(ws: WorkingSet, rests: Collection[str]) -> Iterator[ConfinedView]:
 
 
 def parked_devices(ws: WorkingSet, users: Users) -> Iterator[str]:
-    """Fencing devices that are stopped as no node that they may run on takes services.
+    """The keys of fencing devices that are stopped as no node that they may run on takes services.
 
     Whether anybody misses one is told of the nodes that it is for.
     """
@@ -43,7 +43,7 @@ def parked_devices(ws: WorkingSet, users: Users) -> Iterator[str]:
         if _is_device(top) and not top.active_nodes:
             places = {name for leaf in top.leaves() for name in users.get(leaf.xml_id(), ())}
             if places and places.isdisjoint(serving):
-                yield top.id
+                yield from (part.id for part in top.walk())
 
 
 def _read_rules(ws: WorkingSet) -> list[etree._Element]:

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from hashell.client.fencereach import Lack
 from hashell.lightclass import replace
 from hashell.model.ids import base_name
 from hashell.model.silentdaemons import CONTROLLER, EXECUTOR
 from hashell.status.board.migrating import begun, other_kinds
 from hashell.status.board.problem import Problem
 from hashell.status.board.views import Board, FailureView, NodeView, ResourceView, failure_text
-from hashell.status.fencereach import Lack
 from hashell.status.ring.advice import IN_VAIN
 from hashell.status.times import span
 
@@ -142,7 +142,7 @@ def _down(board: Board) -> Iterator[Problem]:
             continue
         current = replace(board, failures=tuple(f for f in board.failures if not f.over))
         failures = list(_alike(current, {name})) if board.have_quorum or board.no_quorum != "stop" else []
-        if not failures and not (board.have_quorum and name in board.parked):
+        if not failures:
             waiting.append(name)
         for failed in failures:
             yield replace(failed, what=f"{name} does not run: {failed.what}", grave=True, down=True)

@@ -245,7 +245,6 @@ class Board:
     stop_all: bool = False  #: an option keeps all resources stopped
     no_quorum: str = ""  #: what the cluster does without quorum: stop, freeze, ignore …
     confined: tuple[ConfinedView, ...] = ()
-    parked: tuple[str, ...] = ()  #: fencing devices that are stopped with their nodes
     resting_tickets: tuple[str, ...] = ()  #: that this site has, and does not use
     fencers: tuple[tuple[str, tuple[str, ...]], ...] = ()  #: UNCLEAN nodes, and the devices that can fence them
     voters: tuple[tuple[str, bool], ...] = ()  #: nodes that only vote, and whether each is in the ring

@@ -5,13 +5,12 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
+from hashell.client.fencereach import bared, lacks
 from hashell.grammar.cib import Cib
 from hashell.grammar.fencedevices import is_fencing_on
 from hashell.model.ids import base_name
 from hashell.model.threeway import same
 from hashell.model.values import is_true
-from hashell.status.fencedevices import fencing_of_nodes
-from hashell.status.fencereach import lacks
 from hashell.status.simulation.forgiven import members, plan_in_the_end
 from hashell.status.simulation.leaving import disconnected
 from hashell.status.simulation.plans import Plan, plan_of, taken_over
@@ -97,15 +96,8 @@ def unfenced(present: _Element, wanted: _Element) -> list[str]:
     if is_fencing_on(Cib(wanted)) and not is_fencing_on(Cib(present)):
         bare, since = list(lacks(wanted)), ", and fencing is switched on"
     else:
-        bare, since = _bared(present, wanted), " any more"
+        bare, since = list(bared(present, wanted)), " any more"
     return [f"nothing fences {listed(bare)}{since}: what runs there could not start elsewhere"] if bare else []
-
-
-def _bared(present: _Element, wanted: _Element) -> list[str]:
-    """The nodes that something fences now, and nothing after the change. A first device is for some of them only."""
-    lacking, known = lacks(wanted), lacks(present)
-    fenced = {node.node for node in fencing_of_nodes(present) if node.is_safe} if lacking else set()
-    return [node for node, lack in lacking.items() if node not in known and (lack.device or node in fenced)]
 
 
 def _together(changes: list[ResourceChange], own: set[str]) -> Iterator[tuple[list[str], str, dict[str, str], bool]]:

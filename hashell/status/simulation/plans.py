@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from lxml import etree
 
+from hashell.client.fencereach import lacks
 from hashell.model.coverage import Questions
 from hashell.model.coverage.nodes import is_member
 from hashell.model.ids import base_name
@@ -17,7 +18,6 @@ from hashell.stack.pengine import Schedule, schedule
 from hashell.stack.pengine.changes import ResourceChange, resource_changes
 from hashell.stack.pengine.graph.dot import build_dot
 from hashell.stack.pengine.unpack.upgrade import upgrade
-from hashell.status.fencereach import lacks
 from hashell.status.overwritten import recall_starts
 from hashell.status.simulation.summary import CANNOT, NodeAction, node_actions
 from hashell.status.times import host_now

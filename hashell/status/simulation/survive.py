@@ -12,6 +12,8 @@ from copy import deepcopy
 from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
+from hashell.client.fencedevices import waiting_for_a_device
+from hashell.client.fencereach import Users, device_users, out_of_reach
 from hashell.lightclass import dataclass, field
 from hashell.model.agentcodes import ExecStatus, OcfCode
 from hashell.model.coverage import Questions
@@ -23,9 +25,8 @@ from hashell.stack.pengine.kinds import Role, Variant
 from hashell.stack.pengine.operations.digests import operation_digests
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.unpack.upgrade import upgrade
-from hashell.status.fencedevices import waiting_for_a_device
-from hashell.status.fencereach import Users, device_users, out_of_reach
-from hashell.status.simulation.record import Recorder
+from hashell.status.simulation.record import Recorder, as_if_down
+from hashell.status.simulation.summary import node_actions
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -160,6 +161,10 @@ class Survival:
         cib = self.with_loss(loss)
         unfenced = {*self._unfenced, *out_of_reach(cib, self._users)} if loss.nodes else ()
         ws = self._decide(cib)
+        # The transition that fences a node in maintenance leaves its services alone, and the next one starts them.
+        resting = {node.name for node in ws.nodes if node.maintenance and node.name in loss.nodes}.difference(unfenced)
+        if fenced := resting and {action.node for action in node_actions(ws) if action.fences} & resting:
+            ws = self._decide(as_if_down(self.with_loss(loss), fenced))
         outcome = Outcome(loss, quorum=ws.quorate, unfenced=[n for n in loss.nodes if n in unfenced])
         compare(self.places, self._without_successors(places(ws), outcome.unfenced), outcome)
         outcome.restarted = restarted(ws, loss)

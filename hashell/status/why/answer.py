@@ -15,7 +15,11 @@ AVOIDED = "avoided"
 #: Causes that give way to a wish: a move there, or something else that goes elsewhere.
 _SOFT = ("score", "tie", "stickiness", "target-role", "stop-all", Kind.CLONE_MAX, Kind.CAPACITY, AVOIDED)
 #: What a remedy that begins so is for, if not to lift its cause.
-_PURPOSES = {"resource move ": "to have it there", "corosync status": "to see who is heard"}
+_PURPOSES = {
+    "resource constraints ": "to see the rules",
+    "resource move ": "to have it there",
+    "corosync status": "to see who is heard",
+}
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
+from hashell.client.fencedevices import targets_of
 from hashell.grammar.sentences.conditions import condition_text
 from hashell.model.scores import score_text
 from hashell.stack.pengine.kinds import INF, Variant
@@ -71,6 +72,8 @@ def _location(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -
     if rule:
         text = f"the rule of a location constraint keeps it off {node.name} ({rule})"
     remedy = constraint_remedy(case, id, rsc)
+    if rsc.fence_device and targets_of(case.original, rsc.xml_id()) == [node.name]:
+        text, remedy = f"{text}, and rightly: it is there to fence that node", ""
     return [Cause(kind=entry.kind, id=id, node=node.name, value=-INF, text=text, remedy=remedy)]
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.status.fencereach import Lack, lacks
+from hashell.client.fencereach import Lack, lacks
 from hashell.status.why.answer import Cause
 
 if TYPE_CHECKING:

@@ -7,11 +7,11 @@ from collections.abc import Collection, Iterator, Sequence
 from lxml import etree
 
 from hashell.authoring.draft.outline import Entry
+from hashell.client.fencedevices import fencing_of_nodes
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.sentences.links import links_in, sentences_in
 from hashell.model.ids import base_name
 from hashell.status.board.views import Board, NodeView, ResourceView
-from hashell.status.fencedevices import fencing_of_nodes
 from hashell.tui.studio.fencingpage import summary
 
 _NOBODY_KNOWS = "nobody knows whether that still runs"

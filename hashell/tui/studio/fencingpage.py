@@ -12,13 +12,13 @@ from textual.containers import Vertical
 from textual.message import Message
 from textual.widgets import Static
 
+from hashell.client.fencedevices import FenceDevice, NodeFencing, fencing_of_nodes, monitored, waiting_for_a_device
+from hashell.client.fencereach import lacks
 from hashell.client.fencetest import FenceTest
 from hashell.grammar.cib import Cib
 from hashell.grammar.fencedevices import is_fencing_on
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
-from hashell.status.fencedevices import FenceDevice, NodeFencing, fencing_of_nodes, monitored, waiting_for_a_device
-from hashell.status.fencereach import lacks
 from hashell.status.simulation.effects import listed
 from hashell.tui.grid import Grid, Row
 from hashell.tui.keyline import KeyLine

@@ -3,21 +3,28 @@
 from __future__ import annotations
 
 from copy import deepcopy
+from pathlib import Path
 
 import pytest
 from lxml import etree
 
+from hashell.client.fencereach import Lack, device_users, lacks
+from hashell.grammar.cib import Cib
+from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.stack.stonithd.cibdevices import read_configuration
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
-from hashell.status.fencereach import Lack, device_users, lacks
+from hashell.status.live.reader import Reader
 from hashell.status.simulation.effects import unfenced
 from hashell.status.simulation.plans import plan_of
 from hashell.status.simulation.record import as_if_down
 from hashell.status.simulation.survive import Loss, Survival
 from hashell.status.times import host_now
+from hashell.status.why.explain import explain_resource
 from hashell.status.why.ofnode import explain_node
 from tests.grammar.sentences.constraints import configured
+from tests.hashellcommand import Hashell
+from tests.shell.runningcib import let_run
 
 NODES = ("node1", "node2", "node3")
 BASE = """\
@@ -70,7 +77,7 @@ def test_a_device_is_of_use_where_the_fencers_say(text: str, expected: dict[str,
     root = running(text)
     assert lacks(root) == expected
     theirs = {name for name in NODES if any(spec.id == "f" for spec in read_configuration(root, name, 0).devices)}
-    assert device_users(root, 0)["f"] == theirs
+    assert device_users(root, 0).get("f", set(NODES)) == theirs
 
 
 def test_it_depends_on_who_is_up() -> None:
@@ -96,3 +103,65 @@ def test_forecasts_count_on_no_fencing_that_nobody_can_do() -> None:
     survival = Survival(deepcopy(running(OFF_2)), 2, host_now())
     assert survival.outcome(Loss(nodes=("node1",))).unfenced == []
     assert survival.outcome(Loss(nodes=("node1", "node3"))).unfenced == ["node1"]
+
+
+def test_a_device_that_is_parked_with_its_node_is_not_missed_in_the_monitor_either() -> None:
+    text = "location r f rule -inf: #uname ne node2\n"
+    root = running(text)
+    set_node_attribute(Cib(root), "node2", "standby", "on")
+    before = deepcopy(root)
+    lrm = etree.SubElement(before.find("status/node_state[@id='2']"), "lrm", id="2")
+    history = etree.SubElement(etree.SubElement(lrm, "lrm_resources"), "lrm_resource", {"class": "stonith"})
+    history.attrib.update({"id": "f", "type": "fence_x"})
+    start = {"operation": "start", "call-id": "1", "rc-code": "0", "op-status": "0", "interval": "0"}
+    etree.SubElement(history, "lrm_rsc_op", start, id="f_last_0")
+    reader = Reader()
+    assert next(view for view in reader.read(before).board.resources if view.id == "f").nodes == ("node2",)
+    for board in (reader.read(root).board, build_board(root)):
+        assert [view.id for view in board.resources if view.idle] == ["web", "rest"]
+
+
+def test_nobody_is_advised_to_let_a_device_run_on_its_own_target() -> None:
+    said = "\n".join(explain_resource(running("location own f -inf: node1\n" + OFF_2 + OFF_3), "f").lines())
+    assert "configure delete off2" in said and "configure delete own" not in said
+
+
+def test_what_ran_on_a_node_in_maintenance_starts_elsewhere_once_that_is_fenced(
+    hashell: Hashell, cib_file: Path
+) -> None:
+    assert hashell("configure", "load", "update", "-", stdin=DEVICES + "primitive web Dummy\n").code == 0
+    assert hashell("node", "maintenance", "node1").code == 0
+    let_run(cib_file, web="node1")
+    outcome = Survival(etree.parse(cib_file).getroot(), 1, host_now()).outcome(Loss(nodes=("node1",)))
+    assert not outcome.down and [move[:2] for move in outcome.moved if move[0] == "web"] == [("web", "node1")]
+
+
+DEVICES = """
+property stonith-enabled=true
+primitive f stonith:fence_embedded params pcmk_host_list=node1
+primitive rest stonith:fence_embedded params pcmk_host_list="node2 node3"
+location off2 f -inf: node2
+"""
+
+
+@pytest.mark.parametrize(
+    ("command", "reason"),
+    [
+        ("configure location off3 f -inf: node3", "no other node that is up may use f"),
+        ("resource ban f node3", "no other node that is up may use f"),
+        ("resource stop f", "f is stopped"),
+        ("resource param f set pcmk_host_list ndoe1", "no device is for it"),
+        ("resource stop rest", ""),
+        ("configure location off1 f -inf: node1", ""),
+    ],
+)
+def test_whichever_command_leaves_a_node_unfenced_says_so(hashell: Hashell, command: str, reason: str) -> None:
+    assert "nobody can" not in hashell("configure", "load", "update", "-", stdin=DEVICES).err
+    done = hashell(*command.split())
+    assert done.code == 0 and done.err.count("nobody can fence node1 any more") == bool(reason) and reason in done.err
+
+
+def test_a_misspelt_target_is_pointed_at(hashell: Hashell) -> None:
+    done = hashell("configure", "load", "update", "-", stdin=DEVICES.replace("list=node1", 'list="ndoe1 node4"'))
+    assert "is for ndoe1, which is no node" in done.err and "did you mean node1?" in done.err
+    assert "node4" not in done.err

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.status.fencedevices import device_like_others, fencing_of_nodes, monitored, waiting_for_a_device
+from hashell.client.fencedevices import device_like_others, fencing_of_nodes, monitored, waiting_for_a_device
 from tests.grammar.sentences.constraints import configured
 
 DEVICES = """\

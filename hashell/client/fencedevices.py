@@ -137,6 +137,11 @@ def fencers_of(root: Element, nodes: Collection[str]) -> dict[str, tuple[str, ..
     }
 
 
+def targets_of(root: Element, device: str) -> list[str]:
+    """The nodes that a device is for."""
+    return [each.node for each in fencing_of_nodes(root) if any(one.id == device for one in each.devices)]
+
+
 def _devices(cib: Cib, *, switched_off: bool = False) -> list[Device]:
     found = configured_devices(cib)
     return [Device(each.id, each.agent, each.params) for each in found if switched_off or not each.stopped]

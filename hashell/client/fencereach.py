@@ -7,20 +7,22 @@ It need not run there: a node in standby or maintenance fences with it all the s
 from __future__ import annotations
 
 import time
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from copy import deepcopy
 from typing import NamedTuple
 
 from lxml import etree
 
+from hashell.client.diagnostics import Warned
+from hashell.client.fencedevices import FenceDevice, fencing_of_nodes, waiting_for_a_device
 from hashell.grammar.cib import Cib
-from hashell.grammar.fencedevices import configured_devices
+from hashell.grammar.fencedevices import configured_devices, is_fencing_on
 from hashell.model.coverage.nodes import doubtful_nodes, is_member
 from hashell.model.diagnostics import HashellError
 from hashell.model.selffencing import waiting_ms
+from hashell.model.threeway import same
 from hashell.model.values import is_true
 from hashell.stack.stonithd.placement import users_of_devices
-from hashell.status.fencedevices import FenceDevice, fencing_of_nodes, waiting_for_a_device
 
 Element = etree._Element
 Users = Mapping[str, Collection[str]]
@@ -38,6 +40,11 @@ class Lack(NamedTuple):
             return f"no other node that is up may use {self.device}"
         return f"{self.device} is stopped" if self.device else "no device is for it"
 
+    def hint(self) -> str:
+        if self.barred:
+            return f"`resource constraints {self.device}` shows where that may run"
+        return f"`resource start {self.device}` mends that" if self.device else "`help Fencing` tells how to set one up"
+
 
 def lacks(root: Element) -> dict[str, Lack]:
     """The nodes that nobody can fence, for whichever reason. Nothing where there are no devices at all."""
@@ -46,34 +53,60 @@ def lacks(root: Element) -> dict[str, Lack]:
     return waiting | {node: Lack(device, barred=True) for node, device in barred.items()}
 
 
+def bared(before: Element, after: Element) -> dict[str, Lack]:
+    """The nodes that something fences now, and nothing after a change. A first device is for some of them only."""
+    if not (lacking := lacks(after)):
+        return {}
+    known, fenced = lacks(before), {node.node for node in fencing_of_nodes(before) if node.is_safe}
+    return {node: lack for node, lack in lacking.items() if node not in known and (lack.device or node in fenced)}
+
+
+def bared_by_edit(before: Cib, after: Cib) -> Iterator[Warned]:
+    """A warning for each reason, where the configuration alone changes. Mostly it does not concern any device."""
+    if not is_fencing_on(after) or same(_about(before), _about(after)):
+        return
+    nodes: dict[Lack, list[str]] = {}
+    for node, lack in bared(before.root, after.root).items():
+        nodes.setdefault(lack, []).append(node)
+    for lack, names in nodes.items():
+        harm = "what runs there could not start elsewhere"
+        yield Warned(message=f"nobody can fence {' '.join(names)} any more, as {lack}: {harm}", hint=lack.hint())
+
+
 def device_users(root: Element, wall: float) -> Users:
     """For each device the nodes that may use it at `wall` (epoch seconds); nothing where no rule keeps any from one."""
-    devices = {device.id for device in configured_devices(Cib(root))}
     symmetric = root.iterfind("configuration/crm_config//nvpair[@name='symmetric-cluster']")
-    if not devices or (root.find(_RULES) is None and all(is_true(pair.get("value")) for pair in symmetric)):
+    anywhere = all(is_true(pair.get("value")) for pair in symmetric)
+    if anywhere and root.find(_RULES) is None:
+        return {}
+    part = _about(Cib(root))
+    if part.find("configuration/resources/*") is None or (anywhere and part.find(_RULES) is None):
         return {}
     try:
-        return users_of_devices(_about(root, devices), wall)
+        return users_of_devices(part, wall)
     except HashellError:  # whoever plans with such a CIB tells what is wrong with it
         return {}
 
 
-def _about(root: Element, devices: set[str]) -> Element:
+def _about(cib: Cib) -> Element:
     """A copy without what has no say in where the devices may be: a board is made with each change of the cluster."""
-    referring = f"configuration//@id-ref | configuration/tags//obj_ref/@id | {_RULES}//resource_ref/@id"
-    needed = devices.union(map(str, root.xpath(referring)))  # type: ignore[arg-type]
-    copy = etree.Element(root.tag)
-    copy.attrib.update(root.items())
+    referring = f"configuration//@id-ref | configuration/tags//@id | {_RULES}//resource_ref/@id"
+    needed = {device.id for device in configured_devices(cib)}
+    needed.update(map(str, cib.root.xpath(referring)) if needed else ())  # type: ignore[arg-type]
+    tops = [top for top in cib.section("resources") if needed and (top.tag == "template" or needed & _ids(top))]
+    named = needed.union(*map(_ids, tops), [""])  # a rule with a pattern or a set names none
+    rules = [rule for rule in cib.root.iterfind(_RULES) if rule.get("rsc", "") in named or needed & _ids(rule)]
+    kept: dict[object, Iterable[Element]] = {"resources": tops, "constraints": rules}
+    copy = etree.Element("cib", {"validate-with": cib.root.get("validate-with", "")})
     configuration = etree.SubElement(copy, "configuration")
-    for section in Cib(root).configuration.iterchildren(etree.Element):
-        parts: Iterable[Element] = section
-        if section.tag == "resources":
-            parts = (top for top in section if top.tag == "template" or needed & {one.get("id") for one in top.iter()})
-        elif section.tag == "constraints":
-            parts = section.iterchildren("rsc_location")
-        etree.SubElement(configuration, section.tag).extend(map(deepcopy, parts))
+    for section in cib.configuration.iterchildren(etree.Element):
+        etree.SubElement(configuration, section.tag).extend(map(deepcopy, kept.get(section.tag, section)))
     etree.SubElement(copy, "status")
     return copy
+
+
+def _ids(element: Element) -> set[str]:
+    return {part.get("id", "") for part in element.iter(etree.Element)} - {""}
 
 
 def out_of_reach(root: Element, users: Users) -> dict[str, str]:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.coverage.metas import Metas
-from hashell.model.coverage.nodes import any_failure_fences, doubtful_nodes, is_member
+from hashell.model.coverage.nodes import any_failure_fences, doubtful_nodes, is_missed
 from hashell.model.coverage.rule import coverage_of
 from hashell.model.coverage.takeover import begun, call_stopped, movable
 from hashell.model.coverage.use import has_fencing
@@ -70,13 +70,13 @@ class Questions:
         that it was stopped, it leaves the service alone, and starts nothing for that reason.
         """
         states = cib.findall("status/node_state")
-        if all(map(is_member, states)):
+        if not any(map(is_missed, states)):
             return []
         self.learn(cib)
         doubtful = doubtful_nodes(cib, strict=self._strict)
         # Whether a node with Pacemaker Remote is lost only the policy engine knows.
         own = [state for state in states if not is_true(state.get("remote_node"))]
-        lost = [state for state in own if state.get("id") in doubtful and not is_member(state)]
+        lost = [state for state in own if state.get("id") in doubtful and is_missed(state)]
         gone = [each for state in lost for each in begun(state)]
         sound = [state for state in states if gone and state.get("id") not in doubtful]
         here = {each.get("id") for state in sound for each in begun(state)} & self._movable

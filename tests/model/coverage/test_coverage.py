@@ -222,6 +222,11 @@ def test_what_was_taken_over_is_not_where_it_was_lost() -> None:
     assert history_of_ip is root.find("status/node_state[@id='1']//lrm_resource[@id='ip']")
 
 
+def test_also_while_the_lost_node_comes_up_again_and_has_no_controller_yet() -> None:
+    coming = LOST.replace('in_ccm="0"', 'in_ccm="1700000009"')
+    assert Questions().prepare(cib(SITE, coming, history("ip"), history("ip")), ()) == [("1", "ip")]
+
+
 def test_what_still_starts_elsewhere_was_taken_over() -> None:
     root = cib(SITE, LOST, history("ip") + history("web"), history("ip", "start", 193, -1))
     assert [each.get("id") for each in Questions().taken_over(root)] == ["ip"]

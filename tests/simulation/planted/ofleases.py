@@ -125,7 +125,7 @@ FAULTS = (
         "new-dc-stops-the-heir",
         "model.coverage.question",
         "Questions.taken_over",
-        "if all(map(is_member, states)):",
+        "if not any(map(is_missed, states)):",
         "if True:",
         "end_of_leases",
     ),

@@ -433,7 +433,7 @@ class AttrdCore:
             self._remotes = {name.lower(): name for name in remotes}
             return self._write_placed()
         if self._writes.asked_for_values(call_id):
-            return self._take_latecomers(rc, output)
+            return self._take_latecomers(rc, output, now)
         if self._writes.swept_too_much(call_id, rc):
             return self._refresh(now, wiped=True)
         attribute = self._writes.finished(call_id)
@@ -452,11 +452,12 @@ class AttrdCore:
             effects += self._write(attribute)
         return effects
 
-    def _take_latecomers(self, rc: int, found: etree._Element | None) -> list[Effect]:
-        if rc == Rc.ENOTCONN:
-            return [SetTimer(_SECOND_LOOK, resuming.SECOND_LOOK)]
-        new = [] if rc or found is None else resuming.take_over(self.table, self.node, self.node_id, found)
-        return [self._send_list(messages.sync_response(new))] if new else []
+    def _take_latecomers(self, rc: int, found: etree._Element | None, now: float) -> list[Effect]:
+        if rc or found is None:
+            return [SetTimer(_SECOND_LOOK, resuming.SECOND_LOOK)] if rc == Rc.ENOTCONN else []
+        new = resuming.take_over(self.table, self.node, self.node_id, found)
+        effects: list[Effect] = [self._send_list(messages.sync_response(new))] if new else []
+        return effects + (self._refresh(now, wiped=True) if resuming.has_deleted(self.table, self.node, found) else [])
 
     def timer(self, name: str, now: float) -> list[Effect]:
         """A timer ran out: an election, a dampening, or that for a second look at the values of our node."""

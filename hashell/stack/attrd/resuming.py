@@ -56,3 +56,9 @@ def take_over(table: AttributeTable, host: str, node_id: str, found: etree._Elem
                     value.text, value.node_id = pair.get("value"), node_id
                     taken.append(attribute)
     return taken
+
+
+def has_deleted(table: AttributeTable, host: str, found: etree._Element) -> bool:
+    """Whether one of those values is unset in the table: to delete what no manager knew was no change to write."""
+    attributes = (table.get(pair.get("name", "")) for pair in found.iter("nvpair"))
+    return any(each is not None and each.dampening <= 0 and each.text(host) is None for each in attributes)

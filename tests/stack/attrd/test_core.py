@@ -501,3 +501,9 @@ def test_the_second_look_gives_way_to_what_is_newer(net):
     net.wait(SECOND_LOOK)
     assert all(each.values("late") == {node.name: "2"} and not each.values("early") for each in net.nodes.values())
     assert net.written("late") == {node.node_id: "2"}
+
+
+def test_what_was_deleted_before_the_second_look_leaves_the_cib(net):
+    _restarted_behind_an_update(net).set("late", None)
+    net.wait(SECOND_LOOK)
+    assert net.written("late") == {} and not any(each.values("late") for each in net.nodes.values())

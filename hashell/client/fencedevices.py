@@ -41,7 +41,13 @@ class NodeFencing:
 
     @property
     def is_safe(self) -> bool:
-        return bool(self.inside) or any(not device.missing for device in self.devices)
+        return bool(self.inside) or self.has_a_way()
+
+    def has_a_way(self, without: Collection[FenceDevice] = ()) -> bool:
+        """Any device will do, but a level needs all of its own."""
+        useless = [device for device in self.devices if device.missing or device in without]
+        spoilt = {device.level for device in useless}
+        return any(device.level not in spoilt if device.level else device not in useless for device in self.devices)
 
 
 @dataclass(frozen=True)
@@ -96,11 +102,11 @@ def waiting_for_a_device(root: Element) -> dict[str, str]:
     if not every or (_fences_all(_devices(cib)) and cib.configuration.find("fencing-topology/fencing-level") is None):
         return {}
     bare = {node.node for node in fencing_of_nodes(root) if not node.is_safe}
-    able = {node.node: node.devices for node in fencing_of_nodes(root, switched_off=True)} if bare else {}
+    stopped = {device.id for device in configured_devices(cib) if device.stopped}
     return {
-        name: next((device.id for device in devices if not device.missing), "")
-        for name, devices in able.items()
-        if name in bare
+        node.node: next((device.id for device in node.devices if device.id in stopped and node.is_safe), "")
+        for node in (fencing_of_nodes(root, switched_off=True) if bare else ())
+        if node.node in bare
     }
 
 

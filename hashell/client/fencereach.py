@@ -14,8 +14,9 @@ from typing import NamedTuple
 from lxml import etree
 
 from hashell.client.diagnostics import Warned
-from hashell.client.fencedevices import FenceDevice, fencing_of_nodes, waiting_for_a_device
+from hashell.client.fencedevices import fencing_of_nodes, waiting_for_a_device
 from hashell.grammar.cib import Cib
+from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.grammar.fencedevices import configured_devices, is_fencing_on
 from hashell.model.coverage.nodes import doubtful_nodes, is_member
 from hashell.model.diagnostics import HashellError
@@ -82,10 +83,31 @@ def device_users(root: Element, wall: float) -> Users:
     part = _about(Cib(root))
     if part.find("configuration/resources/*") is None or (anywhere and part.find(_RULES) is None):
         return {}
+    informed = _with_transient(part, root)
     try:
-        return users_of_devices(part, wall)
+        users = users_of_devices(part, wall)
+        # A fencer knows permanent attributes only, but it also uses a device that the cluster starts on its node.
+        for device, nodes in users_of_devices(informed, wall).items() if informed is not None else ():
+            users[device] |= nodes
     except HashellError:  # whoever plans with such a CIB tells what is wrong with it
         return {}
+    return users
+
+
+def _with_transient(part: Element, root: Element) -> Element | None:
+    """A copy in which the status attributes that its rules ask for are permanent; None when they ask for none."""
+    asked = {expression.get("attribute") for expression in part.iterfind(f"{_RULES}//expression")}
+    pairs = [
+        pair for pair in root.iterfind("status/node_state/transient_attributes//nvpair") if pair.get("name") in asked
+    ]
+    if not pairs:
+        return None
+    copy = Cib(deepcopy(part))
+    for pair in pairs:
+        name = next(pair.iterancestors("node_state")).get("uname", "")
+        if copy.find_node(name) is not None:
+            set_node_attribute(copy, name, pair.get("name", ""), pair.get("value"))
+    return copy.root
 
 
 def _about(cib: Cib) -> Element:
@@ -120,17 +142,11 @@ def out_of_reach(root: Element, users: Users) -> dict[str, str]:
     found = {}
     for each in fencing_of_nodes(root):
         others = here - {each.node}
-        devices = [device for device in each.devices if not device.missing]
-        barred = [device for device in devices if others.isdisjoint(users.get(device.id, others))]
-        if barred and others and each.node not in off and not _has_a_way(devices, barred):
+        barred = [device for device in each.devices if others.isdisjoint(users.get(device.id, others))]
+        barred = [device for device in barred if not device.missing]
+        if barred and others and each.is_safe and each.node not in off and not each.has_a_way(barred):
             found[each.node] = barred[0].id
     return found
-
-
-def _has_a_way(devices: list[FenceDevice], barred: list[FenceDevice]) -> bool:
-    """Any device will do, but a level needs all of its own."""
-    spoilt = {device.level for device in barred}
-    return any(device.level not in spoilt if device.level else device not in barred for device in devices)
 
 
 def _presence(root: Element) -> tuple[set[str], set[str]]:

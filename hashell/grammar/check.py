@@ -395,7 +395,9 @@ def _constraint(config: Configuration, element: Element) -> Iterator[Diagnostic]
 def unknown_nodes(config: Configuration, element: Element) -> Iterator[UnknownNode]:
     """The nodes that a constraint names and that are none, nor will be started by a resource."""
     named = [element.get("node", "")] if element.get("node") else []
-    named += [e.get("value", "") for e in element.iter("expression") if e.get("attribute") == "#uname"]
+    compared = (e for e in element.iter("expression") if e.get("attribute") == "#uname")
+    literal = (e for e in compared if e.get("value-source", "literal") == "literal")
+    named += [e.get("value", "") for e in literal if e.get("operation") in ("eq", "ne")]
     if not named or set(named) <= set(config.member_names()):  # for other nodes all resources have to be read
         return
     nodes = {name.lower() for name in config.node_names()}

@@ -40,6 +40,11 @@ def tell_plan(session: Session, plan: Plan, *, replace: bool = False) -> None:
         session.out(line)
     workspace = session.workspace
     tell_doubled(session, workspace.present(), workspace.outcome(replace=replace))
+    if plan.stopped and not session.terminal:  # on one it is a question
+        from hashell.status.simulation.leaving import disconnected
+
+        if harm := disconnected(workspace.present(), workspace.outcome(replace=replace)):
+            session.tell(Warned(message=harm))
     lease = ring_lease(session)
     if lease is not None:
         from hashell.status.takeover import changed_takeovers

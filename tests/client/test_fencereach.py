@@ -10,7 +10,7 @@ from lxml import etree
 
 from hashell.client.fencereach import Lack, device_users, lacks
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit.nodes import set_node_attribute
+from hashell.grammar.edit.nodes import set_node_attribute, set_transient
 from hashell.stack.stonithd.cibdevices import read_configuration
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
@@ -67,6 +67,12 @@ def running(text: str, *lost: str) -> etree._Element:
         pytest.param(OFF_2 + OFF_3 + SPARE, {}, id="a spare device"),
         pytest.param(OFF_2 + OFF_3 + SPARE + "fencing_topology node1: f spare\n", {}, id="a second level"),
         pytest.param(OFF_2 + OFF_3 + SPARE + "fencing_topology node1: f,spare\n", BARRED, id="a level needs both"),
+        pytest.param(OFF_2 + OFF_3 + "fencing_topology node1: gone f\n", BARRED, id="a level without its device"),
+        pytest.param(
+            SPARE.replace("\n", " meta target-role=Stopped\n") + "fencing_topology node1: f,spare\n",
+            {"node1": Lack("spare")},
+            id="half a level is stopped",
+        ),
         pytest.param(OFF_2 + OFF_3 + "property stonith-watchdog-timeout=10s\n", {}, id="a watchdog"),
         pytest.param(
             "property symmetric-cluster=false\nlocation r rest rule 0: defined #uname\n", BARRED, id="wished nowhere"
@@ -78,6 +84,14 @@ def test_a_device_is_of_use_where_the_fencers_say(text: str, expected: dict[str,
     assert lacks(root) == expected
     theirs = {name for name in NODES if any(spec.id == "f" for spec in read_configuration(root, name, 0).devices)}
     assert device_users(root, 0).get("f", set(NODES)) == theirs
+
+
+def test_a_device_that_the_cluster_starts_by_a_status_attribute_is_of_use() -> None:
+    root = running("location r f rule -inf: not_defined pingd or pingd lte 0\n")
+    set_transient(root, "node1", "pingd", "100")
+    assert lacks(root) == BARRED
+    set_transient(root, "node2", "pingd", "100")
+    assert not lacks(root)
 
 
 def test_it_depends_on_who_is_up() -> None:

@@ -17,7 +17,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.shell.commands.freeing import agree_to_edit
 from hashell.shell.session import Session
 from hashell.status.simulation.effects import effects
-from hashell.status.simulation.leaving import check_leaves_nothing, fenced_by_stop
+from hashell.status.simulation.leaving import check_leaves_nothing, fenced_by_stop, left_by_stop
 from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
 
@@ -162,6 +162,17 @@ def test_however_the_connection_of_a_remote_node_stops(
     assert questions(with_remote, lambda cib: roles.set_target_role(cib, "far", "Stopped", follow=True)) == []
     nodes.set_transient(with_remote, "edge", "maintenance", None)
     assert questions(with_remote, edit) == []
+
+
+def test_also_by_the_stop_of_the_last_node_that_may_hold_it(with_remote: etree._Element) -> None:
+    assert left_by_stop(with_remote, ["node1"]) == ""
+    assert left_by_stop(with_remote, ["node1", "node2", "node3"]).startswith("far would go on running")
+
+
+def test_a_script_is_warned(with_remote: etree._Element, hashell: Hashell, cib_file: Path) -> None:
+    cib_file.write_bytes(etree.tostring(with_remote))
+    done = hashell("configure", "location", "nowhere", "edge", "rule", "-inf:", "defined", "#uname")
+    assert done.code == 0 and "far would go on running in maintenance" in done.err
 
 
 def _edited(root: etree._Element, edit: Callable[[Cib], object]) -> etree._Element:

@@ -29,14 +29,14 @@ def agree_to_stop(session: Session, names: Sequence[str]) -> bool:
 
     False: no cluster runs here that could tell what is lost.
     """
-    from hashell.status.simulation.leaving import left_running
+    from hashell.status.simulation.leaving import left_by_stop
 
     if session.has_agreed:
         return True
     try:
         cib = _known_cib(session)
         found = _lost_without(session, cib, names)
-        harm = left_running(cib.root, names) if found is not None else ""
+        harm = left_by_stop(cib.root, names) if found is not None else ""
     except HashellError:
         return _agree_by_votes(session, names)
     if harm:

@@ -299,7 +299,8 @@ def utilization(session: Session, words: list[str]) -> None:
 def status_attr(session: Session, words: list[str]) -> None:
     name, verb, attribute = words[0], words[1], words[2]
     if verb == "show":
-        value = session.run(session.cluster().attributes(attribute)).get(name)
+        values = session.run(session.cluster().attributes(attribute))
+        value = next((text for node, text in values.items() if node.lower() == name.lower()), None)
         if value is None:
             raise failed(f"status attribute '{attribute}' of {name} is not set")
         session.out(f"scope=status name={attribute} value={value}")

@@ -101,6 +101,13 @@ def disconnected(cib: Element, after: Element) -> str:
     return left_running(after, names) if names else ""
 
 
+def left_by_stop(cib: Element, nodes: Collection[str]) -> str:
+    """Both for nodes that stop: they may be the last that can hold the connection of a remote node."""
+    if (harm := left_running(cib, nodes)) or not has_resting_remote_node(cib):
+        return harm
+    return disconnected(cib, _emptied(cib, [name for name in nodes if Cib(cib).find_node(name) is not None]))
+
+
 def check_leaves_nothing(cib: Element, node: str) -> None:
     """Raise HashellError when a node that is to be stopped and forgotten would go on running services."""
     check_nothing_left(cib, node)
@@ -125,19 +132,21 @@ def unseen(cib: Element, nodes: Sequence[str], then: str = "what runs there stop
 
 def in_standby(cib: Element, nodes: Sequence[str]) -> Leaving:
     """The nodes stay members, and run nothing."""
-
-    def edit(after: Cib) -> None:
-        for name in nodes:
-            begin_node_attribute(after, name, "standby")
-
-    return changed(cib, edit, nodes)
+    return Leaving(nodes, _lost(cib, _emptied(cib, nodes)))
 
 
-def changed(cib: Element, edit: Callable[[Cib], object], nodes: Sequence[str] = ()) -> Leaving:
+def _emptied(cib: Element, nodes: Collection[str]) -> Element:
+    after = Cib(deepcopy(cib))
+    for name in nodes:
+        begin_node_attribute(after, name, "standby")
+    return after.root
+
+
+def changed(cib: Element, edit: Callable[[Cib], object]) -> Leaving:
     """`edit` changes the configuration; `cib` itself stays as it is."""
     after = Cib(deepcopy(cib))
     edit(after)
-    return Leaving(nodes, _lost(cib, after.root))
+    return Leaving((), _lost(cib, after.root))
 
 
 def _lost(before: Element, after: Element) -> list[str]:

@@ -171,6 +171,43 @@ def test_a_node_that_was_frozen_for_a_moment_is_fenced_once() -> None:
     assert sum(f"reboot of {victim.name}" in line for line in cluster.log) == 1
 
 
+@pytest.mark.parametrize("lost", [True, False])
+def test_a_node_in_the_ring_without_its_controller_runs_its_services_unless_it_was_lost(lost: bool) -> None:
+    """What was taken over from it is left alone, and a second copy that somebody has started is stopped."""
+    scenario = ClusterScenario(6, rounds=0)
+    scenario.run()
+    cluster, net, name = scenario.cluster, scenario.net, "vip" if lost else "a"
+    holder = next(node for node in cluster.nodes.values() if name in node.machine.active)
+    other = next(node for node in cluster.nodes.values() if node is not holder)
+    cluster.power.failing = 1.0
+    cluster.judge.touch(*([holder.id] if lost else net.members))
+    if lost:
+        holder.power_off()
+        assert net.run_until(lambda: bool(cluster.holders("web")), 10)
+        net.run(1.0)
+        holder.boot()
+    else:
+        other.stop()
+        assert net.run_until(lambda: not other.up, 60)
+
+    def no_controller() -> None:
+        if "crmd" in holder.processes:
+            holder.processes["crmd"].freeze(1.0)
+        net.at(0.005, no_controller)
+
+    holder.kill("crmd")
+    no_controller()
+    net.run(5.0)
+    if lost:
+        cluster.set_option(other.id, "cluster-delay", "61s")  # for a new decision
+        net.run(3.0)
+        assert cluster.holders("vip") and cluster.holders("web")
+    else:
+        other.machine.active[name] = None
+        other.boot()
+        assert net.run_until(lambda: name not in other.machine.active, 20)
+
+
 def test_fencing_a_node_without_trouble_is_found(calm: ClusterScenario) -> None:
     ended: list[FenceResult] = []
     job = AgentJob(AgentId("stonith", "", "fence_power"), "power", "reboot", 20.0, params={"plug": "n2"})

@@ -48,14 +48,6 @@ def is_member(state: _Element) -> bool:
     return _set(state, "in_ccm")
 
 
-def is_missed(state: _Element) -> bool:
-    """Whether the node is out of the ring, or is in it without the controller that it ought to have.
-
-    So is one that was lost and is coming up again: its history is still that of its former life.
-    """
-    return not is_member(state) or (state.get("expected") == "member" and not _set(state, "crmd"))
-
-
 def _in_order(state: _Element) -> bool:
     """Whether it is a member that works, or went down in good order."""
     if any(pair.get("name") == "terminate" for pair in state.iterfind("transient_attributes//nvpair")):

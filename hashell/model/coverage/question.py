@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.coverage.metas import Metas
-from hashell.model.coverage.nodes import any_failure_fences, doubtful_nodes, is_missed
+from hashell.model.coverage.nodes import any_failure_fences, doubtful_nodes, is_member
 from hashell.model.coverage.rule import coverage_of
 from hashell.model.coverage.takeover import begun, call_stopped, movable
 from hashell.model.coverage.use import has_fencing
@@ -31,13 +31,13 @@ class Questions:
         self._movable: frozenset[str] = frozenset()
         self._strict = False  #: any failure may have a node fenced
 
-    def prepare(self, cib: _Element, silent: Collection[int]) -> list[tuple[str, str]]:
+    def prepare(self, cib: _Element, silent: Collection[int], returning: Collection[int] = ()) -> list[tuple[str, str]]:
         """Make of a CIB the question that a DC puts which knows these lost nodes (ids) to be silent.
 
         Returns the node id and the resource of each history that was changed for that, see `taken_over`.
         """
         self.ease(cib, silent)
-        found = self.taken_over(cib)
+        found = self.taken_over(cib, returning)
         named = [(next(each.iterancestors("node_state")).get("id", ""), each.get("id", "")) for each in found]
         for history in found:
             call_stopped(history)
@@ -61,22 +61,26 @@ class Questions:
             etree.SubElement(block, "nvpair", id=f"{word}-requires", name="requires", value="quorum")
         return True
 
-    def taken_over(self, cib: _Element) -> list[_Element]:
+    def taken_over(self, cib: _Element, returning: Collection[int] = ()) -> list[_Element]:
         """The histories on lost nodes of services that run or start elsewhere by now.
 
         With them, the policy engine would take a service for running twice. Whoever became DC after the loss may not
         know who is silent, and the user may have ended the use of leases: then it would restart the healthy service
         once the node is fenced, or stop it and wait for that. And what runs twice is sticky nowhere. If these say
         that it was stopped, it leaves the service alone, and starts nothing for that reason.
+
+        returning: ids of nodes that were lost and are in the ring again, with no controller to tell what they run.
+        One whose controller alone has died is none of them: what it runs, it runs indeed.
         """
-        states = cib.findall("status/node_state")
-        if not any(map(is_missed, states)):
+        states, back = cib.findall("status/node_state"), set(map(str, returning))
+        if all(map(is_member, states)) and not back:
             return []
         self.learn(cib)
         doubtful = doubtful_nodes(cib, strict=self._strict)
         # Whether a node with Pacemaker Remote is lost only the policy engine knows.
         own = [state for state in states if not is_true(state.get("remote_node"))]
-        lost = [state for state in own if state.get("id") in doubtful and is_missed(state)]
+        away = (state for state in own if state.get("id") in back or not is_member(state))
+        lost = [state for state in away if state.get("id") in doubtful]
         gone = [each for state in lost for each in begun(state)]
         sound = [state for state in states if gone and state.get("id") not in doubtful]
         here = {each.get("id") for state in sound for each in begun(state)} & self._movable

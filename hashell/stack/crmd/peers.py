@@ -46,6 +46,7 @@ class Peer:
     when_online: int = 0
     came: float = 0.0  #: when the controller came last as a new process, also if it has left since
     vanished: float = 0.0  #: when the controller left although the node stayed in the ring, 0 = it did not
+    fell: bool = False  #: we saw the node leave the ring, and no controller of it since
     expected: str = ""
     leaving: bool = False  #: its controller has said that the node wants to stop
     phase: JoinPhase = JoinPhase.NONE
@@ -135,6 +136,10 @@ class PeerTable:
         ends = [p.vanished + grace for p in self._peers.values() if p.vanished and p.expected != "down"]
         return max(0.0, max(ends, default=0.0) - now)
 
+    def returning(self) -> list[int]:
+        """The ids of nodes that were lost, and are in the ring again without a controller."""
+        return [p.node_id for p in self.all() if p.fell and p.member and not p.online and p.expected != "down"]
+
     def count(self, phase: JoinPhase) -> int:
         return sum(1 for p in self._peers.values() if p.phase is phase)
 
@@ -150,6 +155,7 @@ class PeerTable:
                 peer.member = member
                 peer.when_member = int(epoch) if member else 0
                 peer.vanished = 0.0
+                peer.fell = not member or (peer.fell and not peer.online)
                 changed.append(peer)
         return changed
 
@@ -172,6 +178,7 @@ class PeerTable:
                 peer.when_online = int(epoch) if online else 0
                 if online:
                     peer.make = peer.feature_set = ""
+                    peer.fell = False
                 if online and not (peer.came and peer.node_id in resumed):
                     peer.came = now
                 peer.takes_orders = False

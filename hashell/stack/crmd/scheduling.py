@@ -104,7 +104,7 @@ class Scheduling:
         self.standing.mark(cib)
         if self.ctx.had_quorum and not self.ctx.have_quorum:
             cib.set("no-quorum-panic", "1")
-        self._tell_successors(self.ctx.questions.prepare(cib, self.ctx.counted_silent))
+        self._tell_successors(self.ctx.questions.prepare(cib, self.ctx.counted_silent, self.ctx.peers.returning()))
         self._awaited = self.ctx.reference("pe_calc", "dc")
         self._asked_at = self.ctx.now
         self.ctx.emit(InvokeScheduler(self._awaited, cib))

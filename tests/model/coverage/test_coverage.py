@@ -224,7 +224,8 @@ def test_what_was_taken_over_is_not_where_it_was_lost() -> None:
 
 def test_also_while_the_lost_node_comes_up_again_and_has_no_controller_yet() -> None:
     coming = LOST.replace('in_ccm="0"', 'in_ccm="1700000009"')
-    assert Questions().prepare(cib(SITE, coming, history("ip"), history("ip")), ()) == [("1", "ip")]
+    assert Questions().prepare(cib(SITE, coming, history("ip"), history("ip")), (), [1]) == [("1", "ip")]
+    assert Questions().prepare(cib(SITE, coming, history("ip"), history("ip")), ()) == [], "it has never left"
 
 
 def test_what_still_starts_elsewhere_was_taken_over() -> None:

@@ -125,7 +125,7 @@ FAULTS = (
         "new-dc-stops-the-heir",
         "model.coverage.question",
         "Questions.taken_over",
-        "if not any(map(is_missed, states)):",
+        "if all(map(is_member, states)) and not back:",
         "if True:",
         "end_of_leases",
     ),

@@ -94,9 +94,9 @@ class Node:
         self._supervise(self.supervisor.start())
 
     def boot_later(self, seconds: float) -> None:
-        """Unless it is switched off once more before."""
-        losses = self._losses
-        self.world.at(seconds, lambda: self.boot() if self._losses == losses else None)
+        """Unless it is switched off once more before, or was started by hand."""
+        then = self._losses, self.started
+        self.world.at(seconds, lambda: self.boot() if (self._losses, self.started) == then else None)
 
     def power_off(self) -> None:
         """Everything ends at once, and nobody says goodbye."""

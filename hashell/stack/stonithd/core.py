@@ -253,6 +253,7 @@ class Fencer(Operations):
                     op.state = State.FAILED
                     op.outcome = Outcome(ExecStatus.ERROR, 1, f"{name} left while it was in charge of it")
                     effects += self._finish(op, at.wall)
+            effects += self._relay_anew(name)
         return effects
 
     def peer_message(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
@@ -281,6 +282,7 @@ class Fencer(Operations):
             asked = FenceOp.asked_for(element, ident, target, action, sender, at.wall)
             self.history.add(self._needless.note(asked, at.now))
         relayed = element.get("st_remote_op_relay") or ""
+        self._relayed.pop(relayed, None)
         if relayed in self.history.ops and relayed != ident:
             del self.history.ops[relayed]
             self._calls.setdefault(ident, []).extend(self._calls.pop(relayed, []))

@@ -47,6 +47,7 @@ class Operations:
         self._drives: dict[str, Drive] = {}
         self._calls: dict[str, list[Call]] = {}  #: by operation id: who waits for its end
         self._duplicates: dict[str, list[str]] = {}
+        self._relayed: dict[str, str] = {}  #: by operation id: the peer that is to own it, until it does
 
     @property
     def nodeids(self) -> dict[str, str]:
@@ -74,8 +75,19 @@ class Operations:
 
     def _relay(self, op: FenceOp, command: etree._Element, data: etree._Element, to: str) -> list[Effect]:
         """Have another fencer own the fencing of this node."""
+        self._relayed[op.id] = to
         message = messages.relay(op, command, data, DEFAULT_TIMEOUT)
         return [LogLine("notice", f"{op.action} of this node is relayed to {to}"), SendPeer(message, to)]
+
+    def _relay_anew(self, lost: str) -> list[Effect]:
+        """A peer has left before it took on what was relayed to it: nobody would ever end that."""
+        effects: list[Effect] = []
+        for ident in [ident for ident, peer in self._relayed.items() if peer == lost]:
+            del self._relayed[ident]
+            op, calls = self.history.ops.get(ident), self._calls.get(ident)
+            if op is not None and op.pending and calls:
+                effects += self._carry_out(op, calls[0])
+        return effects
 
     def _own(self, op: FenceOp, command: etree._Element, timeout: int, delay: int, relay: str) -> list[Effect]:
         call = {"st_callid": command.get("st_callid") or "0", "st_callopt": command.get("st_callopt") or "0"}

@@ -182,6 +182,16 @@ def test_fencing_oneself_is_relayed() -> None:
     assert len(bus.cores["n1"].history.ops) == 1
 
 
+def test_it_is_relayed_anew_when_the_peer_is_lost_before_it_has_taken_it_on() -> None:
+    bus = Bus("n1", "n2", "n3")
+    bus.device("n3", "F")
+    client = bus.client("n1")
+    bus.fence(client, "n1", "reboot")
+    bus.kill("n2")
+    bus.run()
+    assert bus.fencing_runs() == [("n3", "reboot")] and status(bus.result(client)) == ("0", "0")
+
+
 def test_only_the_target_has_a_device() -> None:
     for options, expected in ((2, ("0", "0")), (0, ("10", "1"))):
         bus = Bus("n1", "n2")

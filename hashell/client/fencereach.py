@@ -112,7 +112,10 @@ def _with_transient(part: Element, root: Element) -> Element | None:
 
 def _about(cib: Cib) -> Element:
     """A copy without what has no say in where the devices may be: a board is made with each change of the cluster."""
-    referring = f"configuration//@id-ref | configuration/tags//@id | {_RULES}//resource_ref/@id"
+    members = f"/cib/{_RULES}//resource_ref/@id"
+    referring = (
+        f"configuration//@id-ref | {members} | configuration/tags/*[@id=/cib/{_RULES}/@rsc or @id={members}]//@id"
+    )
     needed = {device.id for device in configured_devices(cib)}
     needed.update(map(str, cib.root.xpath(referring)) if needed else ())  # type: ignore[arg-type]
     tops = [top for top in cib.section("resources") if needed and (top.tag == "template" or needed & _ids(top))]

@@ -50,15 +50,20 @@ def nameless(config: Configuration, elements: list[Element]) -> Iterator[CheckWa
 
 
 def misspelt_targets(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Names in a device's list that are nearly those of nodes. Others may be of machines that are still to come."""
-    names, nodes = {object_id(element) for element in elements}, config.node_names()
-    known = {node.lower() for node in nodes}
-    for device in (device for device in configured_devices(config) if device.id in names):
-        hosts = [*parse_host_list(device.params.get(_FOR[0], "")), *parse_host_map(device.params.get(_FOR[1], ""))]
-        left = [node for node in nodes if node.lower() not in map(str.lower, hosts)]
-        for host in hosts:
+    """Names in a device's list that are nearly those of nodes without one. Others may be of machines to come."""
+    hosts = {device.id: _hosts(device) for device in configured_devices(config)}
+    changed = [name for element in elements if hosts.get(name := object_id(element))]
+    nodes = config.node_names() if changed else []
+    known, named = {node.lower() for node in nodes}, {host.lower() for each in hosts.values() for host in each}
+    left = [node for node in nodes if node.lower() not in named]
+    for name in changed:
+        for host in hosts[name]:
             if host.lower() not in known and (question := meant(host, left)):
-                yield CheckWarning(owner=device.id, message=f"is for {host}, which is no node", hint=question)
+                yield CheckWarning(owner=name, message=f"is for {host}, which is no node", hint=question)
+
+
+def _hosts(device: ConfiguredDevice) -> list[str]:
+    return [*parse_host_list(device.params.get(_FOR[0], "")), *parse_host_map(device.params.get(_FOR[1], ""))]
 
 
 def _devices(config: Configuration, elements: list[Element]) -> Iterator[tuple[ConfiguredDevice, AgentInfo]]:

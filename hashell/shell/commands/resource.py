@@ -23,9 +23,8 @@ def change(session: Session, edit: Callable[[Cib], object], *, quietly: bool = F
     Raises HashellError, also when it ends a maintenance with harm and nobody agrees.
     """
     before, cib = change_if_agreed(session, edit)
-    session.tell(*bared_by_edit(Cib(before), cib))
     if not quietly:
-        session.tell(*cib.notes)
+        session.tell(*cib.notes, *bared_by_edit(Cib(before), cib))
     return cib
 
 

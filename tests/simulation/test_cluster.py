@@ -199,9 +199,14 @@ def test_a_node_in_the_ring_without_its_controller_runs_its_services_unless_it_w
     no_controller()
     net.run(5.0)
     if lost:
-        cluster.set_option(other.id, "cluster-delay", "61s")  # for a new decision
-        net.run(3.0)
-        assert cluster.holders("vip") and cluster.holders("web")
+        third = next(node for node in cluster.nodes.values() if node is not holder and name not in node.machine.active)
+        cluster.judge.touch(third.id)
+        third.kill("crmd")  # with a join the CIB learns who is in the ring
+        net.run(2.0)
+        cores = [node.processes["crmd"].core for node in cluster.nodes.values() if node is not holder]
+        decided = next(core.te.graph.actions.values() for core in cores if core.ctx.is_dc)
+        assert any(action.removes_node for action in decided)
+        assert not any(action.resource_id == name for action in decided), "it is restarted after the fencing"
     else:
         other.machine.active[name] = None
         other.boot()

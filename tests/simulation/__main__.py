@@ -16,7 +16,7 @@ from tests.simulation import noise
 from tests.simulation.breeding import Herd, failures
 from tests.simulation.portions import Portion, Record, version
 
-_BLOCK = 5  #: clusters for each process before the next are written down
+_BLOCK = 50  #: clusters for each process before they are written down; all wait for the last of them
 _HERE = Path(__file__).parent
 
 

@@ -106,7 +106,8 @@ class AttrdCore:
 
     def _client_refresh(self, ack: AckClient, element: etree._Element, now: float) -> list[Effect]:
         own = element.get("attr_host") == self.node
-        return [ack, *(self._writes.sweep(self.node) if own else ()), *self._refresh(now, wiped=own)]
+        looks = [self._writes.ask_for_values(self.node)] if self.table.resumed else []
+        return [ack, *(self._writes.sweep(self.node) if own else looks), *self._refresh(now, wiped=own)]
 
     def _refresh(self, now: float, *, wiped: bool) -> list[Effect]:
         """Peers have no message for "write again", but whoever wins an election does: the original, too."""

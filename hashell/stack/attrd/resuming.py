@@ -3,7 +3,8 @@
 One that is started again alone takes over the values of its node. Its peers forget them when it dies, and without them
 a rule on a ping attribute moves a service that is well. The original loses them. What was private, and dampening, is
 lost here, too. What the former one had sent last may reach the CIB later than that, the more so while the ring waits
-for a lost node. So the new one looks a second time, when it has been among its peers for a moment.
+for a lost node. So the new one looks a second time, when it has been among its peers for a moment, and whenever its CIB
+is replaced: that may have lacked a change since a join, until the primary compared the copies.
 
 One that starts with its node deletes them, but perhaps only from a CIB that the cluster's is going to replace. The DC
 deletes them there when the node is lost, unless it is lost itself just then. So what is still there when the node joins

@@ -507,3 +507,13 @@ def test_what_was_deleted_before_the_second_look_leaves_the_cib(net):
     _restarted_behind_an_update(net).set("late", None)
     net.wait(SECOND_LOOK)
     assert net.written("late") == {} and not any(each.values("late") for each in net.nodes.values())
+
+
+def test_what_its_cib_lacked_then_is_taken_over_when_that_is_replaced(net):
+    net["n2"].set("early", "1")
+    node = net.restart("n2")
+    net.wait(SECOND_LOOK)
+    _left_over(net, "late")
+    node.ask('<create_attrd_op t="attrd" task="refresh"/>')
+    net.settle()
+    assert all(each.values("late") == {"n2": "9"} for each in net.nodes.values())

@@ -73,6 +73,7 @@ class AttrdCore:
         self._lists_under_way = 0
         self._changed_meanwhile: dict[tuple[str, str], None] = {}
         self._messages = 0
+        self._looks_until = 0.0
         self._handlers: dict[str, Callable[[AckClient, etree._Element, float], list[Effect]]] = {
             **dict.fromkeys(_UPDATES, self._client_update),
             "query": self._client_query,
@@ -106,7 +107,7 @@ class AttrdCore:
 
     def _client_refresh(self, ack: AckClient, element: etree._Element, now: float) -> list[Effect]:
         own = element.get("attr_host") == self.node
-        looks = [self._writes.ask_for_values(self.node)] if self.table.resumed else []
+        looks = [self._writes.ask_for_values(self.node)] if now < self._looks_until else []
         return [ack, *(self._writes.sweep(self.node) if own else looks), *self._refresh(now, wiped=own)]
 
     def _refresh(self, now: float, *, wiped: bool) -> list[Effect]:
@@ -175,6 +176,7 @@ class AttrdCore:
         if self._is_writer() and any(name not in before and name != self.node for name in self.members):
             effects.append(self._send_list(messages.sync_response(list(self.table))))
         if self.table.resumed and self.node in self.members and self.node not in before:
+            self._looks_until = now + resuming.LAST_LOOK
             effects.append(SetTimer(_SECOND_LOOK, resuming.SECOND_LOOK))
         effects += self._write_placed()
         return effects + self._elected(self.election.check(list(self.members)), now)

@@ -3,8 +3,9 @@
 One that is started again alone takes over the values of its node. Its peers forget them when it dies, and without them
 a rule on a ping attribute moves a service that is well. The original loses them. What was private, and dampening, is
 lost here, too. What the former one had sent last may reach the CIB later than that, the more so while the ring waits
-for a lost node. So the new one looks a second time, when it has been among its peers for a moment, and whenever its CIB
-is replaced: that may have lacked a change since a join, until the primary compared the copies.
+for a lost node. So the new one looks a second time, when it has been among its peers for a moment, and when its CIB is
+replaced soon after: that may have lacked a change since a join, until the primary compared the copies. What comes
+later is from somebody's old copy.
 
 One that starts with its node deletes them, but perhaps only from a CIB that the cluster's is going to replace. The DC
 deletes them there when the node is lost, unless it is lost itself just then. So what is still there when the node joins
@@ -23,7 +24,7 @@ from hashell.stack.attrd.attributes import INSTANCE, UTILIZATION, Attribute, Att
 #: How often a manager asks for the values of its node, and the seconds in between. A node that has joined always has
 #: some, but a CIB manager that was started anew just now has them only when it has heard its peers.
 TRIES, PAUSE = 20, 0.1
-SECOND_LOOK = 2.0  #: seconds
+SECOND_LOOK, LAST_LOOK = 2.0, 60.0  #: seconds after it has joined
 
 
 def values_path(host: str) -> str:

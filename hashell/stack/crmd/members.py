@@ -77,6 +77,8 @@ class Membership:
         self.ctx.ring_id = ring_id
         self.ctx.silent -= {node_id for node_id, _ in members}
         changed = self.ctx.peers.set_members(members, self.ctx.epoch)
+        if quorate:
+            self.ctx.peers.leave_out()
         for peer in changed:
             told = {"node": peer.name, "nodeid": str(peer.node_id), "desc": "member" if peer.member else "lost"}
             self.ctx.emit(TellAlerts(AlertEvent(NODE, told)))

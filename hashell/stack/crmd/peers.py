@@ -46,7 +46,7 @@ class Peer:
     when_online: int = 0
     came: float = 0.0  #: when the controller came last as a new process, also if it has left since
     vanished: float = 0.0  #: when the controller left although the node stayed in the ring, 0 = it did not
-    fell: bool = False  #: we saw the node leave the ring, and no controller of it since
+    fell: bool = False  #: we saw a ring with quorum go on without the node, and no controller of it since
     expected: str = ""
     leaving: bool = False  #: its controller has said that the node wants to stop
     phase: JoinPhase = JoinPhase.NONE
@@ -136,6 +136,11 @@ class PeerTable:
         ends = [p.vanished + grace for p in self._peers.values() if p.vanished and p.expected != "down"]
         return max(0.0, max(ends, default=0.0) - now)
 
+    def leave_out(self) -> None:
+        """The ring has quorum: what its absent nodes ran may be taken over."""
+        for peer in self.all():
+            peer.fell |= not peer.member
+
     def returning(self) -> list[int]:
         """The ids of nodes that were lost, and are in the ring again without a controller."""
         return [p.node_id for p in self.all() if p.fell and p.member and not p.online and p.expected != "down"]
@@ -155,7 +160,7 @@ class PeerTable:
                 peer.member = member
                 peer.when_member = int(epoch) if member else 0
                 peer.vanished = 0.0
-                peer.fell = not member or (peer.fell and not peer.online)
+                peer.fell &= not peer.online
                 changed.append(peer)
         return changed
 

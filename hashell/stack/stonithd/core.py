@@ -248,12 +248,11 @@ class Fencer(Operations):
         for name in left:
             for drive in list(self._drives.values()):
                 effects += self._drive(drive, owner.peer_lost(drive, name))
-            for op in [o for o in self.history.ops.values() if o.pending and o.origin == name]:
+            for op in [o for o in self.history.ops.values() if o.pending and self._in_charge_of(o) == name]:
                 if op.id not in self._drives:
                     op.state = State.FAILED
                     op.outcome = Outcome(ExecStatus.ERROR, 1, f"{name} left while it was in charge of it")
                     effects += self._finish(op, at.wall)
-            effects += self._relay_anew(name)
         return effects
 
     def peer_message(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:

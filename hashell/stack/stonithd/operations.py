@@ -79,15 +79,9 @@ class Operations:
         message = messages.relay(op, command, data, DEFAULT_TIMEOUT)
         return [LogLine("notice", f"{op.action} of this node is relayed to {to}"), SendPeer(message, to)]
 
-    def _relay_anew(self, lost: str) -> list[Effect]:
-        """A peer has left before it took on what was relayed to it: nobody would ever end that."""
-        effects: list[Effect] = []
-        for ident in [ident for ident, peer in self._relayed.items() if peer == lost]:
-            del self._relayed[ident]
-            op, calls = self.history.ops.get(ident), self._calls.get(ident)
-            if op is not None and op.pending and calls:
-                effects += self._carry_out(op, calls[0])
-        return effects
+    def _in_charge_of(self, op: FenceOp) -> str:
+        """The fencer that has to end an operation. One that was relayed is unknown to all others until it asks them."""
+        return self._relayed.get(op.id, op.origin)
 
     def _own(self, op: FenceOp, command: etree._Element, timeout: int, delay: int, relay: str) -> list[Effect]:
         call = {"st_callid": command.get("st_callid") or "0", "st_callopt": command.get("st_callopt") or "0"}
@@ -130,6 +124,7 @@ class Operations:
     def _finish(self, op: FenceOp, wall: float) -> list[Effect]:
         """An operation has ended, everywhere: answer, tell, and close its duplicates."""
         op.completed = wall
+        self._relayed.pop(op.id, None)
         drive = self._drives.pop(op.id, None)
         effects: list[Effect] = []
         if drive is not None:

@@ -8,7 +8,7 @@ import pytest
 
 from hashell.model.xmltext import compact, parse
 from hashell.stack.attrd.attributes import expand, failure_pattern, seconds
-from hashell.stack.attrd.resuming import SECOND_LOOK
+from hashell.stack.attrd.resuming import LAST_LOOK, SECOND_LOOK
 from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 from tests.stack.attrd.network import Network
 
@@ -509,11 +509,12 @@ def test_what_was_deleted_before_the_second_look_leaves_the_cib(net):
     assert net.written("late") == {} and not any(each.values("late") for each in net.nodes.values())
 
 
-def test_what_its_cib_lacked_then_is_taken_over_when_that_is_replaced(net):
+@pytest.mark.parametrize(("seconds", "taken"), [(SECOND_LOOK, {"n2": "9"}), (LAST_LOOK, {})])
+def test_what_its_cib_lacked_then_is_taken_over_when_that_is_replaced_soon(net, seconds, taken):
     net["n2"].set("early", "1")
     node = net.restart("n2")
-    net.wait(SECOND_LOOK)
+    net.wait(seconds)
     _left_over(net, "late")
     node.ask('<create_attrd_op t="attrd" task="refresh"/>')
     net.settle()
-    assert all(each.values("late") == {"n2": "9"} for each in net.nodes.values())
+    assert all(each.values("late") == taken for each in net.nodes.values())

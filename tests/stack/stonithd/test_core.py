@@ -182,12 +182,15 @@ def test_fencing_oneself_is_relayed() -> None:
     assert len(bus.cores["n1"].history.ops) == 1
 
 
-def test_it_is_relayed_anew_when_the_peer_is_lost_before_it_has_taken_it_on() -> None:
+def test_it_fails_when_the_peer_is_lost_before_it_has_taken_it_on() -> None:
     bus = Bus("n1", "n2", "n3")
     bus.device("n3", "F")
     client = bus.client("n1")
     bus.fence(client, "n1", "reboot")
     bus.kill("n2")
+    bus.run()
+    assert not bus.fencing_runs() and "n2 left while it was in charge" in bus.result(client).get("exit-reason")
+    bus.fence(client, "n1", "reboot")
     bus.run()
     assert bus.fencing_runs() == [("n3", "reboot")] and status(bus.result(client)) == ("0", "0")
 

@@ -40,6 +40,8 @@ def disagreement(cluster: Cluster, resources: Iterable[str]) -> str:
 def attributes_differ(cluster: Cluster) -> str:
     """What the attribute managers that are there, and the CIB, do not say alike; '' for nothing."""
     here = [node for node in cluster.nodes.values() if node.up]
+    if late := [node.name for node in here if "attrd" not in node.processes or not node.processes["attrd"].ready]:
+        return f"the attribute managers of {late} have not begun"
     managers = {node.name: node.processes["attrd"].core for node in here}
     writers = [name for name, core in managers.items() if core.election.state is ElectionState.WON]
     if len(writers) > 1:

@@ -74,7 +74,7 @@ check: setup
 
 # A thousand clusters and as many rings. Portions of more, each of other seeds: HASHELL_MINUTES=30 make simulation-portion
 simulation: setup
-	HASHELL_SEEDS=$${HASHELL_SEEDS:-1000} $(PYTEST) -q -n $${HASHELL_JOBS:-2} --timeout=3000 tests/simulation
+	HASHELL_SEEDS=$${HASHELL_SEEDS:-1000} $(PYTEST) -q -n $${HASHELL_JOBS:-2} --dist worksteal --timeout=3000 tests/simulation
 
 simulation-portion: setup
 	@$(BIN)/python -m tests.simulation --minutes $${HASHELL_MINUTES:-110} --jobs $${HASHELL_JOBS:-2} \

@@ -84,9 +84,11 @@ class Connection:
 
         return Cib(self.result_of(self.cluster().cib()))
 
-    def change(self, edit: Callable[[Cib], object], *, read: etree._Element | None = None) -> Cib:
-        """Have `edit` change the CIB, as `Cluster.change` says; the changed one."""
-        return self.result_of(self.cluster().change(edit, read=read))[1]
+    def change(
+        self, edit: Callable[[Cib], object], *, read: etree._Element | None = None
+    ) -> tuple[etree._Element, Cib]:
+        """Have `edit` change the CIB, as `Cluster.change` says: the CIB before, and the changed one."""
+        return self.result_of(self.cluster().change(edit, read=read))
 
     def read_cib(self) -> etree._Element:
         """The CIB; of a cluster that does not run, the configuration that was written last."""

@@ -27,6 +27,7 @@ from hashell.stack.stonithd.placement import users_of_devices
 
 Element = etree._Element
 Users = Mapping[str, Collection[str]]
+HARM = "what runs there could not start elsewhere"
 _RULES = "configuration/constraints/rsc_location"
 
 
@@ -47,31 +48,41 @@ class Lack(NamedTuple):
         return f"`resource start {self.device}` mends that" if self.device else "`help Fencing` tells how to set one up"
 
 
-def lacks(root: Element) -> dict[str, Lack]:
-    """The nodes that nobody can fence, for whichever reason. Nothing where there are no devices at all."""
+def lacks(root: Element, users: Users | None = None) -> dict[str, Lack]:
+    """The nodes that nobody can fence, for whichever reason. Nothing where there are no devices at all.
+
+    users: what `device_users` says for the moment in question, if that is not the present.
+    """
     waiting = {node: Lack(device) for node, device in waiting_for_a_device(root).items()}
-    barred = out_of_reach(root, device_users(root, time.time()))
+    barred = _out_of_reach(root, device_users(root, time.time()) if users is None else users)
     return waiting | {node: Lack(device, barred=True) for node, device in barred.items()}
 
 
-def bared(before: Element, after: Element) -> dict[str, Lack]:
-    """The nodes that something fences now, and nothing after a change. A first device is for some of them only."""
-    if not (lacking := lacks(after)):
-        return {}
-    known, fenced = lacks(before), {node.node for node in fencing_of_nodes(before) if node.is_safe}
-    return {node: lack for node, lack in lacking.items() if node not in known and (lack.device or node in fenced)}
+def by_reason(lacking: Mapping[str, Lack]) -> dict[Lack, list[str]]:
+    """The nodes that lack the same."""
+    nodes: dict[Lack, list[str]] = {}
+    for node, lack in lacking.items():
+        nodes.setdefault(lack, []).append(node)
+    return nodes
+
+
+def bared(before: Element, after: Element) -> Iterator[Warned]:
+    """A warning for each reason why a change, or the stop of nodes, leaves nodes that nobody can fence."""
+    lacking = lacks(after) if is_fencing_on(Cib(after)) else {}
+    since = " now that fencing is on"
+    if lacking and is_fencing_on(Cib(before)):
+        known, fenced = lacks(before), {node.node for node in fencing_of_nodes(before) if node.is_safe}
+        # A first device is for some of the nodes only.
+        new = (node for node, lack in lacking.items() if node not in known and (lack.device or node in fenced))
+        lacking, since = {node: lacking[node] for node in new}, " any more"
+    for lack, names in by_reason(lacking).items():
+        yield Warned(message=f"nobody can fence {' '.join(names)}{since}, as {lack}: {HARM}", hint=lack.hint())
 
 
 def bared_by_edit(before: Cib, after: Cib) -> Iterator[Warned]:
-    """A warning for each reason, where the configuration alone changes. Mostly it does not concern any device."""
-    if not is_fencing_on(after) or same(_about(before), _about(after)):
-        return
-    nodes: dict[Lack, list[str]] = {}
-    for node, lack in bared(before.root, after.root).items():
-        nodes.setdefault(lack, []).append(node)
-    for lack, names in nodes.items():
-        harm = "what runs there could not start elsewhere"
-        yield Warned(message=f"nobody can fence {' '.join(names)} any more, as {lack}: {harm}", hint=lack.hint())
+    """The same where the configuration alone changes. Mostly that does not concern any device."""
+    if is_fencing_on(after) and not same(_about(before), _about(after)):
+        yield from bared(before.root, after.root)
 
 
 def device_users(root: Element, wall: float) -> Users:
@@ -134,7 +145,7 @@ def _ids(element: Element) -> set[str]:
     return {part.get("id", "") for part in element.iter(etree.Element)} - {""}
 
 
-def out_of_reach(root: Element, users: Users) -> dict[str, str]:
+def _out_of_reach(root: Element, users: Users) -> dict[str, str]:
     """The nodes that have devices and yet cannot be fenced, each with one that no other node here may use.
 
     Left out is a node that has stopped in good order, and one beside which there is no other.

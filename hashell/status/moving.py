@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.client.diagnostics import Note, Warned, failed
+from hashell.client.fencereach import bared_by_edit
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit import placement
 from hashell.model.diagnostics import Diagnostic, HashellError
@@ -40,6 +41,7 @@ class Move:
     ) -> None:
         self._cluster, self._name, self._edit = cluster, name, edit
         self._node, self._away_from = node, list(away_from)
+        self._origin: Cib | None = None
         self._before: dict[str, Element] = {}  #: the constraints of earlier moves and bans
         self._begun = False
         self._is_led = False  #: whether it had a primary: then that is what has to arrive
@@ -50,7 +52,8 @@ class Move:
         return f"to {self._node}" if self._node else f"away from {' '.join(self._away_from)}"
 
     async def begin(self) -> None:
-        self._before = _constraints(Cib(await self._cluster.cib()))
+        self._origin = Cib(await self._cluster.cib())
+        self._before = _constraints(self._origin)
         self._is_led = bool((await read_board(self._cluster)).primaries(self._name))
         self._begun = True
         await self._cluster.change(self._edit)
@@ -104,6 +107,7 @@ class Move:
         arrived = Note(message=f"{self._name} {'is promoted' if self._is_led else 'runs'} on {' '.join(nodes)}")
         cib = Cib(await self._cluster.cib())
         made, plan = self._made(cib), plan_of(cib.root)
+        bare = [*bared_by_edit(self._origin, cib)] if self._origin is not None else []
         placement.remove_constraints(cib, made)
         if plan_of(cib.root) != plan:
             stays = Warned(
@@ -111,7 +115,7 @@ class Move:
                 hint=f"resource clear {self._name}; rsc_defaults resource-stickiness=100 keeps things in place",
             )
             self.holds = True
-            return [arrived, stays]
+            return [arrived, stays, *bare]
         await self._cluster.change(lambda cib: placement.remove_constraints(cib, made))
         return [arrived, Note(message=_done(made))]
 

@@ -9,13 +9,18 @@ import pytest
 from lxml import etree
 
 from hashell.client.fencereach import Lack, device_users, lacks
+from hashell.client.file import CibFile
+from hashell.client.source import FileSource
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import set_node_attribute, set_transient
+from hashell.grammar.edit.placement import ban
 from hashell.stack.stonithd.cibdevices import read_configuration
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
 from hashell.status.live.reader import Reader
-from hashell.status.simulation.effects import unfenced
+from hashell.status.moving import Move
+from hashell.status.simulation.effects import effects
+from hashell.status.simulation.leaving import bared_by_stop
 from hashell.status.simulation.plans import plan_of
 from hashell.status.simulation.record import as_if_down
 from hashell.status.simulation.survive import Loss, Survival
@@ -102,6 +107,18 @@ def test_it_depends_on_who_is_up() -> None:
     assert not lacks(as_if_down(root, ["node2", "node3"])), "nobody is there who could miss it"
 
 
+def test_the_stop_of_the_last_node_that_may_use_a_device_is_warned_of() -> None:
+    (told,) = bared_by_stop(running(OFF_2), ["node3"])
+    assert told.message.startswith("nobody can fence node1 any more, as no other node that is up may use f")
+    assert not bared_by_stop(running(OFF_2), ["node2"]) and not bared_by_stop(running(OFF_2), ["node1", "node3"])
+    assert not bared_by_stop(running(OFF_2 + "property stonith-enabled=false\n"), ["node3"])
+
+
+def test_a_rule_with_a_date_is_judged_by_the_day_in_question() -> None:
+    root = running(OFF_2 + "location until f rule -inf: #uname eq node3 and date lt 2001-01-01\n", "node1")
+    assert not dict(build_board(root).unfenced) and dict(build_board(root, now=0).unfenced) == BARRED
+
+
 def test_the_board_tells_it_before_and_after_the_loss() -> None:
     (told,) = (p for p in problems_of(build_board(running(OFF_2 + OFF_3))) if "nobody can fence" in p.text)
     assert told.what.startswith("nobody can fence node1, as no other node that is up may use f")
@@ -113,7 +130,7 @@ def test_the_board_tells_it_before_and_after_the_loss() -> None:
 
 def test_forecasts_count_on_no_fencing_that_nobody_can_do() -> None:
     assert not plan_of(running(OFF_2 + OFF_3, "node1")).fencing and "node1" in plan_of(running(OFF_2, "node1")).fencing
-    assert unfenced(running(OFF_2), running(OFF_2 + OFF_3))[0].startswith("nothing fences node1 any more")
+    assert effects(running(OFF_2), running(OFF_2 + OFF_3))[0].startswith("nobody can fence node1 any more")
     survival = Survival(deepcopy(running(OFF_2)), 2, host_now())
     assert survival.outcome(Loss(nodes=("node1",))).unfenced == []
     assert survival.outcome(Loss(nodes=("node1", "node3"))).unfenced == ["node1"]
@@ -173,6 +190,22 @@ def test_whichever_command_leaves_a_node_unfenced_says_so(hashell: Hashell, comm
     assert "nobody can" not in hashell("configure", "load", "update", "-", stdin=DEVICES).err
     done = hashell(*command.split())
     assert done.code == 0 and done.err.count("nobody can fence node1 any more") == bool(reason) and reason in done.err
+
+
+@pytest.mark.parametrize("rest", ["node2", "node2 node3"])
+def test_who_switches_fencing_on_is_told_of_the_nodes_that_no_device_is_for(hashell: Hashell, rest: str) -> None:
+    devices = DEVICES.replace("=true", "=false").replace("node2 node3", rest)
+    assert "nobody can" not in hashell("configure", "load", "update", "-", stdin=devices).err
+    done = hashell("configure", "property", "stonith-enabled=true")
+    assert done.code == 0 and done.err.count("nobody can fence node3 now that fencing is on") == (rest == "node2")
+
+
+async def test_a_move_whose_constraint_stays_says_so_too(cib_file: Path) -> None:
+    cib_file.write_bytes(etree.tostring(configured(BASE + OFF_2 + "location home f 50: node3\n").root))
+    move = Move(CibFile(FileSource(cib_file)), "f", lambda cib: ban(cib, "f", "node3"), away_from=["node3"])
+    await move.begin()
+    let_run(cib_file, f="node1")
+    assert "nobody can fence node1 any more" in str((await move.end(settled=True))[-1])
 
 
 def test_a_misspelt_target_is_pointed_at(hashell: Hashell) -> None:

@@ -84,9 +84,11 @@ def test_what_is_blocked_is_not_said_to_stop() -> None:
 
 def test_who_stops_the_only_fencing_device_is_told_what_that_means() -> None:
     device = '<primitive id="power" class="stonith" type="fence_x"/>'
-    root = etree.fromstring(cib(device, states=state(1, ran("power")) + state(2)))
+    root = etree.fromstring(
+        cib(device, states=state(1, ran("power")) + state(2), config=options(stonith_enabled="true"))
+    )
     [said] = forecast(Action("stop", "power"), root)
-    assert said.startswith("nothing fences n1 and n2 any more")
+    assert said.startswith("nobody can fence n1 n2 any more, as power is stopped")
 
 
 def test_a_move_that_a_rule_forbids_is_told_with_the_rule() -> None:

@@ -38,11 +38,11 @@ def change_if_agreed(session: Session, edit: Callable[[Cib], object]) -> tuple[e
 
     if not session.has_agreed and not session.is_file:
         try:
-            return session.connection.result_of(session.cluster().change(undoubted))
+            return session.connection.change(undoubted)
         except _InDoubt:
             pass
         agree_to_edit(session, session.cib().root, edit)
-    return session.connection.result_of(session.cluster().change(edit))
+    return session.connection.change(edit)
 
 
 def agree_to_edit(session: Session, before: etree._Element, edit: Callable[[Cib], object]) -> None:

@@ -98,7 +98,7 @@ def findings(session: Session) -> list[Finding]:
     board = replace(session.board(), voters=tuple(voters.items()), lists=lists, shut_out=shut_out)
     if not devices:
         checks.append(Finding("no fencing device is defined: `help Fencing` tells how to do it", False))
-    elif not (board.unfenced or board.out_of_reach):  # else it is among the problems
+    elif not board.unfenced:  # else it is among the problems
         checks.append(Finding("each node has a fencing device"))
     if not board.have_quorum and not session.is_file and (removed := removal_here(session.environ())) is not None:
         return [Finding(f"{removed.text()}: {removed.remedy()}", False)]  # nothing else here is worth a look

@@ -29,7 +29,7 @@ def agree_to_stop(session: Session, names: Sequence[str]) -> bool:
 
     False: no cluster runs here that could tell what is lost.
     """
-    from hashell.status.simulation.leaving import left_by_stop
+    from hashell.status.simulation.leaving import bared_by_stop, left_by_stop
 
     if session.has_agreed:
         return True
@@ -37,8 +37,10 @@ def agree_to_stop(session: Session, names: Sequence[str]) -> bool:
         cib = _known_cib(session)
         found = _lost_without(session, cib, names)
         harm = left_by_stop(cib.root, names) if found is not None else ""
+        bare = bared_by_stop(cib.root, names) if found is not None else []
     except HashellError:
         return _agree_by_votes(session, names)
+    session.tell(*bare)
     if harm:
         session.confirm(f"{harm}. Do it all the same")
     _agree(session, found)

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.client.fencedevices import fencers_of, waiting_for_a_device
-from hashell.client.fencereach import device_users, out_of_reach
+from hashell.client.fencedevices import fencers_of
+from hashell.client.fencereach import device_users, lacks
 from hashell.lightclass import replace
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.agentmeta import agent_name
@@ -158,8 +158,7 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Bo
             for node in working_set.nodes
             for daemon, since in (read_silent(node.attrs.get(SILENT, "")) if node.online else {}).items()
         ),
-        unfenced=tuple(waiting_for_a_device(cib).items()) if working_set.fencing_enabled else (),
-        out_of_reach=tuple(out_of_reach(cib, users).items()) if working_set.fencing_enabled else (),
+        unfenced=tuple(lacks(cib, users).items()) if working_set.fencing_enabled else (),
         no_device=working_set.fencing_enabled and not working_set.have_fencing,
         version=CibVersion.of(cib),
         last_change=cib.get("cib-last-written") or "",

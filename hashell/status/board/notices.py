@@ -79,7 +79,7 @@ def _tickets(board: Board) -> Iterator[Problem]:
 
 def _stopped(board: Board) -> Iterator[Problem]:
     nodes = {node.name for node in board.nodes}
-    told = {device for _, device in board.unfenced} | nodes  # a connection has the name of its node
+    told = {lack.device for _, lack in board.unfenced if not lack.barred} | nodes  # a connection has its node's name
     down = board.highest(lambda each: bool(each.rests) and not each.nodes)
     stopped = [view for view in down if view.rests == view.id and view.id not in told]
     if len(stopped) > _SINGLE:

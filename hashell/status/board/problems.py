@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from hashell.client.fencereach import Lack
+from hashell.client.fencereach import HARM, Lack, by_reason
 from hashell.lightclass import replace
 from hashell.model.ids import base_name
 from hashell.model.silentdaemons import CONTROLLER, EXECUTOR
@@ -249,24 +249,19 @@ def _no_fencing(board: Board) -> Problem:
 def _without_device(board: Board) -> Iterator[Problem]:
     """Nodes that are well, and that nobody could fence."""
     lost = {node.name for node in board.nodes if node.state == "UNCLEAN"}
-    nodes: dict[str, list[str]] = {}
-    for name, device in board.unfenced:
-        if name not in lost:  # it is told of otherwise
-            nodes.setdefault(device, []).append(name)
-    if bare := nodes.pop("", []):
-        what = f"no fencing device is for {some(bare)}: what runs there may wait for ever when the node is lost"
-        yield Problem(what, "help Fencing", "; {} tells how to set it up")
-    for device, names in nodes.items():
-        what = f"{device} is stopped, and nothing else fences {some(names)}: what runs there could not start elsewhere"
-        since = next((r.ended for r in board.resources if r.id == device), 0)
-        yield Problem(what, f"resource start {device}", "; {} lets it fence again", "resource", device, since=since)
-    barred: dict[str, list[str]] = {}
-    for name, device in board.out_of_reach:
-        if name not in lost:
-            barred.setdefault(device, []).append(name)
-    for device, names in barred.items():
-        what = f"nobody can fence {some(names)}, as {Lack(device, True)}: what runs there could not start elsewhere"
-        yield Problem(what, f"resource constraints {device}", _WHERE, "resource", device)
+    well = {name: lack for name, lack in board.unfenced if name not in lost}  # the others are told of otherwise
+    for lack, names in by_reason(well).items():
+        device = lack.device
+        if not device:
+            what = f"no fencing device is for {some(names)}: what runs there may wait for ever when the node is lost"
+            yield Problem(what, "help Fencing", "; {} tells how to set it up")
+        elif lack.barred:
+            what = f"nobody can fence {some(names)}, as {lack}: {HARM}"
+            yield Problem(what, f"resource constraints {device}", _WHERE, "resource", device)
+        else:
+            what = f"{lack}, and nothing else fences {some(names)}: {HARM}"
+            since = next((r.ended for r in board.resources if r.id == device), 0)
+            yield Problem(what, f"resource start {device}", "; {} lets it fence again", "resource", device, since=since)
 
 
 def _fencing(board: Board) -> Iterator[Problem]:
@@ -290,8 +285,8 @@ def _fencing(board: Board) -> Iterator[Problem]:
         else:
             what = "it waits to be fenced"
         state = f"{name} is UNCLEAN, nobody knows what runs there: " if name in unclean else ""
-        device = dict(board.unfenced).get(name)
-        if device == "":
+        lack = dict(board.unfenced).get(name)
+        if lack == Lack():
             what, condition = f"{what}, {'as' if board.have_quorum else 'and'} no fencing device is for it", ""
         remedy, advice = f"node clearstate {name}", f"; {condition}make sure that it is off, then {{}}"
         if name not in unclean:  # nobody doubts its state, so there is none to clear
@@ -300,10 +295,10 @@ def _fencing(board: Board) -> Iterator[Problem]:
             remedy, advice = "corosync status", _RING
         if board.no_device and board.have_quorum:  # then nothing starts elsewhere, even if somebody says that it is off
             what, remedy, advice = "there is no fencing device", "help Fencing", "; {} tells how to set one up"
-        if device:
-            what, remedy, advice = f"{what}, as {device} is stopped", f"resource start {device}", "; {} has it fenced"
-        elif board.have_quorum and (barred := dict(board.out_of_reach).get(name)):
-            what, remedy = f"nobody can fence it, as {Lack(barred, True)}", f"resource constraints {barred}"
+        if lack is not None and lack.device and not lack.barred:
+            what, remedy, advice = f"{what}, as {lack}", f"resource start {lack.device}", "; {} has it fenced"
+        elif lack is not None and lack.barred and board.have_quorum:
+            what, remedy = f"nobody can fence it, as {lack}", f"resource constraints {lack.device}"
             advice = _WHERE + f"; or make sure that {name} is off, then `node clearstate {name}`" * (name in unclean)
         elif failed := _failed_fencers(board).get(name):
             device, why = failed
@@ -311,7 +306,7 @@ def _fencing(board: Board) -> Iterator[Problem]:
             # A machine without power takes its management controller with it.
             dead = f"; if {name} itself has no power: make sure of that, then `node clearstate {name}`"
             remedy, advice = f"configure edit {device}", "; {} corrects it if it is wrong" + dead * (name in unclean)
-        if board.maintenance and board.have_quorum and event is None and device != "":
+        if board.maintenance and board.have_quorum and event is None and lack != Lack():
             what = "it is not fenced, as the cluster is in maintenance, and nothing starts elsewhere"
             remedy, advice = "maintenance off", "; {} ends that"
         yield Problem(

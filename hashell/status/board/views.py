@@ -17,6 +17,7 @@ from hashell.model.agentcodes import OcfCode, exit_words
 from hashell.model.turns import Turn
 
 if TYPE_CHECKING:
+    from hashell.client.fencereach import Lack
     from hashell.status.ring.lease import LeaseView
     from hashell.status.ring.nodelists import NodeLists
 
@@ -228,8 +229,7 @@ class Board:
     maintenance: bool = False
     stonith_enabled: bool = True
     unguarded: tuple[str, ...] = ()  #: nodes that no watchdog resets although the cluster counts on that
-    unfenced: tuple[tuple[str, str], ...] = ()  #: nodes that nobody can fence, and the stopped device that could, or ""
-    out_of_reach: tuple[tuple[str, str], ...] = ()  #: likewise, and a device that none of the other nodes may use
+    unfenced: tuple[tuple[str, Lack], ...] = ()  #: nodes that nobody can fence, and why
     silent: tuple[tuple[str, str, int], ...] = ()  #: nodes, their daemons that do not answer, and since when
     no_device: bool = False  #: it is enabled, and neither a device nor a watchdog fences anybody
     version: tuple[int, int, int] = (0, 0, 0)

@@ -5,9 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
-from hashell.client.fencereach import bared, lacks
-from hashell.grammar.cib import Cib
-from hashell.grammar.fencedevices import is_fencing_on
+from hashell.client.fencereach import bared
 from hashell.model.ids import base_name
 from hashell.model.threeway import same
 from hashell.model.values import is_true
@@ -65,7 +63,7 @@ def effects(
     theirs = {change.kind for change in changes if base_name(change.id) in own}
     quorum_lost = is_true(present.get("have-quorum")) and not is_true(wanted.get("have-quorum"))
     said = ["quorum is lost"] if quorum_lost else []
-    said += unfenced(present, wanted)
+    said += [warning.message for warning in bared(present, wanted)]
     said += filter(None, [disconnected(present, wanted)])
     said += [f"{node} is fenced: {why}" for node, why in fenced.items()]
     said += _noticed(present, wanted, Plan((), tuple(changes)))
@@ -89,15 +87,6 @@ def _noticed(present: _Element, wanted: _Element, plan: Plan) -> Iterator[str]:
     for services, what in zip(sides, ("no longer served", "interrupted for a moment")):
         if known := [service for service in services if "(" in service]:
             yield f"{listed(known)} {'is' if len(known) == 1 else 'are'} {what}"
-
-
-def unfenced(present: _Element, wanted: _Element) -> list[str]:
-    """A sentence about the nodes whose loss would hold their services for ever from now on; none without such."""
-    if is_fencing_on(Cib(wanted)) and not is_fencing_on(Cib(present)):
-        bare, since = list(lacks(wanted)), ", and fencing is switched on"
-    else:
-        bare, since = list(bared(present, wanted)), " any more"
-    return [f"nothing fences {listed(bare)}{since}: what runs there could not start elsewhere"] if bare else []
 
 
 def _together(changes: list[ResourceChange], own: set[str]) -> Iterator[tuple[list[str], str, dict[str, str], bool]]:

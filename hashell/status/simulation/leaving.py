@@ -7,7 +7,8 @@ from copy import deepcopy
 
 from lxml import etree
 
-from hashell.client.diagnostics import failed
+from hashell.client.diagnostics import Warned, failed
+from hashell.client.fencereach import bared
 from hashell.client.histories import check_nothing_left, places_of
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import begin_node_attribute, node_attribute
@@ -106,6 +107,11 @@ def left_by_stop(cib: Element, nodes: Collection[str]) -> str:
     if (harm := left_running(cib, nodes)) or not has_resting_remote_node(cib):
         return harm
     return disconnected(cib, _emptied(cib, [name for name in nodes if Cib(cib).find_node(name) is not None]))
+
+
+def bared_by_stop(cib: Element, nodes: Collection[str]) -> list[Warned]:
+    """Warnings where these nodes are the last that may use the device of another one."""
+    return list(bared(cib, as_if_down(cib, nodes)))
 
 
 def check_leaves_nothing(cib: Element, node: str) -> None:

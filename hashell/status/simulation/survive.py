@@ -12,8 +12,7 @@ from copy import deepcopy
 from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
-from hashell.client.fencedevices import waiting_for_a_device
-from hashell.client.fencereach import Users, device_users, out_of_reach
+from hashell.client.fencereach import device_users, lacks
 from hashell.lightclass import dataclass, field
 from hashell.model.agentcodes import ExecStatus, OcfCode
 from hashell.model.coverage import Questions
@@ -107,11 +106,7 @@ class Survival:
         self.usual = self._decide(deepcopy(self.cib))
         self.places = places(self.usual)
         self.names = [node.name for node in self.usual.nodes if not node.is_pacemaker_remote()]
-        self._unfenced: Collection[str] = ()
-        self._users: Users = {}
-        if self.usual.fencing_enabled:
-            self._users = device_users(self.cib, now.epoch())
-            self._unfenced = waiting_for_a_device(self.cib) if self.usual.have_fencing else self.names
+        self._users = device_users(self.cib, now.epoch()) if self.usual.fencing_enabled else {}
         online = [node.name for node in self.usual.nodes if not node.is_pacemaker_remote() and node.online]
         self.losses = [
             Loss(nodes=gone) for count in range(1, min(most, len(online)) + 1) for gone in combinations(online, count)
@@ -159,7 +154,7 @@ class Survival:
     def outcome(self, loss: Loss) -> Outcome:
         """What one loss leads to, in the end."""
         cib = self.with_loss(loss)
-        unfenced = {*self._unfenced, *out_of_reach(cib, self._users)} if loss.nodes else ()
+        unfenced = self._unfenced(cib) if loss.nodes and self.usual.fencing_enabled else ()
         ws = self._decide(cib)
         # The transition that fences a node in maintenance leaves its services alone, and the next one starts them.
         resting = {node.name for node in ws.nodes if node.maintenance and node.name in loss.nodes}.difference(unfenced)
@@ -169,6 +164,9 @@ class Survival:
         compare(self.places, self._without_successors(places(ws), outcome.unfenced), outcome)
         outcome.restarted = restarted(ws, loss)
         return outcome
+
+    def _unfenced(self, cib: _Element) -> Collection[str]:
+        return lacks(cib, self._users) if self.usual.have_fencing else self.names
 
     def _without_successors(self, after: Places, unfenced: Collection[str]) -> Places:
         """The places when nobody may take over from these nodes, as they may still run."""

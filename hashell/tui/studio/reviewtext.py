@@ -15,7 +15,7 @@ from hashell.grammar.edit.roles import promotable
 from hashell.model.diagnostics import HashellError
 from hashell.model.ids import base_name
 from hashell.status.board.build import build_board
-from hashell.status.simulation.effects import listed, unfenced
+from hashell.status.simulation.effects import listed
 from hashell.status.simulation.forecast import Forecast
 from hashell.status.simulation.leaving import disconnected
 from hashell.status.simulation.served import unserved
@@ -93,8 +93,8 @@ def _parts(
     for what, services in (("No longer served", gone), ("Interrupted for a moment", paused)):
         if services:
             happens.append(f"  {what}: {', '.join(services)}\n", warn)
-    for sentence in filter(None, [*unfenced(before, wanted), disconnected(before, wanted)]):
-        happens.append(f"  {sentence}\n", warn)
+    if harm := disconnected(before, wanted):
+        happens.append(f"  {harm}\n", warn)
     for name in _led_later(before, wanted):
         happens.append(
             f"  {name} is promoted once its agent asks for that, after its start: what needs it runs from then on\n",

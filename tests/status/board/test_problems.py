@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from lxml.etree import SubElement, _Element, fromstring, tostring
 
+from hashell.client.fencereach import Lack
 from hashell.client.fencing import FencingEvent
 from hashell.model.silentdaemons import ATTRIBUTE, written
 from hashell.model.turns import Turn
@@ -233,7 +234,8 @@ def test_no_face_says_more_of_a_cluster_than_its_user_may_see() -> None:
 
 
 def test_a_stopped_device_that_alone_could_fence_is_the_first_remedy() -> None:
-    board = replace(snapshot_of(cluster(lost=3), when=NOW).board, unfenced=(("node1", "power"), ("node3", "power")))
+    stopped = Lack("power")
+    board = replace(snapshot_of(cluster(lost=3), when=NOW).board, unfenced=(("node1", stopped), ("node3", stopped)))
     told = {p.subject: p for p in problems_of(board) if p.remedy == "resource start power"}
     assert told["power"].what.startswith("power is stopped, and nothing else fences node1")
     unclean = replace(board, nodes=tuple(replace(n, state="UNCLEAN") if n.name == "node3" else n for n in board.nodes))
@@ -242,7 +244,7 @@ def test_a_stopped_device_that_alone_could_fence_is_the_first_remedy() -> None:
 
 
 def test_a_node_that_no_device_is_for_is_told_and_why_its_fencing_fails() -> None:
-    board = replace(snapshot_of(cluster(lost=3), when=NOW).board, unfenced=(("node1", ""), ("node3", "")))
+    board = replace(snapshot_of(cluster(lost=3), when=NOW).board, unfenced=(("node1", Lack()), ("node3", Lack())))
     told = [p.text for p in problems_of(board) if "no fencing device is for" in p.what]
     assert len(told) == 1 and told[0].startswith("no fencing device is for node1 node3: ")
     unclean = replace(board, nodes=tuple(replace(n, state="UNCLEAN") if n.name == "node3" else n for n in board.nodes))

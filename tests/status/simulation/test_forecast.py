@@ -159,16 +159,6 @@ def test_what_waits_for_a_new_primary_is_not_said_to_be_gone_for_good() -> None:
         assert (led in shown) == is_told
 
 
-def test_who_switches_fencing_on_is_told_of_the_nodes_that_no_device_is_for() -> None:
-    def written(nodes: str, on: str) -> Configuration:
-        device = f'primitive power stonith:fence_x params pcmk_host_list="{nodes}"'
-        return configured(f"node n1\nnode n2\n{device}\nproperty stonith-enabled={on}\n")
-
-    for nodes, before, is_told in (("n1", "false", True), ("n1 n2", "false", False), ("n1", "true", False)):
-        shown = review_text(written(nodes, before).root, written(nodes, "true"), Forecast(), (), (), {}).plain
-        assert ("nothing fences n2, and fencing is switched on" in shown) == is_told
-
-
 @pytest.mark.parametrize(("members", "quorum"), [((1, 2, 3), True), ((1, 2), False)])
 async def test_the_table_of_losses_counts_the_vote_of_a_voter(members: tuple[int, ...], quorum: bool) -> None:
     two = etree.fromstring(cib(primitive("web"), nodes=2, states=state(1, ran("web")) + state(2)).encode())

@@ -238,7 +238,7 @@ class CibCore:
         if op == "cib_replace":
             return self._process_peer(sender, kind, element, answered or element.get("cib_delegated_from"), now)
         if op == "noop" and element.get(messages.COPY_NUMBER) is not None:
-            return self._transfers.announced(sender, element, self.document)
+            return self._transfers.announced(sender, element, self.document, self.meetings.behind)
         if op == "ping" and for_us:
             return self._ping_reply(sender, element)
         if op == "ping" and element.get("cib_ping_id") == messages.GREETING:
@@ -435,6 +435,7 @@ class CibCore:
         if ours is None or theirs[:2] <= ours[:2]:
             return []
         self.meetings.is_newer(sender, theirs)
+        self._transfers.forget()
         effects: list[Effect] = [LogLine("info", f"the CIB of {sender} is newer than ours: {theirs} for {ours}")]
         now = CibVersion.of(self.document)
         if now[:2] >= theirs[:2]:  # by changes that came before this message

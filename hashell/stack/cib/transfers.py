@@ -4,6 +4,9 @@ A copy is made at one place in the group's order and arrives at a later one. Who
 changes between the two, which all others have. So its sender marks the first place: it announces the copy, and makes
 it when the announcement comes back. Who is to get it keeps the changes from there on, and carries them out on the copy
 before he takes it (docs/reference/daemons.md 2.6).
+
+Not so with a copy that is older than the receiver's CIB, or than one that its sender knows of: changes that are news to
+it alone would have it pass for the newer one (`meetings.py`).
 """
 
 from __future__ import annotations
@@ -12,7 +15,7 @@ from dataclasses import dataclass, replace
 
 from lxml import etree
 
-from hashell.model.document import copy_tree
+from hashell.model.document import copy_tree, shallow
 from hashell.model.request.apply import CibRequest, Surroundings
 from hashell.model.request.status import carry_out
 from hashell.model.version import CibVersion
@@ -29,42 +32,55 @@ class _Place:
     ours: CibVersion  #: what our own CIB had there
 
 
+@dataclass(frozen=True, slots=True)
+class _Due:
+    request: etree._Element
+    requester: str
+    to: str | None
+
+
 class Transfers:
     """The copies that `node` sends, and those that it expects."""
 
     def __init__(self, node: str) -> None:
         self._node = node
         self._number = 0
+        self._due: dict[str, _Due] = {}  #: our own by their numbers, until the announcement is back
         self._expected: dict[tuple[str | None, str | None], _Place] = {}  #: by sender and number
         self._changes: list[CibRequest] = []
 
     def begin(self, request: etree._Element, requester: str, to: str | None) -> SendPeer:
         """Our CIB is to go `to` one peer, or to all, as the answer to a request of `requester`."""
         self._number += 1
-        return SendPeer(messages.announcement(messages.copy_head(request, requester), self._number, to), None)
+        self._due[str(self._number)] = _Due(shallow(request), requester, to)
+        return SendPeer(messages.announcement(str(self._number), to), None)
 
-    def announced(self, sender: str, announcement: etree._Element, cib: etree._Element) -> list[Effect]:
-        """Here, in the order of the group, `sender` makes a copy."""
+    def announced(self, sender: str, announcement: etree._Element, cib: etree._Element, behind: bool) -> list[Effect]:
+        """Here, in the order of the group, `sender` makes a copy. behind: we know of a newer CIB than ours, `cib`."""
         to, number = announcement.get(messages.COPY_FOR), announcement.get(messages.COPY_NUMBER, "")
         if to is None or to.lower() == self._node.lower():
             self._expected[sender, number] = _Place(len(self._changes), CibVersion.of(cib))
             self._limit()
-        head = announcement.find("copy")
-        if head is None or sender.lower() != self._node.lower():
+        due = self._due.pop(number, None) if sender.lower() == self._node.lower() else None
+        if due is None:
             return []
-        copy = messages.with_cib(head, cib)
+        copy = messages.sync_copy(due.request, due.requester, cib)
         copy.set(messages.COPY_NUMBER, number)
-        return [SendPeer(copy, to)]
+        if behind:
+            copy.set(messages.COPY_OLD, "true")
+        return [SendPeer(copy, due.to)]
 
     def forget(self) -> None:
-        """The group has changed: from here on a sender may have heard other changes than we have."""
+        """Take the copies that are under way as they come: their senders may have heard other changes than we have, or
+        turn out to be behind."""
         self._expected.clear()
         self._changes.clear()
 
     def heard(self, element: etree._Element, around: Surroundings) -> CibRequest:
         """A change of the group as it is to be carried out: a copy with all that has overtaken it."""
         request = CibRequest.of(element)
-        if place := self._expected.pop((request.source, element.get(messages.COPY_NUMBER)), None):
+        place = self._expected.pop((request.source, element.get(messages.COPY_NUMBER)), None)
+        if place is not None and element.get(messages.COPY_OLD) is None:
             request = self._caught_up(request, place, around)
         if self._expected:
             self._changes.append(replace(request, data=None if request.data is None else copy_tree(request.data)))
@@ -77,7 +93,6 @@ class Transfers:
         changes = self._changes[place.changes :]
         if not changes or copy.data is None or not copy.brings_whole or copy.damaged:
             return copy
-        # An old CIB must not pass for the newer one because the changes were news to it alone.
         if CibVersion.of(copy.data) < place.ours:
             return copy
         cib = copy_tree(copy.data)

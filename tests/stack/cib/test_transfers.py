@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.document import CallOption, empty_cib
+from hashell.model.version import CibVersion
 from hashell.model.xmltext import parse
 from hashell.stack.wire.cib import messages
 from tests.stack.cib.network import Network
@@ -79,6 +80,32 @@ def test_an_old_copy_does_not_become_the_newer_one_by_what_is_news_to_it_alone(n
     change(net, "crm_config", ALL, first=True)
     net.settle()
     assert knowing(net) == ["n2", "n3"]
+
+
+def test_nor_does_it_where_it_is_taken_by_those_who_are_as_old() -> None:
+    net = Network("n1", "n2", "n3", documents={"n3": configured()})
+    net["n1"].ask(net["n1"].client("crmd"), "cib_sync")
+    until_the_copy(net)
+    change(net, "crm_config", ALL, first=True)
+    net.settle()
+    for name in ("n1", "n2"):
+        assert net[name].core.meetings.behind and version(net, name)[:2] < version(net, "n3")[:2]
+
+
+def test_nor_where_they_hear_of_the_newer_one_while_it_is_under_way() -> None:
+    net = Network("n1", "n2")
+    net["n1"].ask(net["n1"].client("crmd"), "cib_sync")
+    net["n1"].core.meetings.members(["n2", "n3"], version(net, "n1"))
+    until_the_copy(net)
+    newer = CibVersion.of(configured())
+    net["n1"].run(net["n1"].core.peer_message("n3", messages.greeting(newer), net.now))
+    change(net, "crm_config", ALL, first=True)
+    net.settle()
+    assert net["n1"].core.meetings.behind and version(net, "n1")[:2] < newer[:2]
+
+
+def test_an_announcement_in_our_name_that_we_did_not_make_has_nothing_sent(net) -> None:
+    assert not net["n1"].core.peer_message("n1", messages.announcement("1", None), net.now)
 
 
 def test_a_damaged_copy_is_refused_also_when_it_was_overtaken(net) -> None:

@@ -48,7 +48,7 @@ async def test_a_copy_with_a_wrong_digest_is_refused(stack, told) -> None:
     client = await connected(stack)
     await client.create("resources", parse(DUMMY.format("kept")))
     cib = await client.query()
-    wrong = messages.copy_for("fallback", newer(cib))
+    wrong = messages.sync_copy(etree.Element("sync-me"), "fallback", newer(cib))
     wrong.set("digest", "0" * 32)
     for _ in range(20):
         say(stack, wrong)
@@ -65,7 +65,7 @@ async def test_the_same_copy_with_its_digest_is_taken(stack, told) -> None:
     """That the one above is refused for its digest, and for nothing else."""
     client = await connected(stack)
     cib = await client.query()
-    say(stack, messages.copy_for("fallback", newer(cib)))
+    say(stack, messages.sync_copy(etree.Element("sync-me"), "fallback", newer(cib)))
     await client.create("resources", parse(DUMMY.format("after")))
     assert [e.get("id") for e in await client.query("resources")] == ["smuggled", "after"]
     assert not [r for r in told.records if r.levelno >= logging.WARNING]

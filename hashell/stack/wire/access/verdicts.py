@@ -116,7 +116,9 @@ def take_out(service: str, element: etree._Element) -> None:
     said = _SAID.get(service)
     if said is None:
         return
-    for part in list(element.iter("cib_command", "cib-callback") if service == "cib" else element.iter(etree.Element)):
+    # The CIB manager does not look at the tag of a request, nor at those of a transaction's parts.
+    parts = [element, *element.iterfind(".//cib_transaction/*")] if service == "cib" else element.iter(etree.Element)
+    for part in list(parts):
         for name in [name for name in part.attrib if not said.fullmatch(str(name))]:
             del part.attrib[name]
 

@@ -19,6 +19,8 @@ GREETING = "0"
 LIFTED_FOR = "cib_lifted_for"
 #: Attributes of the announcement of a copy: its number, which the copy has too, and who is to get it, if not all.
 COPY_NUMBER, COPY_FOR = "cib_copy", "cib_copy_for"
+#: The attribute of a copy whose sender knows of a newer CIB.
+COPY_OLD = "cib_copy_old"
 #: What a sync copy takes over from the request, in this order.
 _COPIED = (
     "t",
@@ -168,8 +170,8 @@ def with_version(element: etree._Element, version: CibVersion) -> etree._Element
     return element
 
 
-def copy_head(request: etree._Element, requester: str) -> etree._Element:
-    """A `cib_replace` that leaves the counters alone, in answer to a sync request; as yet without the CIB."""
+def sync_copy(request: etree._Element, requester: str, cib: etree._Element) -> etree._Element:
+    """Our whole CIB as a `cib_replace` that leaves the counters alone, in answer to a sync request."""
     element = etree.Element("copy")
     for name in _COPIED:
         value = request.get(name)
@@ -182,30 +184,23 @@ def copy_head(request: etree._Element, requester: str) -> etree._Element:
         ("original_cib_op", "cib_sync"),
         ("cib_update", "true"),
         ("crm_feature_set", FEATURE_SET),
+        ("digest", digest_v2(cib)),
     ):
         element.set(name, value)
-    return element
-
-
-def with_cib(head: etree._Element, cib: etree._Element) -> etree._Element:
-    """The message that begins with `head` and brings our whole CIB."""
-    element = shallow(head)
-    element.set("digest", digest_v2(cib))
     return wrap(element, copy_tree(cib))
 
 
-def announcement(head: etree._Element, number: int, to: str | None) -> etree._Element:
-    """That a copy with this head will follow, for one peer or for all. Who does not know that does nothing."""
-    element = etree.Element("copy-follows", {"t": "cib", "cib_op": "noop", COPY_NUMBER: str(number)})
+def announcement(number: str, to: str | None) -> etree._Element:
+    """That a copy will follow, for one peer or for all. Who does not know that does nothing."""
+    element = etree.Element("copy-follows", {"t": "cib", "cib_op": "noop", COPY_NUMBER: number})
     if to is not None:
         element.set(COPY_FOR, to)
-    element.append(head)
     return element
 
 
 def copy_for(peer: str, cib: etree._Element) -> etree._Element:
     """Our whole CIB for one peer that has not asked for it."""
-    return with_cib(copy_head(resync_request(peer), peer), cib)
+    return sync_copy(resync_request(peer), peer, cib)
 
 
 def resync_request(node: str) -> etree._Element:

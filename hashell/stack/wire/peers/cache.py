@@ -86,8 +86,8 @@ class PeerCache:
 
     def by_name(self, name: str) -> Peer | None:
         """The peer with this name; case does not count."""
-        wanted = name.casefold()
-        found = [peer for peer in self._peers.values() if peer.name.casefold() == wanted]
+        wanted = name.lower()
+        found = [peer for peer in self._peers.values() if peer.name.lower() == wanted]
         return max(found, key=lambda peer: (peer.online, peer.nodeid in self._listed), default=None)
 
     def peers(self) -> list[Peer]:
@@ -108,8 +108,8 @@ class PeerCache:
         """A new node list; the peers whose name it changes. Whoever is not in it keeps the name it had, unless the
         list gives that to another id: the machine was removed, and has joined anew."""
         self._listed = {**listed, self.local_nodeid: self._listed[self.local_nodeid]}
-        taken = {name.casefold() for name in self._listed.values()}
-        for nodeid in [n for n, name in self._names.items() if n not in self._listed and name.casefold() in taken]:
+        taken = {name.lower() for name in self._listed.values()}
+        for nodeid in [n for n, name in self._names.items() if n not in self._listed and name.lower() in taken]:
             if nodeid not in self._peers or not self._peers[nodeid].online:
                 del self._names[nodeid]
                 self._peers.pop(nodeid, None)
@@ -127,10 +127,10 @@ class PeerCache:
         """
         if not name:
             return True
-        wanted = name.casefold()
+        wanted = name.lower()
         if nodeid in self._listed:
-            return self._listed[nodeid].casefold() == wanted
-        if any(known.casefold() == wanted for other, known in self._names.items() if other != nodeid):
+            return self._listed[nodeid].lower() == wanted
+        if any(known.lower() == wanted for other, known in self._names.items() if other != nodeid):
             return False
         self._names[nodeid] = name
         if nodeid in self._peers:
@@ -148,7 +148,7 @@ class PeerCache:
             for peer in self.peers()
             if not peer.active
             and peer.nodeid != self.local_nodeid
-            and (peer.nodeid == nodeid if nodeid else peer.name.casefold() == name.casefold())
+            and (peer.nodeid == nodeid if nodeid else peer.name.lower() == name.lower())
         ]
         for peer in gone:
             del self._peers[peer.nodeid]

@@ -141,7 +141,7 @@ def decode(data: bytes, cpg_nodeid: int, local_nodeid: int, local_name: str) -> 
     if to_nodeid not in (0, local_nodeid):
         raise Dropped("for another node", silent=True)
     to_name = _name(raw_to_name)
-    if to_size and to_name.casefold() != local_name.casefold():
+    if to_size and to_name.lower() != local_name.lower():
         raise Dropped("for another node", silent=True)
     body = data[HEADER_SIZE:]
     if total - HEADER_SIZE < 1 or total != len(data):

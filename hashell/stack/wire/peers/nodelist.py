@@ -114,7 +114,7 @@ async def read_nodes(cmap: CmapClient) -> Listed:
             address = str(await cmap.get(key + "ring0_addr") or "")
             name = "" if _is_address(address) else address
         for other, taken in names.items():
-            if name and taken.casefold() == name.casefold():
+            if name and taken.lower() == name.lower():
                 raise HashellError(DuplicateNodeName(name=name, first=other, second=nodeid))
         names[nodeid] = name
     return Listed(names, frozenset(voters))

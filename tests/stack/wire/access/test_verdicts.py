@@ -226,6 +226,13 @@ def test_what_only_daemons_say_is_taken_out_of_a_clients_message() -> None:
     assert set(element.attrib) == {"task", "attr_name"}
 
 
+def test_that_does_not_depend_on_what_a_client_calls_its_elements() -> None:
+    part = '<cib_calldata><cib_transaction><y cib_op="cib_modify" cib_update="true"/></cib_transaction></cib_calldata>'
+    element = etree.fromstring(f'<x cib_op="cib_commit_transact" cib_update="true" cib_copy="1">{part}</x>')
+    access.take_out("cib", element)
+    assert [set(each.attrib) for each in element.iter("x", "y")] == [{"cib_op"}, {"cib_op"}]
+
+
 class Served:
     """A server for clients whom access rules bind; whether they may write is decided when the test says so."""
 

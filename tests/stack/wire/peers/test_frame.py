@@ -48,6 +48,12 @@ def test_addressed_to_others_is_dropped_silently():
     assert decode(frame(to_nodeid=1, to_name="NODE1"), 2, 1, "node1").text == b"<a/>"
 
 
+def test_a_name_that_the_daemons_take_for_another_is_not_ours():
+    """Else what a client has sent there would come back as the word of our own daemon."""
+    with pytest.raises(Dropped):
+        decode(frame(to_name="\N{LATIN SMALL LETTER LONG S}rv1"), 2, 1, "srv1")
+
+
 def put(data: bytes, offset: int, value: int) -> bytes:
     return data[:offset] + struct.pack("=I", value) + data[offset + 4 :]
 

@@ -44,7 +44,7 @@ class Lack(NamedTuple):
 
     def hint(self) -> str:
         if self.barred:
-            return f"`resource constraints {self.device}` shows where that may run"
+            return f"`resource constraints {self.device}` shows the rules that keep it from the others"
         return f"`resource start {self.device}` mends that" if self.device else "`help Fencing` tells how to set one up"
 
 
@@ -73,8 +73,14 @@ def bared(before: Element, after: Element) -> Iterator[Warned]:
     if lacking and is_fencing_on(Cib(before)):
         known, fenced = lacks(before), {node.node for node in fencing_of_nodes(before) if node.is_safe}
         # A first device is for some of the nodes only.
-        new = (node for node, lack in lacking.items() if node not in known and (lack.device or node in fenced))
-        lacking, since = {node: lacking[node] for node in new}, " any more"
+        new = {node: lack for node, lack in lacking.items() if node not in known and (lack.device or node in fenced)}
+        started = {node: lack for node, lack in lacking.items() if lack.barred and not known.get(node, lack).barred}
+        yield from _warnings(started, " yet")
+        lacking, since = new, " any more"
+    yield from _warnings(lacking, since)
+
+
+def _warnings(lacking: Mapping[str, Lack], since: str) -> Iterator[Warned]:
     for lack, names in by_reason(lacking).items():
         yield Warned(message=f"nobody can fence {' '.join(names)}{since}, as {lack}: {HARM}", hint=lack.hint())
 

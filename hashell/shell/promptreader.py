@@ -10,7 +10,8 @@ from hashell.model.diagnostics import HashellError
 from hashell.shell.completionvalues import SessionValues
 from hashell.shell.session import Options, Session
 from hashell.status.board.notices import notices_of
-from hashell.status.board.problems import problems_of, some
+from hashell.status.board.problem import some
+from hashell.status.board.problems import problems_of
 
 _PARTLY = "you may see a part of the cluster only"
 

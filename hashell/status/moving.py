@@ -100,8 +100,9 @@ class Move:
             )
         if not self._is_there(nodes):
             place = f"{'promoted on' if self._is_led else 'on'} {' '.join(nodes) or 'no node'}"
+            goal = "there" if self._node else "elsewhere"
             raise failed(
-                f"{self._name} did not move there: it is {place}; the constraint is removed",
+                f"{self._name} did not move {goal}: it is {place}; the constraint is removed",
                 f"`why {self._name}{' ' + self._node if self._node else ''}` tells the reason",
             )
         arrived = Note(message=f"{self._name} {'is promoted' if self._is_led else 'runs'} on {' '.join(nodes)}")

@@ -15,8 +15,7 @@ from rich.text import Text
 
 from hashell.lightclass import dataclass
 from hashell.status.board.notices import count_of
-from hashell.status.board.problem import Problem
-from hashell.status.board.problems import some
+from hashell.status.board.problem import Problem, some
 from hashell.status.board.views import NOT_SEEN, Board
 from hashell.status.times import clock
 from hashell.tui.keys import COMMANDS, Command

@@ -24,6 +24,7 @@ from hashell.status.simulation.leaving import bared_by_stop
 from hashell.status.simulation.plans import plan_of
 from hashell.status.simulation.record import as_if_down
 from hashell.status.simulation.survive import Loss, Survival
+from hashell.status.simulation.survivetext import table_lines
 from hashell.status.times import host_now
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.ofnode import explain_node
@@ -206,6 +207,38 @@ async def test_a_move_whose_constraint_stays_says_so_too(cib_file: Path) -> None
     await move.begin()
     let_run(cib_file, f="node1")
     assert "nobody can fence node1 any more" in str((await move.end(settled=True))[-1])
+
+
+def test_who_starts_a_device_that_no_other_node_may_use_is_told_that_it_is_not_enough(hashell: Hashell) -> None:
+    hashell("configure", "load", "update", "-", stdin=DEVICES)
+    hashell("resource", "stop", "f")
+    assert "nobody can" not in hashell("resource", "ban", "f", "node3").err
+    assert "nobody can fence node1 yet, as no other node" in hashell("resource", "start", "f").err
+
+
+def test_a_device_that_has_failed_everywhere_puts_its_node_in_doubt(cib_file: Path) -> None:
+    cib_file.write_bytes(etree.tostring(configured(BASE).root))
+    let_run(cib_file, web="node1", rest="node1", f="")
+    root = etree.parse(cib_file).getroot()
+    for probe in root.iterfind(".//lrm_rsc_op[@id='f_last_0']"):
+        start = {"id": "f_last_failure_0", "operation": "start", "operation_key": "f_start_0", "rc-code": "1"}
+        probe.attrib.update({**start, "transition-key": probe.get("transition-key").replace(":7:", ":0:")})
+        set_transient(root, probe.get("on_node"), "fail-count-f#start_0", "INFINITY")
+    (told,) = (problem for problem in problems_of(build_board(root)) if problem.subject == "f")
+    assert told.what.startswith("fencing of node1 is in doubt, as f does not run") and told.remedy == "configure edit f"
+    survival = Survival(root, 1, host_now())
+    assert "But fencing of node1 is in doubt" in "\n".join(table_lines(survival, list(survival.outcomes())))
+
+
+def test_a_device_is_no_outage_but_a_node_without_one_is_told_though_nothing_runs_there() -> None:
+    survival = Survival(
+        running(OFF_2 + OFF_3 + "location w web inf: node2\nlocation r rest inf: node2\n"), 1, host_now()
+    )
+    outcome = survival.outcome(Loss(nodes=("node1",)))
+    assert not outcome.down and outcome.harmful() and not survival.outcome(Loss(nodes=("node3",))).harmful()
+    lines = table_lines(survival, [outcome])
+    assert "loss of node1 (not fenced)" in "\n".join(lines)
+    assert lines[-1] == "Worst: loss of node1: nothing fences node1."
 
 
 def test_a_misspelt_target_is_pointed_at(hashell: Hashell) -> None:

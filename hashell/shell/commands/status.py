@@ -97,7 +97,7 @@ def why(session: Session, words: list[str]) -> None:
     """In words of the policy engine's ledger, why a resource is where it is, or a node as it is."""
     from hashell.shell.lease import ring_lease
     from hashell.status.board.partial import is_partial
-    from hashell.status.board.problems import STARTING
+    from hashell.status.board.unfenced import STARTING
     from hashell.status.history.replay import replay_of
     from hashell.status.ring.advice import IN_VAIN
     from hashell.status.ring.services import shut_out_of, voters_of

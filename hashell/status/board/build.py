@@ -19,7 +19,7 @@ from hashell.model.dates import DateTime, from_epoch, parse_date
 from hashell.model.featureset import held_feature_set
 from hashell.model.ids import base_name
 from hashell.model.release import OUR_MARK
-from hashell.model.selffencing import ATTRIBUTE, MISSING
+from hashell.model.selffencing import ATTRIBUTE, MISSING, waiting_ms
 from hashell.model.silentdaemons import ATTRIBUTE as SILENT
 from hashell.model.silentdaemons import read as read_silent
 from hashell.model.turns import turns_in
@@ -142,7 +142,8 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Bo
     unled = {top.id for top in demoted(working_set)}
     ends = _ends(working_set, rests, unled)
     partial = is_partial(cib)
-    unclean = [node.name for node in working_set.nodes if node.unclean]
+    any_failed = _has_failed_device(working_set) and not waiting_ms(cib.iterfind("configuration/crm_config//nvpair"))
+    doubted = [node.name for node in working_set.nodes if node.unclean or (any_failed and node.online)]
     board = Board(
         cluster_name=working_set.options.get("cluster-name", ""),
         dc=dc.name if dc else "",
@@ -182,7 +183,7 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Bo
         no_quorum=working_set.no_quorum_policy,
         confined=tuple(confined(working_set, rests)),
         resting_tickets=tuple(one.id for one in working_set.tickets.values() if one.granted and one.standby),
-        fencers=tuple(fencers_of(cib, unclean).items()) if unclean and working_set.fencing_enabled else (),
+        fencers=tuple(fencers_of(cib, doubted).items()) if doubted and working_set.fencing_enabled else (),
         turns=tuple(turns_in(cib)),
     )
     if board.unseen:
@@ -191,6 +192,12 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Bo
     return with_beside(
         with_given_up(with_unmonitored(board, working_set), working_set), cib, beside, working_set.now.epoch()
     )
+
+
+def _has_failed_device(working_set: WorkingSet) -> bool:
+    failed = {base_name(operation.get("rsc_id", "")) for operation in working_set.failed}
+    leaves = (leaf for top in working_set.resources for leaf in top.leaves())
+    return bool(failed) and any(leaf.fence_device and base_name(leaf.id) in failed for leaf in leaves)
 
 
 def with_beside(board: Board, cib: etree._Element, beside: Beside, now: float) -> Board:

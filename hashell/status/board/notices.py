@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from hashell.lightclass import replace
 from hashell.model.advice import commands_in
-from hashell.status.board.problem import Problem
-from hashell.status.board.problems import MAINTENANCE, STANDBY, nobody_to_fence, some
+from hashell.status.board.problem import Problem, some
+from hashell.status.board.problems import MAINTENANCE, STANDBY, nobody_to_fence
 from hashell.status.board.views import Board
 
 #: More things that were stopped are told of together.

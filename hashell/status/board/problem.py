@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from hashell.lightclass import dataclass
 from hashell.model.advice import advised
@@ -54,3 +54,8 @@ class Problem:
         """`since 12:30:00, last at 12:40:00`, `since 12:30:00, by anna`, one of them, or nothing."""
         times = [f"{word} {clock(when, now)}" for word, when in (("since", self.since), ("last at", self.last)) if when]
         return ", ".join([*times, *([f"by {self.by}"] if self.by else [])])
+
+
+def some(names: Sequence[str]) -> str:
+    """The first names, and how many there are besides."""
+    return " ".join(names[:4]) + (f" and {len(names) - 4} more" if len(names) > 4 else "")

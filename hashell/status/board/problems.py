@@ -2,22 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
-from hashell.client.fencereach import HARM, Lack, by_reason
 from hashell.lightclass import replace
 from hashell.model.ids import base_name
 from hashell.model.silentdaemons import CONTROLLER, EXECUTOR
+from hashell.status.board.cures import CLEANUP, alike, cure, often, times
 from hashell.status.board.migrating import begun, other_kinds
-from hashell.status.board.problem import Problem
-from hashell.status.board.views import Board, FailureView, NodeView, ResourceView, failure_text
+from hashell.status.board.problem import Problem, some
+from hashell.status.board.unfenced import RING, no_fencing, to_be_fenced, told_with_nodes, without_device
+from hashell.status.board.views import Board, NodeView, ResourceView
 from hashell.status.ring.advice import IN_VAIN
-from hashell.status.times import span
 
 #: So many names are given at once; of more there is the number.
 _NAMES = 12
-_CLEANUP = "; {} once the cause is gone"
-_PARAMETER = "; {{}} once the cause is gone, or `configure edit {}` where its {} is wrong"
 _WHY = "; {} tells why"
 _HANGS = "; it is started anew by itself, and if that does not help, {} resets the machine"
 #: A ring that is formed again and again makes a DC silent that is well, and whose machine is the last to be reset.
@@ -27,9 +25,6 @@ _UNHEARD = (
 )
 _BACK = ": {} brings it back"
 _AGAIN = "; it comes back by itself once its machine runs, and {} looks for it at once"
-_WHERE = "; {} shows where that may run"
-_RING = "; {} shows whether the nodes reach each other"
-STARTING = "no node has joined yet: the cluster is starting, waits a while for all nodes, and fences who stays away"
 #: States that problems, notices and events have in common, besides those of nodes.
 NO_DC, NO_QUORUM, MAINTENANCE, STANDBY = "no DC", "no quorum", "maintenance", "standby"
 
@@ -47,7 +42,7 @@ def problems_of(board: Board) -> list[Problem]:
     broken = list(_broken(board))
     found = [*_doubled(board), *_causes(board), *_down(board), *_silent(board), *_unusable(board)]
     found += [problem for problem in broken if not problem.node]
-    found += _without_device(board)
+    found += without_device(board)
     found += [problem for problem in broken if problem.node]
     # What is wrong with a guest is wrong with its resource; whoever is at its turn brings a node back.
     half = list(_half(board))
@@ -65,7 +60,7 @@ def problems_of(board: Board) -> list[Problem]:
         if not board.is_moving(held)
     ]
     if not board.stonith_enabled:
-        found.append(_no_fencing(board))
+        found.append(no_fencing(board))
     elif board.unguarded and not any(resource.agent.startswith("stonith:") for resource in board.resources):
         what = f"no watchdog resets {some(list(board.unguarded))}: what runs there waits when the node is lost"
         found.append(Problem(what, "help Fencing", "; {} tells how to set it up", grave=False))
@@ -91,11 +86,11 @@ def _causes(board: Board) -> Iterator[Problem]:
     if not board.have_quorum:
         yield _without_quorum(board)
     if not board.dc:
-        yield Problem("no DC elected: no decisions are being made", "corosync status", _RING, state=NO_DC)
+        yield Problem("no DC elected: no decisions are being made", "corosync status", RING, state=NO_DC)
     for since in (since for node, daemon, since in board.silent if (node, daemon) == (board.dc, CONTROLLER)):
         what = f"the DC {board.dc} does not answer: nothing is decided, started or repaired"
         yield Problem(what, "corosync diff", _UNHEARD.format(board.dc), "node", board.dc, board.dc, since)
-    yield from _fencing(board)
+    yield from to_be_fenced(board)
     yield from nobody_to_fence(board, "nothing is started or moved")
 
 
@@ -123,7 +118,7 @@ def _without_quorum(board: Board) -> Problem:
         return Problem(what, away.way_back(), "; {} brings a vote back" + alone, state=NO_QUORUM)
     if board.unseen:
         start = f", and `cluster start {board.unseen[0]}` starts one that is off"
-        return Problem(what, "corosync status", _RING + start, state=NO_QUORUM)
+        return Problem(what, "corosync status", RING + start, state=NO_QUORUM)
     return Problem(what, "corosync status quorum", "; {} shows whose votes it has", state=NO_QUORUM)
 
 
@@ -141,7 +136,7 @@ def _down(board: Board) -> Iterator[Problem]:
             yield Problem(what, kept.remedy(), "; {} changes that", "resource", name, down=True)
             continue
         current = replace(board, failures=tuple(f for f in board.failures if not f.over))
-        failures = list(_alike(current, {name})) if board.have_quorum or board.no_quorum != "stop" else []
+        failures = list(alike(current, {name})) if board.have_quorum or board.no_quorum != "stop" else []
         if not failures:
             waiting.append(name)
         for failed in failures:
@@ -173,14 +168,9 @@ def _silent(board: Board) -> Iterator[Problem]:
 
 def _idle(board: Board) -> list[str]:
     """The highest of what is to run and is nowhere begun, without what is told of otherwise or about to start."""
-    told = {name for name, _ in board.unusable} | _unreachable(board) | _told_with_nodes(board)
+    told = {name for name, _ in board.unusable} | _unreachable(board) | told_with_nodes(board)
     down = board.highest(lambda each: each.idle and not (each.nodes or each.coming or each.unseen))
     return list(dict.fromkeys(r.id for r in down if r.id not in told and not (r.failed or r.blocked)))
-
-
-def _told_with_nodes(board: Board) -> set[str]:
-    """The devices that are told of with the nodes that wait for them."""
-    return {device for device, _ in _failed_fencers(board).values()}
 
 
 def _unreachable(board: Board) -> set[str]:
@@ -221,7 +211,7 @@ def _shut_out(name: str) -> Problem:
 
 def _ill(node: NodeView) -> Problem:
     what = f"{node.name} is not healthy, and takes nothing over ({node.ill})"
-    return Problem(what, node.cure or f"why {node.name}", _CLEANUP, "node", node.name, node.name, grave=False)
+    return Problem(what, node.cure or f"why {node.name}", CLEANUP, "node", node.name, node.name, grave=False)
 
 
 def _half(board: Board) -> Iterator[Problem]:
@@ -238,130 +228,10 @@ def _half(board: Board) -> Iterator[Problem]:
         yield Problem(what, f"cluster remove {name}", "; {} finishes its removal", "node", name, name, grave=False)
 
 
-def _no_fencing(board: Board) -> Problem:
-    """Where there is no device yet, one has to come first: without it, enabled fencing would let nothing start."""
-    what = "fencing is disabled: services of a lost node may run twice, which destroys data, or not at all"
-    if any(resource.agent.startswith("stonith:") for resource in board.resources):
-        return Problem(what, "configure property stonith-enabled=true", "; {} enables it", grave=False)
-    return Problem(what, "help Fencing", "; {} tells how to set it up", grave=False)
-
-
-def _without_device(board: Board) -> Iterator[Problem]:
-    """Nodes that are well, and that nobody could fence."""
-    lost = {node.name for node in board.nodes if node.state == "UNCLEAN"}
-    well = {name: lack for name, lack in board.unfenced if name not in lost}  # the others are told of otherwise
-    for lack, names in by_reason(well).items():
-        device = lack.device
-        if not device:
-            what = f"no fencing device is for {some(names)}: what runs there may wait for ever when the node is lost"
-            yield Problem(what, "help Fencing", "; {} tells how to set it up")
-        elif lack.barred:
-            what = f"nobody can fence {some(names)}, as {lack}: {HARM}"
-            yield Problem(what, f"resource constraints {device}", _WHERE, "resource", device)
-        else:
-            what = f"{lack}, and nothing else fences {some(names)}: {HARM}"
-            since = next((r.ended for r in board.resources if r.id == device), 0)
-            yield Problem(what, f"resource start {device}", "; {} lets it fence again", "resource", device, since=since)
-
-
-def _fencing(board: Board) -> Iterator[Problem]:
-    """Nodes that are to be fenced, or are being fenced."""
-    newest_first = sorted(board.fencing, key=lambda event: event.moment, reverse=True)
-    last = {event.target: event for event in reversed(newest_first)}
-    pending = {event.target: event for event in reversed(board.fencing) if event.state == "pending"}
-    unclean = [node.name for node in board.nodes if node.state == "UNCLEAN"]
-    nobody = unclean and all(node.name in unclean for node in board.nodes if node.kind == "member")
-    if nobody and board.have_quorum and not (board.dc or pending):
-        yield Problem(STARTING, "corosync status", _RING)
-        return
-    for name in dict.fromkeys((*unclean, *pending)):
-        event, condition = pending.get(name), "if that does not end, "
-        if not board.have_quorum and board.no_quorum != "ignore":
-            what = "without quorum the cluster does not fence it by itself"
-        elif event is not None:
-            what = f"fencing of {name} is pending, asked for by {event.client or 'somebody'}@{event.origin}"
-        elif name in last and last[name].state == "failed":
-            what, condition = "its fencing failed", ""
-        else:
-            what = "it waits to be fenced"
-        state = f"{name} is UNCLEAN, nobody knows what runs there: " if name in unclean else ""
-        lack = dict(board.unfenced).get(name)
-        if lack == Lack():
-            what, condition = f"{what}, {'as' if board.have_quorum else 'and'} no fencing device is for it", ""
-        remedy, advice = f"node clearstate {name}", f"; {condition}make sure that it is off, then {{}}"
-        if name not in unclean:  # nobody doubts its state, so there is none to clear
-            remedy, advice = f"history node {name}", "; its device may still switch it off and on: {} shows why"
-        if not (board.have_quorum and board.dc):  # the others may be well, and have gone on without this one
-            remedy, advice = "corosync status", _RING
-        if board.no_device and board.have_quorum:  # then nothing starts elsewhere, even if somebody says that it is off
-            what, remedy, advice = "there is no fencing device", "help Fencing", "; {} tells how to set one up"
-        if lack is not None and lack.device and not lack.barred:
-            what, remedy, advice = f"{what}, as {lack}", f"resource start {lack.device}", "; {} has it fenced"
-        elif lack is not None and lack.barred and board.have_quorum:
-            what, remedy = f"nobody can fence it, as {lack}", f"resource constraints {lack.device}"
-            advice = _WHERE + f"; or make sure that {name} is off, then `node clearstate {name}`" * (name in unclean)
-        elif failed := _failed_fencers(board).get(name):
-            device, why = failed
-            what += f", and {device}, which is to do that, does not run ({why})"
-            # A machine without power takes its management controller with it.
-            dead = f"; if {name} itself has no power: make sure of that, then `node clearstate {name}`"
-            remedy, advice = f"configure edit {device}", "; {} corrects it if it is wrong" + dead * (name in unclean)
-        if board.maintenance and board.have_quorum and event is None and lack != Lack():
-            what = "it is not fenced, as the cluster is in maintenance, and nothing starts elsewhere"
-            remedy, advice = "maintenance off", "; {} ends that"
-        yield Problem(
-            state + what + _waiting(board, name, lost=name in unclean) + _taken_over(board, name),
-            remedy,
-            advice,
-            "node",
-            name,
-            name,
-            event.when if event else 0,
-        )
-
-
-def _failed_fencers(board: Board) -> dict[str, tuple[str, str]]:
-    """By the nodes that nobody fences because no device for them runs: the one that has failed, and how."""
-    found: dict[str, tuple[str, str]] = {}
-    up = {r.id for r in board.resources if r.serves}
-    for node, devices in board.fencers if board.have_quorum else ():
-        failures = [(device, problem.what) for device in devices for problem in _alike(board, {device})]
-        if failures and not up & {*devices}:
-            found[node] = failures[0]
-    return found
-
-
-def _waiting(board: Board, node: str, *, lost: bool) -> str:
-    """Who cannot start elsewhere before the node is known to be down, or still serves on one that is not `lost`."""
-    alone = (r.id for r in board.resources if r.kind == "primitive" and r.nodes == (node,))
-    held = [name for name in alone if name == base_name(name)]  # the other instances of a clone run already
-    if not lost:
-        return f"; it still runs {some(held)}" if held else ""
-    said = f"; waiting: {some(held)}" if held else ""
-    promoted = [r for r in board.resources if r.role == "Promoted"]
-    led = {r.id for r in promoted if node not in r.nodes}
-    doubt = [r.id for r in promoted if r.id not in led]
-    return said + (f"; whether {some(doubt)} is still promoted there is not known" if doubt else "")
-
-
-def _taken_over(board: Board, node: str) -> str:
-    """Who runs elsewhere already."""
-    places: dict[str, list[str]] = {}
-    for r in board.resources:
-        if r.kind == "primitive" and node in r.left:
-            places.setdefault(" ".join(r.nodes), []).append(r.id)
-    return "".join(f"; on {place} by now: {some(names)}" for place, names in places.items())
-
-
-def some(names: Sequence[str]) -> str:
-    """The first names, and how many there are besides."""
-    return " ".join(names[:4]) + (f" and {len(names) - 4} more" if len(names) > 4 else "")
-
-
 def _broken(board: Board) -> Iterator[Problem]:
     """Resources that are blocked, and that have failed where they run."""
     broken: dict[tuple[bool, str], list[str]] = {}
-    away = _unreachable(board) | _told_with_nodes(board)
+    away = _unreachable(board) | told_with_nodes(board)
     for r in board.resources:
         if r.id in away and not r.blocked:
             continue  # the node has the name of its connection, and is told of
@@ -373,13 +243,13 @@ def _broken(board: Board) -> Iterator[Problem]:
         why, since, last = "", 0, 0
         if failure is not None:
             said = f", {failure.reason}" if failure.reason else ""
-            why = f" ({failure.operation}{_often([failure])}: {failure.result}{said})"
-            since, last = _times([failure])
+            why = f" ({failure.operation}{often([failure])}: {failure.result}{said})"
+            since, last = times([failure])
         where = f" on {' '.join(nodes)}" if nodes else ""
         yield Problem(
             f"resource {name} {'is blocked' if blocked else 'failed'}{where}{why}",
             f"resource cleanup {base_name(name)}",
-            _cure(failure),
+            cure(failure),
             "resource",
             name,
             nodes[0] if nodes else "",
@@ -394,7 +264,7 @@ def _unusable(board: Board) -> Iterator[Problem]:
         what = f"resource {name} can run nowhere: {refusal}"
         if known := said.get(base_name(name)):
             remedy = f"resource cleanup {base_name(name)}"
-            yield Problem(f"{what}: {known.reason}", remedy, _cure(known), "resource", name)
+            yield Problem(f"{what}: {known.reason}", remedy, cure(known), "resource", name)
         else:
             yield Problem(what, f"why {name}", " ({} tells more)", "resource", name)
 
@@ -404,12 +274,12 @@ def _remembered(board: Board) -> Iterator[Problem]:
     told = {base_name(r.id) for r in board.resources if r.failed or r.blocked} | {
         base_name(name) for name, _ in board.unusable
     }
-    told |= {base_name(name) for name in _idle(board)} | _told_with_nodes(board)
+    told |= {base_name(name) for name in _idle(board)} | told_with_nodes(board)
     names = {base_name(f.resource) for f in board.failures} - told
     again = {name: _recovered(board, name) for name in names}
     # What runs with its parameters has none that has to be corrected.
     failures = (replace(f, parameter="") if again.get(base_name(f.resource)) else f for f in board.failures)
-    for problem in _alike(replace(board, failures=tuple(failures)), names):
+    for problem in alike(replace(board, failures=tuple(failures)), names):
         yield replace(problem, what=problem.what + again[problem.subject])
 
 
@@ -423,55 +293,6 @@ def _recovered(board: Board, name: str) -> str:
     if failed <= {*places}:
         return "; it runs again"
     return f"; it runs on {places[0]}" if len(places) == 1 else ""
-
-
-def _alike(board: Board, names: set[str]) -> Iterator[Problem]:
-    """What failed of these resources, alike on several nodes as one."""
-    alike: dict[tuple[str, str, str, str], list[FailureView]] = {}
-    for f in board.failures:
-        if base_name(f.resource) in names and not f.refused:
-            alike.setdefault((base_name(f.resource), f.operation, f.result, f.reason), []).append(f)
-    for (name, operation, result, reason), failures in alike.items():
-        nodes = list(dict.fromkeys(f.node for f in failures))
-        since, last = _times(failures)
-        yield Problem(
-            failure_text(operation, name, " ".join(nodes), result, reason, _often(failures) if last else ""),
-            f"resource cleanup {name}",
-            _cure(failures[0]),
-            "resource",
-            name,
-            nodes[0],
-            since,
-            False,
-            last,
-        )
-
-
-def _often(failures: Sequence[FailureView]) -> str:
-    """` 7 times in 10 min`, as far as that is known of something that fails; "" for once."""
-    count, lately = sum(f.count for f in failures), sum(f.lately for f in failures)
-    if lately > 1:
-        return f" {lately} times in {span(max(f.when for f in failures) - min(f.began for f in failures if f.lately))}"
-    return f" {count} times" if count > 1 else ""
-
-
-def _cure(failure: FailureView | None) -> str:
-    """The advice for a failure: where to read on, and what to do then. To clean up cures no wrong parameter."""
-    if failure is None:
-        return _CLEANUP
-    name, read = base_name(failure.resource), ""
-    if failure.log and failure.log not in failure.reason:
-        read = f"; its log: {failure.log}"
-    elif not failure.reason:
-        read = f"; `history resource {name}` shows what was logged"
-    return read + (_PARAMETER.format(name, failure.parameter) if failure.parameter else _CLEANUP)
-
-
-def _times(failures: list[FailureView]) -> tuple[int, int]:
-    """Since when something fails, or the last time: the cluster does not remember when something failed before that."""
-    if any(f.count > 1 for f in failures):
-        return 0, max(f.when for f in failures)
-    return min(f.when for f in failures), 0
 
 
 def _lease(board: Board) -> Iterator[Problem]:

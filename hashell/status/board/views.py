@@ -246,7 +246,8 @@ class Board:
     no_quorum: str = ""  #: what the cluster does without quorum: stop, freeze, ignore …
     confined: tuple[ConfinedView, ...] = ()
     resting_tickets: tuple[str, ...] = ()  #: that this site has, and does not use
-    fencers: tuple[tuple[str, tuple[str, ...]], ...] = ()  #: UNCLEAN nodes, and the devices that can fence them
+    #: Nodes and the devices that can fence them: the UNCLEAN ones, and where a device has failed the others too.
+    fencers: tuple[tuple[str, tuple[str, ...]], ...] = ()
     voters: tuple[tuple[str, bool], ...] = ()  #: nodes that only vote, and whether each is in the ring
     shut_out: tuple[str, ...] = ()  #: nodes that try to join the ring in vain
     lists: NodeLists | None = None  #: the nodes of corosync.conf and of the ring, as the node has them that is asked

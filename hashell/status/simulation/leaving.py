@@ -111,7 +111,8 @@ def left_by_stop(cib: Element, nodes: Collection[str]) -> str:
 
 def bared_by_stop(cib: Element, nodes: Collection[str]) -> list[Warned]:
     """Warnings where these nodes are the last that may use the device of another one."""
-    return list(bared(cib, as_if_down(cib, nodes)))
+    hint = f"that lasts until {' '.join(nodes)} {'is' if len(nodes) == 1 else 'are'} back"
+    return [Warned(message=each.message, hint=hint) for each in bared(cib, as_if_down(cib, nodes))]
 
 
 def check_leaves_nothing(cib: Element, node: str) -> None:

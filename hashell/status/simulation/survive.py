@@ -70,15 +70,15 @@ class Outcome:
     def harmful(self) -> bool:
         """Whether more happens than a restart of what failed, in its place."""
         beyond = [name for name in self.restarted if name != self.loss.resource]
-        return bool(self.down or self.moved or self.fewer or beyond)
+        return bool(self.down or self.unfenced or self.moved or self.fewer or beyond)
 
     def has_no_place_for(self, top: Resource) -> bool:
         """Whether all of a resource or group stays down, though there is quorum and the lost nodes can be fenced."""
         return self.quorum and not self.unfenced and all(leaf.display_id() in self.down for leaf in top.leaves())
 
-    def severity(self) -> tuple[int, int, int, int]:
+    def severity(self) -> tuple[int, ...]:
         """Grows with the harm done."""
-        return (len(self.down), len(self.moved), len(self.restarted), len(self.fewer))
+        return (len(self.down), len(self.unfenced), len(self.moved), len(self.restarted), len(self.fewer))
 
     def as_json(self) -> dict[str, Any]:
         return {
@@ -107,6 +107,10 @@ class Survival:
         self.places = places(self.usual)
         self.names = [node.name for node in self.usual.nodes if not node.is_pacemaker_remote()]
         self._users = device_users(self.cib, now.epoch()) if self.usual.fencing_enabled else {}
+        devices = (top for top in self.usual.resources if all(leaf.fence_device for leaf in top.leaves()))
+        names = {name for top in devices for leaf in top.leaves() for name in (top.id, leaf.display_id())}
+        #: A device is none: it fences also while it does not run.
+        self._services = {unit: nodes for unit, nodes in self.places.items() if unit not in names}
         online = [node.name for node in self.usual.nodes if not node.is_pacemaker_remote() and node.online]
         self.losses = [
             Loss(nodes=gone) for count in range(1, min(most, len(online)) + 1) for gone in combinations(online, count)
@@ -161,7 +165,7 @@ class Survival:
         if fenced := resting and {action.node for action in node_actions(ws) if action.fences} & resting:
             ws = self._decide(as_if_down(self.with_loss(loss), fenced))
         outcome = Outcome(loss, quorum=ws.quorate, unfenced=[n for n in loss.nodes if n in unfenced])
-        compare(self.places, self._without_successors(places(ws), outcome.unfenced), outcome)
+        compare(self._services, self._without_successors(places(ws), outcome.unfenced), outcome)
         outcome.restarted = restarted(ws, loss)
         return outcome
 

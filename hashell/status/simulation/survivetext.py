@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
+from hashell.status.board.build import build_board
+from hashell.status.board.unfenced import in_doubt
 from hashell.status.jsontoxml import xml_of
 from hashell.status.simulation.survive import PROMOTED
 
@@ -44,6 +46,8 @@ def table_lines(survival: Survival, ranked: list[Outcome], width: int = 0) -> li
     lines = [_summary(ranked, "nothing else" if already else "nothing")]
     if already:
         lines.append(f"Not running even without a loss: {_names(already)}")
+    if survival.usual.failed:
+        lines += [f"But {doubt.what}." for doubt in in_doubt(build_board(survival.cib, now=survival.now.epoch()))]
     if harmful:
         rows = [("", "case", "down", "moved", "restarted", "fewer instances"), *(_row(outcome) for outcome in harmful)]
         table = _aligned(rows)
@@ -89,7 +93,7 @@ def _summary(ranked: list[Outcome], nothing: str) -> str:
 def _row(outcome: Outcome) -> tuple[str, ...]:
     moved = [f"{unit} {old} -> {new}" for unit, old, new in outcome.moved]
     fewer = [f"{unit} {now}/{before}" for unit, now, before in outcome.fewer]
-    case = outcome.loss.text() + ("" if outcome.quorum else " (no quorum)")
+    case = outcome.loss.text() + (" (no quorum)" if not outcome.quorum else " (not fenced)" * bool(outcome.unfenced))
     mark = ">" if outcome.worst else ""
     return (mark, case, _names(outcome.down), _names(moved), _names(outcome.restarted), _names(fewer))
 
@@ -111,6 +115,8 @@ def _words(outcome: Outcome) -> str:
         parts.append(f"{len(outcome.restarted)} would be restarted")
     if outcome.fewer:
         parts.append(f"{_names([unit for unit, _, _ in outcome.fewer])} would have fewer instances")
+    if not parts and outcome.unfenced:
+        return f"{outcome.loss.text()}: nothing fences {_names(outcome.unfenced)}."
     why = f", because nothing fences {_names(outcome.unfenced)}" if outcome.unfenced else ""
     why = why if outcome.quorum else ", because quorum is lost"
     return f"{outcome.loss.text()}: {'; '.join(parts)}{why}."

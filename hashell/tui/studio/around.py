@@ -8,6 +8,7 @@ from lxml import etree
 
 from hashell.authoring.draft.outline import Entry
 from hashell.client.fencedevices import fencing_of_nodes
+from hashell.client.fencereach import lacks
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.sentences.links import links_in, sentences_in
 from hashell.model.ids import base_name
@@ -99,4 +100,4 @@ def rules_about(name: str, config: Configuration) -> list[str]:
 
 def fencing_now(cib: etree._Element) -> str:
     """Whether lost nodes are fenced with this configuration."""
-    return summary(cib, fencing_of_nodes(cib))
+    return summary(cib, fencing_of_nodes(cib), lacks(cib))

@@ -22,7 +22,7 @@ from hashell.authoring.knowledge import Knowledge
 from hashell.client.cibcommands import partly_seen
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import HashellError
-from hashell.status.board.problems import some
+from hashell.status.board.problem import some
 from hashell.status.ring.lease import silent_now
 from hashell.status.simulation.forecast import Forecast
 from hashell.tui.header import Piece, footer_text, heading_text

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 
 from lxml import etree
 from textual.app import ComposeResult
@@ -12,8 +12,8 @@ from textual.containers import Vertical
 from textual.message import Message
 from textual.widgets import Static
 
-from hashell.client.fencedevices import FenceDevice, NodeFencing, fencing_of_nodes, monitored, waiting_for_a_device
-from hashell.client.fencereach import lacks
+from hashell.client.fencedevices import FenceDevice, NodeFencing, fencing_of_nodes, monitored
+from hashell.client.fencereach import Lack, lacks
 from hashell.client.fencetest import FenceTest
 from hashell.grammar.cib import Cib
 from hashell.grammar.fencedevices import is_fencing_on
@@ -70,7 +70,7 @@ class FencingPage(Vertical):
         super().__init__()
         self._cib, self._ask = cib, ask
         self._found: list[NodeFencing] = []
-        self._stopped: dict[str, str] = {}  #: by node, the device that would fence it if it were started
+        self._lacks: dict[str, Lack] = {}
         self._tests: dict[tuple[str, str], FenceTest | None] = {}  #: None while one waits for the answer
 
     def compose(self) -> ComposeResult:
@@ -88,22 +88,23 @@ class FencingPage(Vertical):
 
     def show(self, cib: etree._Element) -> None:
         """The configuration has changed."""
-        self._cib, self._found, self._stopped = cib, fencing_of_nodes(cib), waiting_for_a_device(cib)
+        self._cib, self._found, self._lacks = cib, fencing_of_nodes(cib), lacks(cib)
         self._draw()
 
     # -- drawing ------------------------------------------------------------------------------------------------
 
     def _draw(self) -> None:
         self.grid.show([row for node in self._found for row in self._rows(node)])
-        said = summary(self._cib, self._found)
+        said = summary(self._cib, self._found, self._lacks)
         if not is_fencing_on(Cib(self._cib)):
             said += f" {_way_to_fencing(self._found)}"
         self.query_one("#fencing-said", Static).update(said)
 
     def _rows(self, node: NodeFencing) -> list[Row]:
-        if device := self._stopped.get(node.node):
-            cells = ((node.node, "head"), (device, "bad"), ("STOPPED: it fences nobody", "bad"), ("", ""), ("", ""))
-            return [Row(node.node, cells, "resource", device, node.node)]
+        if (lack := self._lacks.get(node.node, Lack())).device:
+            state = "NO OTHER NODE may use it" if lack.barred else "STOPPED: it fences nobody"
+            cells = ((node.node, "head"), (lack.device, "bad"), (state, "bad"), ("", ""), ("", ""))
+            return [Row(node.node, cells, "resource", lack.device, node.node)]
         if not node.devices:
             said = (f"ends with {node.inside}, in which it runs", "dim") if node.inside else ("NO DEVICE", "bad")
             cells = ((node.node, "head"), said, ("", ""), ("", ""), ("", ""))
@@ -194,7 +195,7 @@ def _way_to_fencing(found: Sequence[NodeFencing]) -> str:
     return "`o` switches fencing on in the draft."
 
 
-def summary(cib: etree._Element, found: Sequence[NodeFencing]) -> str:
+def summary(cib: etree._Element, found: Sequence[NodeFencing], lacking: Mapping[str, Lack]) -> str:
     """Whether lost nodes are fenced, in a sentence."""
     if not is_fencing_on(Cib(cib)):
         return (
@@ -205,17 +206,17 @@ def summary(cib: etree._Element, found: Sequence[NodeFencing]) -> str:
     if not found:
         where = "No node is known yet: Esc leads to where `a` adds nodes."
         return f"{where} A lost one has to be fenced, by its power switch: `a` adds one here. {without}"
-    bare = [node.node for node in found if not node.is_safe]
-    if not bare and (lacking := lacks(cib)):
-        node, lack = next(iter(lacking.items()))
-        return f"Nobody can fence {node}, as {lack}: see the rules of where that runs."
+    bare = [node.node for node in found if not node.is_safe or node.node in lacking]
     if not bare:
         return "Every node has something that fences it."
     names = ", ".join(bare[:6]) + (f" and {len(bare) - 6} more" if len(bare) > 6 else "")
-    told = f"Nothing fences {names}: what ran there when it was lost cannot start elsewhere."
-    if stopped := [*dict.fromkeys(filter(None, waiting_for_a_device(cib).values()))]:
-        return f"{told} Stopped: {', '.join(stopped)}. Key S on the board starts a device."
-    told += " `a` adds a device."
-    if len(bare) == len(found):
-        told += f" {without}"
-    return told
+    told = [f"Nothing fences {names}: what ran there when it was lost cannot start elsewhere."]
+    reasons = dict.fromkeys(lacking.get(node, Lack()) for node in bare)
+    if stopped := [lack.device for lack in reasons if lack.device and not lack.barred]:
+        told.append(f"Stopped: {', '.join(stopped)}. Key S on the board starts a device.")
+    if barred := [lack.device for lack in reasons if lack.barred]:
+        told.append(f"No other node that is up may use {', '.join(barred)}: see the rules of where that runs.")
+    if Lack() in reasons:
+        told.append("`a` adds a device.")
+        told += [without] * (len(bare) == len(found) and len(reasons) == 1)
+    return " ".join(told)

@@ -49,6 +49,12 @@ class FencingScreen(Screen[FencingPage.Chosen | FencingPage.Wanted | FencingPage
         yield Heading(self._view, "What fences each node")
         yield FencingPage(self._cib, self._ask)
 
+    def show(self, cib: etree._Element) -> None:
+        """The draft has changed, or the cluster beneath it."""
+        self._cib = cib
+        for page in self.query(FencingPage):
+            page.show(cib)
+
     def on_fencing_page_chosen(self, event: FencingPage.Chosen) -> None:
         self.dismiss(event)
 

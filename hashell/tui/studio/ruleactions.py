@@ -145,6 +145,12 @@ class RuleActions(StudioBase):
         wanted = entry.id if entry is not None else ""
         self.app.push_screen(GraphScreen(self.view, self.desk.picture.config, wanted), chosen)
 
+    def came(self) -> None:
+        super().came()
+        for above in self.app.screen_stack:
+            if isinstance(above, FencingScreen):
+                above.show(self.desk.picture.config.root)
+
     def action_fencing(self) -> None:
         def chosen(found: FencingPage.Chosen | FencingPage.Wanted | FencingPage.SwitchedOn | None) -> None:
             if isinstance(found, FencingPage.Wanted):

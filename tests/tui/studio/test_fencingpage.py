@@ -83,3 +83,12 @@ async def test_a_stopped_device_is_to_be_started_and_fencing_is_not_to_be_switch
         assert rows(page)[0][:3] == ["node1", "power", "STOPPED: it fences nobody"]
         said = str(page.query_one("#fencing-said").render())
     assert "Stopped: power" in said and "stonith-enabled" not in said
+
+
+async def test_one_reason_does_not_hide_another() -> None:
+    barred = "location only power1 rule -inf: #uname ne node1\nlocation only2 disk rule -inf: #uname ne node1\n"
+    page = FencingPage(configured(TEXT + barred).root)
+    async with alone(page, (100, 20)):
+        assert rows(page)[0][:3] == ["node1", "power1", "NO OTHER NODE may use it"]
+        said = str(page.query_one("#fencing-said").render())
+    assert "Nothing fences node1, node3" in said and "may use power1" in said and "`a` adds" in said

@@ -154,6 +154,18 @@ async def test_what_others_change_is_seen_at_once(tmp_path: Path) -> None:
         assert "db -" in shown(app)
 
 
+async def test_it_is_seen_on_the_page_of_fencing_too(tmp_path: Path) -> None:
+    path = cib_file(tmp_path)
+    async with monitor(path) as (app, pilot):
+        await studio(app, pilot)
+        await press(pilot, "F")
+        await until(pilot, lambda: "What fences each node" in shown(app))
+        assert "Fencing is switched off" in shown(app)
+        on = path.read_text().replace('"stonith-enabled" value="false"', '"stonith-enabled" value="true"')
+        path.write_text(on.replace('epoch="7"', 'epoch="8"'))
+        await until(pilot, lambda: "Nothing fences node1" in shown(app))
+
+
 async def test_it_is_saved_as_text_and_told_as_commands(tmp_path: Path) -> None:
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)

@@ -1,0 +1,62 @@
+"""Failed operations as problems: what is alike as one, how often, and what cures it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from hashell.model.ids import base_name
+from hashell.status.board.problem import Problem
+from hashell.status.board.views import Board, FailureView, failure_text
+from hashell.status.times import span
+
+CLEANUP = "; {} once the cause is gone"
+_PARAMETER = "; {{}} once the cause is gone, or `configure edit {}` where its {} is wrong"
+
+
+def alike(board: Board, names: set[str]) -> Iterator[Problem]:
+    """What failed of these resources, alike on several nodes as one."""
+    found: dict[tuple[str, str, str, str], list[FailureView]] = {}
+    for f in board.failures:
+        if base_name(f.resource) in names and not f.refused:
+            found.setdefault((base_name(f.resource), f.operation, f.result, f.reason), []).append(f)
+    for (name, operation, result, reason), failures in found.items():
+        nodes = list(dict.fromkeys(f.node for f in failures))
+        since, last = times(failures)
+        yield Problem(
+            failure_text(operation, name, " ".join(nodes), result, reason, often(failures) if last else ""),
+            f"resource cleanup {name}",
+            cure(failures[0]),
+            "resource",
+            name,
+            nodes[0],
+            since,
+            False,
+            last,
+        )
+
+
+def often(failures: Sequence[FailureView]) -> str:
+    """` 7 times in 10 min`, as far as that is known of something that fails; "" for once."""
+    count, lately = sum(f.count for f in failures), sum(f.lately for f in failures)
+    if lately > 1:
+        return f" {lately} times in {span(max(f.when for f in failures) - min(f.began for f in failures if f.lately))}"
+    return f" {count} times" if count > 1 else ""
+
+
+def cure(failure: FailureView | None) -> str:
+    """The advice for a failure: where to read on, and what to do then. To clean up cures no wrong parameter."""
+    if failure is None:
+        return CLEANUP
+    name, read = base_name(failure.resource), ""
+    if failure.log and failure.log not in failure.reason:
+        read = f"; its log: {failure.log}"
+    elif not failure.reason:
+        read = f"; `history resource {name}` shows what was logged"
+    return read + (_PARAMETER.format(name, failure.parameter) if failure.parameter else CLEANUP)
+
+
+def times(failures: list[FailureView]) -> tuple[int, int]:
+    """Since when something fails, or the last time: the cluster does not remember when something failed before that."""
+    if any(f.count > 1 for f in failures):
+        return 0, max(f.when for f in failures)
+    return min(f.when for f in failures), 0

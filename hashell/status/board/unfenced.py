@@ -1,0 +1,153 @@
+"""Problems of fencing: nodes that wait for it, and nodes that nobody could fence."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from hashell.client.fencereach import HARM, Lack, by_reason
+from hashell.lightclass import replace
+from hashell.model.ids import base_name
+from hashell.status.board.cures import alike
+from hashell.status.board.problem import Problem, some
+from hashell.status.board.views import Board
+
+_WHERE = "; {} shows the rules that keep it from the others"
+RING = "; {} shows whether the nodes reach each other"
+STARTING = "no node has joined yet: the cluster is starting, waits a while for all nodes, and fences who stays away"
+
+
+def no_fencing(board: Board) -> Problem:
+    """Where there is no device yet, one has to come first: without it, enabled fencing would let nothing start."""
+    what = "fencing is disabled: services of a lost node may run twice, which destroys data, or not at all"
+    if any(resource.agent.startswith("stonith:") for resource in board.resources):
+        return Problem(what, "configure property stonith-enabled=true", "; {} enables it", grave=False)
+    return Problem(what, "help Fencing", "; {} tells how to set it up", grave=False)
+
+
+def without_device(board: Board) -> Iterator[Problem]:
+    """Nodes that are well, and that nobody could fence."""
+    lost = {node.name for node in board.nodes if node.state == "UNCLEAN"}
+    well = {name: lack for name, lack in board.unfenced if name not in lost}  # the others are told of otherwise
+    for lack, names in by_reason(well).items():
+        device = lack.device
+        if not device:
+            what = f"no fencing device is for {some(names)}: what runs there may wait for ever when the node is lost"
+            yield Problem(what, "help Fencing", "; {} tells how to set it up")
+        elif lack.barred:
+            what = f"nobody can fence {some(names)}, as {lack}: {HARM}"
+            yield Problem(what, f"resource constraints {device}", _WHERE, "resource", device)
+        else:
+            what = f"{lack}, and nothing else fences {some(names)}: {HARM}"
+            since = next((r.ended for r in board.resources if r.id == device), 0)
+            yield Problem(what, f"resource start {device}", "; {} lets it fence again", "resource", device, since=since)
+    yield from in_doubt(board)
+
+
+def in_doubt(board: Board) -> Iterator[Problem]:
+    """Nodes that are well, and whose devices have all failed. A fencer still tries them, mostly in vain."""
+    lost = {node.name for node in board.nodes if node.state == "UNCLEAN"}
+    nodes: dict[tuple[str, str], list[str]] = {}
+    failures = _failed_fencers(board)
+    told = {failed for name, failed in failures.items() if name in lost}  # each cause once
+    for name, failed in failures.items():
+        if failed not in told:
+            nodes.setdefault(failed, []).append(name)
+    for (device, why), names in nodes.items():
+        what = f"fencing of {some(names)} is in doubt, as {device} does not run ({why}): {HARM} if that fails, too"
+        advice = f"; {{}} corrects it if it is wrong, and `resource cleanup {device}` tries it again"
+        yield Problem(what, f"configure edit {device}", advice, "resource", device)
+
+
+def to_be_fenced(board: Board) -> Iterator[Problem]:
+    """Nodes that are to be fenced, or are being fenced."""
+    newest_first = sorted(board.fencing, key=lambda event: event.moment, reverse=True)
+    last = {event.target: event for event in reversed(newest_first)}
+    pending = {event.target: event for event in reversed(board.fencing) if event.state == "pending"}
+    unclean = [node.name for node in board.nodes if node.state == "UNCLEAN"]
+    nobody = unclean and all(node.name in unclean for node in board.nodes if node.kind == "member")
+    if nobody and board.have_quorum and not (board.dc or pending):
+        yield Problem(STARTING, "corosync status", RING)
+        return
+    for name in dict.fromkeys((*unclean, *pending)):
+        event, condition = pending.get(name), "if that does not end, "
+        if not board.have_quorum and board.no_quorum != "ignore":
+            what = "without quorum the cluster does not fence it by itself"
+        elif event is not None:
+            what = f"fencing of {name} is pending, asked for by {event.client or 'somebody'}@{event.origin}"
+        elif name in last and last[name].state == "failed":
+            what, condition = "its fencing failed", ""
+        else:
+            what = "it waits to be fenced"
+        state = f"{name} is UNCLEAN, nobody knows what runs there: " if name in unclean else ""
+        lack = dict(board.unfenced).get(name)
+        if lack == Lack():
+            what, condition = f"{what}, {'as' if board.have_quorum else 'and'} no fencing device is for it", ""
+        remedy, advice = f"node clearstate {name}", f"; {condition}make sure that it is off, then {{}}"
+        if name not in unclean:  # nobody doubts its state, so there is none to clear
+            remedy, advice = f"history node {name}", "; its device may still switch it off and on: {} shows why"
+        if not (board.have_quorum and board.dc):  # the others may be well, and have gone on without this one
+            remedy, advice = "corosync status", RING
+        if board.no_device and board.have_quorum:  # then nothing starts elsewhere, even if somebody says that it is off
+            what, remedy, advice = "there is no fencing device", "help Fencing", "; {} tells how to set one up"
+        if lack is not None and lack.device and not lack.barred:
+            what, remedy, advice = f"{what}, as {lack}", f"resource start {lack.device}", "; {} has it fenced"
+        elif lack is not None and lack.barred and board.have_quorum:
+            what, remedy = f"nobody can fence it, as {lack}", f"resource constraints {lack.device}"
+            advice = _WHERE + f"; or make sure that {name} is off, then `node clearstate {name}`" * (name in unclean)
+        elif failed := _failed_fencers(board).get(name):
+            device, why = failed
+            what += f", and {device}, which is to do that, does not run ({why})"
+            # A machine without power takes its management controller with it.
+            dead = f"; if {name} itself has no power: make sure of that, then `node clearstate {name}`"
+            remedy, advice = f"configure edit {device}", "; {} corrects it if it is wrong" + dead * (name in unclean)
+        if board.maintenance and board.have_quorum and event is None and lack != Lack():
+            what = "it is not fenced, as the cluster is in maintenance, and nothing starts elsewhere"
+            remedy, advice = "maintenance off", "; {} ends that"
+        yield Problem(
+            state + what + _waiting(board, name, lost=name in unclean) + _taken_over(board, name),
+            remedy,
+            advice,
+            "node",
+            name,
+            name,
+            event.when if event else 0,
+        )
+
+
+def _failed_fencers(board: Board) -> dict[str, tuple[str, str]]:
+    """By the nodes that nobody fences because no device for them runs: the one that has failed, and how."""
+    found: dict[str, tuple[str, str]] = {}
+    current = replace(board, failures=tuple(f for f in board.failures if not f.over))
+    up = {r.id for r in board.resources if r.serves}
+    for node, devices in board.fencers if board.have_quorum else ():
+        failures = [(device, problem.what) for device in devices for problem in alike(current, {device})]
+        if failures and not up & {*devices}:
+            found[node] = failures[0]
+    return found
+
+
+def told_with_nodes(board: Board) -> set[str]:
+    """The devices that are told of with the nodes that wait for them."""
+    return {device for device, _ in _failed_fencers(board).values()}
+
+
+def _waiting(board: Board, node: str, *, lost: bool) -> str:
+    """Who cannot start elsewhere before the node is known to be down, or still serves on one that is not `lost`."""
+    alone = (r.id for r in board.resources if r.kind == "primitive" and r.nodes == (node,))
+    held = [name for name in alone if name == base_name(name)]  # the other instances of a clone run already
+    if not lost:
+        return f"; it still runs {some(held)}" if held else ""
+    said = f"; waiting: {some(held)}" if held else ""
+    promoted = [r for r in board.resources if r.role == "Promoted"]
+    led = {r.id for r in promoted if node not in r.nodes}
+    doubt = [r.id for r in promoted if r.id not in led]
+    return said + (f"; whether {some(doubt)} is still promoted there is not known" if doubt else "")
+
+
+def _taken_over(board: Board, node: str) -> str:
+    """Who runs elsewhere already."""
+    places: dict[str, list[str]] = {}
+    for r in board.resources:
+        if r.kind == "primitive" and node in r.left:
+            places.setdefault(" ".join(r.nodes), []).append(r.id)
+    return "".join(f"; on {place} by now: {some(names)}" for place, names in places.items())

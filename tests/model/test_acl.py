@@ -101,3 +101,9 @@ def test_a_role_that_leads_back_to_itself_is_read_once():
         "</acls></configuration></cib>"
     )
     assert acl.permissions(cib, "u", ()) == [("read", "/cib")]
+
+
+def test_to_replace_something_with_the_same_takes_the_right_to_write_it():
+    """It makes the CIB newer."""
+    assert change("bob", "cib_replace", "<constraints/>", "constraints") == Rc.EACCES
+    assert change("ann", "cib_replace", '<primitive id="b" class="ocf" type="D"/>') == 0

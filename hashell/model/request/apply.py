@@ -167,8 +167,10 @@ def perform(cib: etree._Element, request: CibRequest, around: Surroundings) -> C
     found = patchset.changes(cib, work)
     if found and (reason := fault(work, found, CibVersion.of(cib))):
         return CibOutcome(Rc.SCHEMA_VALIDATION, cib, reason=reason)
+    # What is exchanged for the same counts as a change, and the CIB with most of them wins.
+    judged = found or ([etree.Element("change", operation="modify", path=touched)] if touched else [])
     if acl.needed(cib, request.user) and not acl.may_change(
-        cib, work, found, request.user or "", around.groups(request.user or "")
+        cib, work, judged, request.user or "", around.groups(request.user or "")
     ):
         return CibOutcome(Rc.EACCES, cib, output)
     config_changed = patchset.touches_configuration(found) or touched.startswith("/cib/configuration")

@@ -213,7 +213,7 @@ class CibCore:
         All that stay have got the same changes before this: who decides by this version decides as the others do.
         """
         self.members = list(names)
-        self._transfers.forget()
+        self._transfers.keep_of(() if fallen else names)  # who has left the ring may be back already
         if self.stopping and len(self.members) < 2:
             return [CancelTimer(EXIT_TIMER), Exit(ExitCode.OK)]
         version = CibVersion.of(self.document)
@@ -435,7 +435,7 @@ class CibCore:
         if ours is None or theirs[:2] <= ours[:2]:
             return []
         self.meetings.is_newer(sender, theirs)
-        self._transfers.forget()
+        self._transfers.newer_known(theirs)
         effects: list[Effect] = [LogLine("info", f"the CIB of {sender} is newer than ours: {theirs} for {ours}")]
         now = CibVersion.of(self.document)
         if now[:2] >= theirs[:2]:  # by changes that came before this message

@@ -6,6 +6,7 @@ from lxml import etree
 
 from hashell.model.document import CallOption, copy_tree
 from hashell.model.featureset import TRANSACTIONS, kept_feature_set, knows
+from hashell.model.request.apply import CibRequest
 from hashell.model.version import counter
 
 #: What each command takes over from the request.
@@ -19,8 +20,13 @@ def are_needed(cib: etree._Element, request: etree._Element) -> bool:
 
 
 def commands(request: etree._Element) -> list[etree._Element]:
-    """The commands of a transaction as requests of the same client, which gets the answer to the last one."""
-    found = [copy_tree(element) for element in request.iterfind("cib_calldata/cib_transaction/cib_command")]
+    """The commands of a transaction as requests of the same client, which gets the answer to the last one.
+
+    They are those that `perform` would carry out, and no others: a trial with it decides whether they are sent.
+    """
+    data = CibRequest.of(request).data
+    parts = data.iterchildren(etree.Element) if data is not None and data.tag == "cib_transaction" else ()
+    found = [copy_tree(element) for element in parts]
     answered = counter(request, "cib_callopt") & (CallOption.SYNC_CALL | CallOption.DISCARD_REPLY)
     for command in found:
         last = command is found[-1]

@@ -5,12 +5,13 @@ changes between the two, which all others have. So its sender marks the first pl
 it when the announcement comes back. Who is to get it keeps the changes from there on, and carries them out on the copy
 before he takes it (docs/reference/daemons.md 2.6).
 
-Not so with a copy that is older than the receiver's CIB, or than one that its sender knows of: changes that are news to
-it alone would have it pass for the newer one (`meetings.py`).
+Not so with a copy that is older than the receiver's CIB, or than one that either knows of: changes that are news to it
+alone would have it pass for the newer one (`meetings.py`).
 """
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import dataclass, replace
 
 from lxml import etree
@@ -29,7 +30,7 @@ _KEPT = 500
 @dataclass(frozen=True, slots=True)
 class _Place:
     changes: int  #: how many were kept before the announcement
-    ours: CibVersion  #: what our own CIB had there
+    least: CibVersion  #: a copy that has less is an old one
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,11 +71,16 @@ class Transfers:
             copy.set(messages.COPY_OLD, "true")
         return [SendPeer(copy, due.to)]
 
-    def forget(self) -> None:
-        """Take the copies that are under way as they come: their senders may have heard other changes than we have, or
-        turn out to be behind."""
-        self._expected.clear()
-        self._changes.clear()
+    def keep_of(self, senders: Collection[str]) -> None:
+        """Only these have surely heard the same changes as we have: the copies of others are taken as they come."""
+        self._expected = {key: place for key, place in self._expected.items() if key[0] in senders}
+        if not self._expected:
+            self._changes.clear()
+
+    def newer_known(self, version: CibVersion) -> None:
+        """A peer has a CIB of this epoch, which the senders of the copies under way may not know yet."""
+        least = version._replace(num_updates=0)
+        self._expected = {key: replace(place, least=max(place.least, least)) for key, place in self._expected.items()}
 
     def heard(self, element: etree._Element, around: Surroundings) -> CibRequest:
         """A change of the group as it is to be carried out: a copy with all that has overtaken it."""
@@ -93,7 +99,7 @@ class Transfers:
         changes = self._changes[place.changes :]
         if not changes or copy.data is None or not copy.brings_whole or copy.damaged:
             return copy
-        if CibVersion.of(copy.data) < place.ours:
+        if CibVersion.of(copy.data) < place.least:
             return copy
         cib = copy_tree(copy.data)
         for change in changes:
@@ -102,7 +108,7 @@ class Transfers:
 
     def _limit(self) -> None:
         if len(self._expected) + len(self._changes) > _KEPT:
-            self.forget()
+            self.keep_of(())
 
     def check_invariants(self) -> None:
         assert all(place.changes <= len(self._changes) for place in self._expected.values())

@@ -39,7 +39,7 @@ from hashell.stack.stonithd.moment import Moment
 from hashell.stack.stonithd.selffencing import KeepTold, MustLeave
 from hashell.stack.watchdog import guard
 from hashell.stack.wire.access.gate import Gate
-from hashell.stack.wire.access.verdicts import Verdict
+from hashell.stack.wire.access.verdicts import Verdict, name_of
 from hashell.stack.wire.cib.permissions import CibRules
 from hashell.stack.wire.pacemaker.server import Client, Request
 from hashell.stack.wire.peers.cache import Peer
@@ -172,7 +172,7 @@ class FencerDaemon(Daemon[Fencer]):
         self.perform([ReplyClient(client.id, request.id, messages.refusal(request.element, denied=denied), bool(sync))])
 
     def request(self, client: Client, request: Request) -> None:
-        if request.element.get("crm_task") == "rm_node_cache":
+        if name_of("stonith-ng", request.element) == "rm_node_cache":  # as it was judged
             self.link.peers.forget(0, request.element.get("uname") or "")
             return
         super().request(client, request)

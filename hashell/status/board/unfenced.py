@@ -120,7 +120,8 @@ def _failed_fencers(board: Board) -> dict[str, tuple[str, str]]:
     current = replace(board, failures=tuple(f for f in board.failures if not f.over))
     up = {r.id for r in board.resources if r.serves}
     for node, devices in board.fencers if board.have_quorum else ():
-        failures = [(device, problem.what) for device in devices for problem in alike(current, {device})]
+        told = {device: "; ".join(problem.what for problem in alike(current, {device})) for device in devices}
+        failures = [(device, how) for device, how in told.items() if how]
         if failures and not up & {*devices}:
             found[node] = failures[0]
     return found

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.document import Rc
+from hashell.model.xmltext import parse
 from tests.stack.cib.network import Network
 
 PAIR = (
@@ -35,6 +36,14 @@ def test_an_empty_one_is_answered(net: Network) -> None:
     client = net["n1"].client()
     assert net["n1"].call(client, "cib_commit_transact", "<cib_transaction/>") == (0, None)
     assert not net.sent
+
+
+def test_nothing_is_sent_that_the_trial_has_not_seen(net: Network) -> None:
+    hidden = '<cib_transaction><cib_command t="cib" cib_op="cib_slave"/></cib_transaction>'
+    request = f'<x cib_op="cib_commit_transact"><cib_calldata><cib_transaction/>{hidden}</cib_calldata></x>'
+    node = net["n1"]
+    node.run(node.core.client_request(node.client(user="eve", privileged=False), 2, parse(request), net.now))
+    assert not net.queue
 
 
 def test_an_upgrade_goes_no_further_than_all_can_follow(net: Network) -> None:

@@ -104,6 +104,17 @@ def test_nor_where_they_hear_of_the_newer_one_while_it_is_under_way() -> None:
     assert net["n1"].core.meetings.behind and version(net, "n1")[:2] < newer[:2]
 
 
+def test_news_of_the_senders_own_version_and_of_a_newcomer_spoil_nothing(net) -> None:
+    net["n3"].ask(net["n3"].client("crmd"), "cib_sync")
+    until_the_copy(net)
+    late = net["n1"]
+    late.run(late.core.peer_message("n2", messages.greeting(version(net, "n2")), net.now))
+    late.run(late.core.peers(["n1", "n2", "n3", "n4"], net.now))
+    change(net, "resources", STOP, first=True)
+    net.settle()
+    assert len(net.digests()) == 1 and len(having(net, CHANGES[0][2])) == 3
+
+
 def test_an_announcement_in_our_name_that_we_did_not_make_has_nothing_sent(net) -> None:
     assert not net["n1"].core.peer_message("n1", messages.announcement("1", None), net.now)
 

@@ -66,6 +66,8 @@ def test_what_may_take_long_is_tried(expression) -> None:
     transaction = etree.Element("cib_command", cib_op="cib_commit_transact")
     etree.SubElement(transaction, "cib_transaction").append(_request(expression, options=1026))
     assert xpathtrial.doubtful(transaction) == [expression]
+    transaction[0][0].tag = "x"
+    assert xpathtrial.doubtful(transaction) == [expression], "whatever a part is called"
 
 
 async def test_only_what_ends_in_time_is_affordable(cib) -> None:

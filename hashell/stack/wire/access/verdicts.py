@@ -18,6 +18,8 @@ from enum import Enum
 from lxml import etree
 
 from hashell.model.acl import Place, Step
+from hashell.model.document import commands_in
+from hashell.model.values import integer_of
 
 
 class Who(Enum):
@@ -107,8 +109,7 @@ def _fencer_name(element: etree._Element) -> str:
 
 
 def _options(element: etree._Element) -> int:
-    text = element.get("st_callopt") or ""
-    return int(text) if text.isdecimal() and len(text) < 12 else 0
+    return integer_of(element, "st_callopt")
 
 
 def take_out(service: str, element: etree._Element) -> None:
@@ -116,9 +117,7 @@ def take_out(service: str, element: etree._Element) -> None:
     said = _SAID.get(service)
     if said is None:
         return
-    # The CIB manager does not look at the tag of a request, nor at those of a transaction's parts.
-    parts = [element, *element.iterfind(".//cib_transaction/*")] if service == "cib" else element.iter(etree.Element)
-    for part in list(parts):
+    for part in commands_in(element) if service == "cib" else list(element.iter(etree.Element)):
         for name in [name for name in part.attrib if not said.fullmatch(str(name))]:
             del part.attrib[name]
 

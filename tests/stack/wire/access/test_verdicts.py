@@ -233,6 +233,12 @@ def test_that_does_not_depend_on_what_a_client_calls_its_elements() -> None:
     assert [set(each.attrib) for each in element.iter("x", "y")] == [{"cib_op"}, {"cib_op"}]
 
 
+@pytest.mark.parametrize("options", ["524288", "+524288", " 524288", "524288x", "000000000000524288"])
+def test_options_are_read_as_the_fencer_reads_them(options: str) -> None:
+    element = etree.Element("x", st_op="st_fence_history", st_callopt=options)
+    assert access.name_of("stonith-ng", element) == "st_fence_history, cleanup"
+
+
 class Served:
     """A server for clients whom access rules bind; whether they may write is decided when the test says so."""
 

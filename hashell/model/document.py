@@ -225,6 +225,6 @@ def expand_score(name: str, old: str | None, value: str) -> str:
     return str(add_scores(score(old), amount))
 
 
-def commands_in(request: etree._Element) -> list[etree._Element]:
+def requests_in(request: etree._Element) -> list[etree._Element]:
     """A request, and all that may count as a part of its transaction: what they are called makes no difference."""
     return [request, *request.iterfind(".//cib_transaction/*")]

@@ -16,7 +16,7 @@ import signal
 
 from lxml import etree
 
-from hashell.model.document import CallOption, commands_in, nodes_matching
+from hashell.model.document import CallOption, nodes_matching, requests_in
 from hashell.model.version import counter
 
 #: Processor time for the expressions of one request.
@@ -34,7 +34,7 @@ log = logging.getLogger(__name__)
 def doubtful(request: etree._Element) -> list[str]:
     """The expressions of a request, and of the transaction in it, that do more than walk down to elements by name."""
     found = []
-    for command in commands_in(request):
+    for command in requests_in(request):
         section = command.get("cib_section") or ""
         if counter(command, "cib_callopt") & CallOption.XPATH and not _is_plain(section) and section not in found:
             found.append(section)

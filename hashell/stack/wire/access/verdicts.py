@@ -18,7 +18,7 @@ from enum import Enum
 from lxml import etree
 
 from hashell.model.acl import Place, Step
-from hashell.model.document import commands_in
+from hashell.model.document import requests_in
 from hashell.model.values import integer_of
 
 
@@ -117,7 +117,7 @@ def take_out(service: str, element: etree._Element) -> None:
     said = _SAID.get(service)
     if said is None:
         return
-    for part in commands_in(element) if service == "cib" else list(element.iter(etree.Element)):
+    for part in requests_in(element) if service == "cib" else list(element.iter(etree.Element)):
         for name in [name for name in part.attrib if not said.fullmatch(str(name))]:
             del part.attrib[name]
 

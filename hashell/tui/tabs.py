@@ -22,7 +22,7 @@ COLUMNS: dict[str, tuple[tuple[str, ...], str]] = {
     "events": (("When", "What", "Event"), "nothing has happened yet"),
     "fencing": (
         ("When", "Target", "Action", "Result", "By", "Asked by", "Reason"),
-        "no node is known to have been fenced: cut off by force, so that others can take over",
+        "no fenced node is known: cut off by force, so that others can take over",
     ),
     "attributes": (
         ("Attribute", "Node", "Value", ""),

@@ -16,13 +16,8 @@ from hashell.model import acl, patchset
 from hashell.model.document import CallOption, Rc, attributes, copy_tree, shallow, strip_text
 from hashell.model.readable import LEVELS, TAG_BYTES, longest_tag, too_deep
 from hashell.model.request import edit
-from hashell.model.request.apply import CibOutcome, CibRequest, Surroundings, operation_kind, perform
+from hashell.model.request.apply import CibOutcome, CibRequest, Surroundings, operation_kind
 from hashell.model.version import counter
-
-
-def carry_out(cib: etree._Element, request: CibRequest, around: Surroundings) -> CibOutcome:
-    """A modifying request, on `cib` itself where only its status section changes."""
-    return perform_in_status(cib, request, around) or perform(cib, request, around)
 
 
 def perform_in_status(cib: etree._Element, request: CibRequest, around: Surroundings) -> CibOutcome | None:

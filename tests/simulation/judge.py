@@ -45,9 +45,10 @@ class Judge:
             self.touched.update(everybody)
 
     def calm(self) -> None:
-        """All nodes are well, and no trouble is left that could still have consequences."""
+        """All nodes are well. What is left of the trouble is a fencing that hangs, for a loss that is over."""
         self.touched.clear()
         self.fencings.clear()
+        self.fencings.subtract(self._world.power.overdue())
 
     # -- what is told ----------------------------------------------------------------------------------------
 

@@ -25,7 +25,7 @@ class Power:
         self._world = world
         self.failing = self.hanging = 0.0
         self.delay = 0.0  #: seconds before a power switch is turned, or refuses
-        self._hangs_until = 0.0
+        self._hung: list[tuple[float, str]] = []  #: until when an agent hangs, and whom it was to fence
         self.wrecks: list[Node] = []  #: machines that do not come up by themselves
         self.untold: list[Callable[[], None]] | None = None  #: if the device does not say yet what it has done: that
 
@@ -35,7 +35,7 @@ class Power:
         if job.action not in ("off", "reboot", "on"):
             by.after(0.05, lambda: done(_DONE))
         elif chance < self.hanging:
-            self._hangs_until = max(self._hangs_until, world.net.now + job.timeout)
+            self._hung.append((world.net.now + job.timeout, job.params["plug"]))
             by.after(job.timeout, lambda: done(FenceResult(1, ExecStatus.TIMEOUT, "no answer of the device")))
         elif chance < self.hanging + self.failing:
             by.after(0.3 + self.delay, lambda: done(FenceResult(1, ExecStatus.ERROR, "the device refuses")))
@@ -62,7 +62,12 @@ class Power:
     @property
     def held_up(self) -> float:
         """For how many seconds an agent may still hang, behind which the next one has to wait."""
-        return max(0.0, self._hangs_until - self._world.net.now)
+        now = self._world.net.now
+        return max([now, *(until for until, _ in self._hung)]) - now
+
+    def overdue(self) -> list[str]:
+        """The nodes for which an agent still hangs: another fencer tries it afterwards."""
+        return [name for until, name in self._hung if until > self._world.net.now]
 
     def tell(self) -> None:
         """Say what was done, and from now on at once."""

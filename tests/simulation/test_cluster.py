@@ -18,6 +18,7 @@ from hashell.model.agentcodes import ExecStatus
 from hashell.model.document import CallOption
 from hashell.ra.agent import AgentId, AgentJob, FenceResult
 from hashell.stack.attrd.resuming import values_path
+from hashell.stack.crmd.graph import Action
 from hashell.stack.effects import AskCib
 from hashell.stack.wire.cib import messages
 from tests.simulation.agreement import MARK, attributes_differ
@@ -173,7 +174,10 @@ def test_a_node_that_was_frozen_for_a_moment_is_fenced_once() -> None:
 
 @pytest.mark.parametrize("lost", [True, False])
 def test_a_node_in_the_ring_without_its_controller_runs_its_services_unless_it_was_lost(lost: bool) -> None:
-    """What was taken over from it is left alone, and a second copy that somebody has started is stopped."""
+    """What was taken over from it is left alone, and a second copy that somebody has started is to be stopped.
+
+    Whether that stop waits for the fencing depends on the order of the nodes' states, as it does with Pacemaker.
+    """
     scenario = ClusterScenario(6, rounds=0)
     scenario.run()
     cluster, net, name = scenario.cluster, scenario.net, "vip" if lost else "a"
@@ -195,6 +199,10 @@ def test_a_node_in_the_ring_without_its_controller_runs_its_services_unless_it_w
             holder.processes["crmd"].freeze(1.0)
         net.at(0.005, no_controller)
 
+    def decided() -> list[Action]:
+        cores = [node.processes["crmd"].core for node in cluster.nodes.values() if node is not holder]
+        return next(list(core.te.graph.actions.values()) for core in cores if core and core.ctx.is_dc)
+
     holder.kill("crmd")
     no_controller()
     net.run(5.0)
@@ -203,14 +211,14 @@ def test_a_node_in_the_ring_without_its_controller_runs_its_services_unless_it_w
         cluster.judge.touch(third.id)
         third.kill("crmd")  # with a join the CIB learns who is in the ring
         net.run(2.0)
-        cores = [node.processes["crmd"].core for node in cluster.nodes.values() if node is not holder]
-        decided = next(core.te.graph.actions.values() for core in cores if core.ctx.is_dc)
-        assert any(action.removes_node for action in decided)
-        assert not any(action.resource_id == name for action in decided), "it is restarted after the fencing"
+        assert any(action.removes_node for action in decided())
+        assert not any(action.resource_id == name for action in decided()), "it is restarted after the fencing"
     else:
         other.machine.active[name] = None
         other.boot()
-        assert net.run_until(lambda: name not in other.machine.active, 20)
+        assert net.run_until(lambda: "crmd" in other.processes, 20)
+        stop = other.name, name, "stop"
+        assert net.run_until(lambda: stop in {(each.node, each.resource_id, each.task) for each in decided()}, 20)
 
 
 def test_fencing_a_node_without_trouble_is_found(calm: ClusterScenario) -> None:

@@ -13,7 +13,7 @@ from lxml import etree
 
 from hashell.model.document import CallOption, copy_tree
 from hashell.model.request.apply import CibOutcome, CibRequest, Surroundings
-from hashell.stack.cib.core import carry_out
+from hashell.model.request.status import carry_out
 
 _KEPT = 200  #: documents and changes; managers are never so far apart
 #: What the primary does as all others do. It differs with patches only, and nobody here has one in a transaction.

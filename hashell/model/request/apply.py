@@ -106,6 +106,22 @@ class CibRequest:
         return self.op == "cib_replace" and self.data is not None and self.data.tag == "cib"
 
     @property
+    def commands(self) -> list[etree._Element] | None:
+        """What a transaction consists of, however its client calls the elements; None where it brings none."""
+        data = self.data
+        if self.op != "cib_commit_transact" or data is None or data.tag != "cib_transaction":
+            return None
+        return list(data.iterchildren(etree.Element))
+
+    def part(self, command: etree._Element) -> CibRequest | None:
+        """One of `commands`, as asked by the same client; None for what cannot be in a transaction."""
+        part = CibRequest.of(command)
+        kind = operation_kind(part.op)
+        if kind is None or not kind.transaction or command.get("cib_host") is not None:
+            return None
+        return replace(part, user=self.user, source=self.source, has_client_name=self.has_client_name)
+
+    @property
     def damaged(self) -> bool:
         """It brings a whole CIB whose digest is not the one that came with it."""
         data = self.data
@@ -241,15 +257,12 @@ def _upgrade(work: etree._Element, limit: str | None) -> int:
 
 
 def _commit(work: etree._Element, request: CibRequest, around: Surroundings) -> Worked:
-    data = request.data
-    if data is None or data.tag != "cib_transaction":
+    commands = request.commands
+    if commands is None:
         return Rc.GENERIC, None, work, ""
-    for element in data.iterchildren(etree.Element):
-        part = CibRequest.of(element)
-        kind = operation_kind(part.op)
-        if kind is None or not kind.transaction or element.get("cib_host") is not None:
+    for part in map(request.part, commands):
+        if part is None:
             return Rc.EOPNOTSUPP, None, work, ""
-        part = replace(part, user=request.user, source=request.source, has_client_name=request.has_client_name)
         outcome = perform(work, part, replace(around, with_digest=False))
         if outcome.rc:
             return outcome.rc, None, work, ""

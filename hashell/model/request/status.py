@@ -11,13 +11,17 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.lightclass import replace
 from hashell.model import acl, patchset
 from hashell.model.document import CallOption, Rc, attributes, copy_tree, shallow, strip_text
 from hashell.model.readable import LEVELS, TAG_BYTES, longest_tag, too_deep
 from hashell.model.request import edit
-from hashell.model.request.apply import CibOutcome, CibRequest, Surroundings, operation_kind
+from hashell.model.request.apply import CibOutcome, CibRequest, Surroundings, perform
 from hashell.model.version import counter
+
+
+def carry_out(cib: etree._Element, request: CibRequest, around: Surroundings) -> CibOutcome:
+    """A modifying request, on `cib` itself where only its status section changes."""
+    return perform_in_status(cib, request, around) or perform(cib, request, around)
 
 
 def perform_in_status(cib: etree._Element, request: CibRequest, around: Surroundings) -> CibOutcome | None:
@@ -133,17 +137,12 @@ def _parts(request: CibRequest) -> list[CibRequest] | None:
     """The request itself or, of a transaction, its members; None for operations that are not ours."""
     if request.op in ("cib_modify", "cib_delete"):
         return [request] if request.data is not None or request.options & CallOption.XPATH else None
-    data = request.data
-    if request.op != "cib_commit_transact" or data is None or data.tag != "cib_transaction" or not len(data):
-        return None
     parts = []
-    for element in data.iterchildren(etree.Element):
-        part = CibRequest.of(element)
-        kind = operation_kind(part.op)
-        if part.op not in ("cib_modify", "cib_delete") or kind is None or element.get("cib_host") is not None:
+    for part in map(request.part, request.commands or ()):
+        if part is None or part.op not in ("cib_modify", "cib_delete"):
             return None
-        parts.append(replace(part, user=request.user))
-    return parts
+        parts.append(part)
+    return parts or None
 
 
 def _scopes(cib: etree._Element, status: etree._Element, part: CibRequest) -> list[etree._Element] | None:

@@ -45,7 +45,7 @@ from hashell.model.request.apply import (
     perform,
     perform_query,
 )
-from hashell.model.request.status import perform_in_status
+from hashell.model.request.status import carry_out
 from hashell.model.schema import upgrade_target
 from hashell.model.selffencing import waiting_ms
 from hashell.model.values import integer
@@ -55,6 +55,7 @@ from hashell.stack.cib.clients import LocalClient, followers
 from hashell.stack.cib.effects import NotifyClients, WriteDisk
 from hashell.stack.cib.meetings import Meetings
 from hashell.stack.cib.renewals import Renewals
+from hashell.stack.cib.transfers import Transfers
 from hashell.stack.effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
 from hashell.stack.wire.cib import messages
 
@@ -64,11 +65,6 @@ _EXIT_SECONDS = 10.0
 _PATCH_DIGEST_SECONDS = 60.0
 _IGNORED_DIFFS = 5
 _NOTIFY_TYPES = ("cib_post_notify", "cib_pre_notify", "cib_update_confirmation", "cib_diff_notify", messages.LEFT)
-
-
-def carry_out(cib: etree._Element, request: CibRequest, around: Surroundings) -> CibOutcome:
-    """A modifying request, on `cib` itself where only its status section changes."""
-    return perform_in_status(cib, request, around) or perform(cib, request, around)
 
 
 def has_nodes_reset(request: etree._Element, cib: etree._Element) -> bool:
@@ -106,6 +102,7 @@ class CibCore:
         self.members: list[str] = []
         self.meetings = Meetings()
         self._renewals = Renewals()
+        self._transfers = Transfers(node)
         self.stopping = False
         self._clock_text = clock_text
         self._groups = groups
@@ -204,12 +201,9 @@ class CibCore:
         if kind.privileged and client.read_only:
             return self._answer(element, Rc.EACCES, None)
         if op in ("cib_sync", "cib_sync_one"):
-            return [SendPeer(messages.sync_copy(element, self.node, self.document), self._sync_target(op))]
+            return [self._transfers.begin(element, self.node, None if op == "cib_sync" else self.node)]
         rc, output, effects = self._read(element, now)
         return effects + self._answer(element, rc, output)
-
-    def _sync_target(self, op: str) -> str | None:
-        return None if op == "cib_sync" else self.node
 
     # -- peers -----------------------------------------------------------------------------------------------
 
@@ -219,6 +213,7 @@ class CibCore:
         All that stay have got the same changes before this: who decides by this version decides as the others do.
         """
         self.members = list(names)
+        self._transfers.keep_of(() if fallen else names)  # who has left the ring may be back already
         if self.stopping and len(self.members) < 2:
             return [CancelTimer(EXIT_TIMER), Exit(ExitCode.OK)]
         version = CibVersion.of(self.document)
@@ -242,6 +237,8 @@ class CibCore:
         for_us = answered is not None and self._is_us(answered)
         if op == "cib_replace":
             return self._process_peer(sender, kind, element, answered or element.get("cib_delegated_from"), now)
+        if op == "noop" and element.get(messages.COPY_NUMBER) is not None:
+            return self._transfers.announced(sender, element, self.document, self.meetings.behind)
         if op == "ping" and for_us:
             return self._ping_reply(sender, element)
         if op == "ping" and element.get("cib_ping_id") == messages.GREETING:
@@ -271,7 +268,7 @@ class CibCore:
             if self._is_us(sender) and host is None:
                 return []
             to = None if op == "cib_sync" else delegated or sender
-            return [SendPeer(messages.sync_copy(element, delegated or sender, self.document), to)]
+            return [self._transfers.begin(element, delegated or sender, to)]
         if kind.modifies:
             return self._modify(element, ours, now)
         rc, output, effects = self._read(element, now)
@@ -337,7 +334,7 @@ class CibCore:
         return [LogLine("info", f"{self.node} is {word} the primary CIB manager")]
 
     def _modify(self, element: etree._Element, ours: bool, now: float) -> list[Effect]:
-        request = CibRequest.of(element)
+        request = self._transfers.heard(element, Surroundings(self._clock_text(now), groups=self._groups))
         if self.status and not _renews(request):
             return self._answer(element, self.status, None) if ours else []
         if request.op == "cib_apply_diff" and self._diffs_to_ignore and not self.primary:
@@ -438,6 +435,7 @@ class CibCore:
         if ours is None or theirs[:2] <= ours[:2]:
             return []
         self.meetings.is_newer(sender, theirs)
+        self._transfers.newer_known(theirs)
         effects: list[Effect] = [LogLine("info", f"the CIB of {sender} is newer than ours: {theirs} for {ours}")]
         now = CibVersion.of(self.document)
         if now[:2] >= theirs[:2]:  # by changes that came before this message
@@ -463,7 +461,8 @@ class CibCore:
             spread = etree.Element("cib_command", t="cib", cib_op="cib_sync", cib_host=sender)
             spread.set("cib_delegated_from", self.node)
             return [LogLine("notice", f"{text}; asking for theirs"), SendPeer(spread, sender)]
-        return [LogLine("notice", f"{text}; sending ours"), SendPeer(messages.copy_for(sender, self.document), sender)]
+        ours = self._transfers.begin(messages.resync_request(sender), sender, sender)
+        return [LogLine("notice", f"{text}; sending ours"), ours]
 
     def _answered(self, sender: str, answer: etree._Element, root: etree._Element, equal: bool) -> list[Effect]:
         """A peer that knows no greetings has this CIB now: it may have counted some changes since we met."""
@@ -515,6 +514,7 @@ class CibCore:
         """Raises AssertionError when the state contradicts itself."""
         assert self.document.tag == "cib" and self.document.getparent() is None
         assert all(self.document.get(name, "0").isdigit() for name in ("admin_epoch", "epoch", "num_updates"))
+        self._transfers.check_invariants()
         assert 0 <= self._diffs_to_ignore <= _IGNORED_DIFFS
         assert not (self._ping_valid and not self._ping_number)
         assert self._digest_of is not self.document or self._digest == digest_v2(self.document)

@@ -24,9 +24,7 @@ def commands(request: etree._Element) -> list[etree._Element]:
 
     They are those that `perform` would carry out, and no others: a trial with it decides whether they are sent.
     """
-    data = CibRequest.of(request).data
-    parts = data.iterchildren(etree.Element) if data is not None and data.tag == "cib_transaction" else ()
-    found = [copy_tree(element) for element in parts]
+    found = [copy_tree(element) for element in CibRequest.of(request).commands or ()]
     answered = counter(request, "cib_callopt") & (CallOption.SYNC_CALL | CallOption.DISCARD_REPLY)
     for command in found:
         last = command is found[-1]

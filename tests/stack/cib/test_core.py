@@ -189,9 +189,9 @@ def test_the_primary_heals_a_node_that_differs(net):
     net.sent.clear()
     net.wait(5)
     assert len(net.digests()) == 1
-    pings = [text for _s, text, to in net.sent if to is None]
+    pings = [text for _s, text, to in net.sent if to is None and not text.startswith("<copy-follows")]
     assert pings == ['<ping t="cib" cib_op="ping" cib_ping_id="1" crm_feature_set="3.20.0"/>']
-    copies = [(parse(text), to) for _s, text, to in net.sent if text.startswith("<copy")]
+    copies = [(parse(text), to) for _s, text, to in net.sent if text.startswith("<copy ")]
     assert [to for _e, to in copies] == ["n3"]
     assert copies[0][0].get("cib_update") == "true" and version(net["n3"]) == "0.1.0"
 

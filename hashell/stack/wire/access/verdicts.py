@@ -103,13 +103,9 @@ def _fencer_name(element: etree._Element) -> str:
         asked = [part for part in element.iter() if part.get("st_device_id") is not None]
         looking = all((part.get("st_device_action") or "monitor") in _LOOKING for part in asked)
         return op if looking else "st_execute, other actions"
-    if op == "st_fence_history" and _options(element) & _CLEANUP:
+    if op == "st_fence_history" and integer_of(element, "st_callopt") & _CLEANUP:
         return "st_fence_history, cleanup"
     return op
-
-
-def _options(element: etree._Element) -> int:
-    return integer_of(element, "st_callopt")
 
 
 def take_out(service: str, element: etree._Element) -> None:
@@ -202,4 +198,4 @@ def _of_fencer(element: etree._Element) -> Iterator[Place]:
         return
     targets: list[str | None] = [found.get("st_target") for found in element.iter() if found.get("st_target")]
     for target in targets or [None]:
-        yield _state(target, "id" if _options(element) & _NODEID else "uname")
+        yield _state(target, "id" if integer_of(element, "st_callopt") & _NODEID else "uname")

@@ -17,6 +17,10 @@ LEFT = "cib_left_notify"
 GREETING = "0"
 #: The attribute of a patch that only makes the CIB newer: which peer is to take it then.
 LIFTED_FOR = "cib_lifted_for"
+#: Attributes of the announcement of a copy: its number, which the copy has too, and who is to get it, if not all.
+COPY_NUMBER, COPY_FOR = "cib_copy", "cib_copy_for"
+#: The attribute of a copy whose sender knows of a newer CIB.
+COPY_OLD = "cib_copy_old"
 #: What a sync copy takes over from the request, in this order.
 _COPIED = (
     "t",
@@ -186,9 +190,17 @@ def sync_copy(request: etree._Element, requester: str, cib: etree._Element) -> e
     return wrap(element, copy_tree(cib))
 
 
+def announcement(number: str, to: str | None) -> etree._Element:
+    """That a copy will follow, for one peer or for all. Who does not know that does nothing."""
+    element = etree.Element("copy-follows", {"t": "cib", "cib_op": "noop", COPY_NUMBER: number})
+    if to is not None:
+        element.set(COPY_FOR, to)
+    return element
+
+
 def copy_for(peer: str, cib: etree._Element) -> etree._Element:
     """Our whole CIB for one peer that has not asked for it."""
-    return sync_copy(etree.Element("sync", t="cib", cib_op="cib_sync_one"), peer, cib)
+    return sync_copy(resync_request(peer), peer, cib)
 
 
 def resync_request(node: str) -> etree._Element:

@@ -58,6 +58,11 @@ def lacks(root: Element, users: Users | None = None) -> dict[str, Lack]:
     return waiting | {node: Lack(device, barred=True) for node, device in barred.items()}
 
 
+def lacks_at(root: Element, wall: float) -> dict[str, Lack]:
+    """The same at `wall` (epoch seconds): rules may depend on the date."""
+    return lacks(root, device_users(root, wall))
+
+
 def by_reason(lacking: Mapping[str, Lack]) -> dict[Lack, list[str]]:
     """The nodes that lack the same."""
     nodes: dict[Lack, list[str]] = {}

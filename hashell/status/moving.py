@@ -42,7 +42,6 @@ class Move:
         self._cluster, self._name, self._edit = cluster, name, edit
         self._node, self._away_from = node, list(away_from)
         self._origin: Cib | None = None
-        self._before: dict[str, Element] = {}  #: the constraints of earlier moves and bans
         self._begun = False
         self._is_led = False  #: whether it had a primary: then that is what has to arrive
         self.holds = False  #: whether `end` left a constraint, as the resource would move again without it
@@ -51,9 +50,13 @@ class Move:
     def goal(self) -> str:
         return f"to {self._node}" if self._node else f"away from {' '.join(self._away_from)}"
 
+    @property
+    def _before(self) -> dict[str, Element]:
+        """The constraints of earlier moves and bans."""
+        return _constraints(self._origin) if self._origin is not None else {}
+
     async def begin(self) -> None:
         self._origin = Cib(await self._cluster.cib())
-        self._before = _constraints(self._origin)
         self._is_led = bool((await read_board(self._cluster)).primaries(self._name))
         self._begun = True
         await self._cluster.change(self._edit)
@@ -107,16 +110,15 @@ class Move:
             )
         arrived = Note(message=f"{self._name} {'is promoted' if self._is_led else 'runs'} on {' '.join(nodes)}")
         cib = Cib(await self._cluster.cib())
-        made, plan = self._made(cib), plan_of(cib.root)
-        bare = [*bared_by_edit(self._origin, cib)] if self._origin is not None else []
-        placement.remove_constraints(cib, made)
-        if plan_of(cib.root) != plan:
+        made, without = self._made(cib), Cib(deepcopy(cib.root))
+        placement.remove_constraints(without, made)
+        if plan_of(without.root) != plan_of(cib.root):
             stays = Warned(
                 message=f"without its constraint {self._name} would move again, so {_named(made)}",
                 hint=f"resource clear {self._name}; rsc_defaults resource-stickiness=100 keeps things in place",
             )
             self.holds = True
-            return [arrived, stays, *bare]
+            return [arrived, stays, *bared_by_edit(without if self._origin is None else self._origin, cib)]
         await self._cluster.change(lambda cib: placement.remove_constraints(cib, made))
         return [arrived, Note(message=_done(made))]
 
@@ -125,11 +127,8 @@ class Move:
 
     def _made(self, cib: Cib) -> list[str]:
         """The constraints that are new or other than before."""
-        return [
-            name
-            for name, element in _constraints(cib).items()
-            if name not in self._before or not same(element, self._before[name])
-        ]
+        before = self._before
+        return [name for name, now in _constraints(cib).items() if name not in before or not same(now, before[name])]
 
 
 def _named(made: Sequence[str]) -> str:

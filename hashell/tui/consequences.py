@@ -25,7 +25,7 @@ from hashell.status.ring.lease import silent_now
 from hashell.status.ring.view import RingView
 from hashell.status.simulation.effects import effects, listed, unmoved
 from hashell.status.simulation.forgiven import without_failures
-from hashell.status.simulation.leaving import unseen
+from hashell.status.simulation.leaving import bared_by_stop, unseen
 from hashell.status.simulation.record import as_if_down, as_if_up
 from hashell.status.simulation.survive import Survival
 from hashell.status.times import host_now
@@ -147,7 +147,7 @@ def forecast_command(
             return ["all nodes stop, and every service with them"]
         case "node fence" | "cluster kill" | "cluster stop", nodes if nodes and not _has_options(nodes):
             without = _without_nodes(cib, nodes, ring, killed=meant.name != "cluster stop")
-            said = [unseen(cib, nodes), *effects(cib, without, silent=silent)]
+            said = [unseen(cib, nodes), *_bared_without(without, nodes), *effects(cib, without, silent=silent)]
             return [*filter(None, said)] or unmoved(cib)
         case "node clearstate", (node,) if unknown := unseen(cib, [node], "its services may run twice"):
             return [unknown]
@@ -190,7 +190,7 @@ def _without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *
 
     killed: nothing moves away from them before, as a virtual machine otherwise might.
     """
-    members = {state.get("uname") for state in cib.iterfind("status/node_state") if is_member(state)}
+    members = _members(cib)
     working = tuple(name for name in names if name in members)
     voters = [name for name in names if ring is not None and name in ring.voters]
     away = [name for name in names if name not in members and name not in voters]
@@ -204,6 +204,15 @@ def _without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *
     if (working or voters) and not Survival(cib, 0, host_now(), ring).has_quorum_without(names):
         wanted.set("have-quorum", "0")
     return wanted
+
+
+def _bared_without(cib: _Element, names: Sequence[str]) -> list[str]:
+    """In standby a node still fences; one that is off does not."""
+    return [warning.message for warning in bared_by_stop(cib, [name for name in names if name in _members(cib)])]
+
+
+def _members(cib: _Element) -> set[str]:
+    return {state.get("uname", "") for state in cib.iterfind("status/node_state") if is_member(state)}
 
 
 def _hold(cib: Cib, names: Collection[str]) -> None:

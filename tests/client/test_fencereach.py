@@ -14,6 +14,7 @@ from hashell.client.source import FileSource
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import set_node_attribute, set_transient
 from hashell.grammar.edit.placement import ban
+from hashell.shell.meaning import meaning_of
 from hashell.stack.stonithd.cibdevices import read_configuration
 from hashell.status.board.build import build_board
 from hashell.status.board.problems import problems_of
@@ -24,10 +25,11 @@ from hashell.status.simulation.leaving import bared_by_stop
 from hashell.status.simulation.plans import plan_of
 from hashell.status.simulation.record import as_if_down
 from hashell.status.simulation.survive import Loss, Survival
-from hashell.status.simulation.survivetext import table_lines
+from hashell.status.simulation.survivetext import table_data, table_lines
 from hashell.status.times import host_now
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.ofnode import explain_node
+from hashell.tui.consequences import forecast_command
 from tests.grammar.sentences.constraints import configured
 from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
@@ -228,6 +230,7 @@ def test_a_device_that_has_failed_everywhere_puts_its_node_in_doubt(cib_file: Pa
     assert told.what.startswith("fencing of node1 is in doubt, as f does not run") and told.remedy == "configure edit f"
     survival = Survival(root, 1, host_now())
     assert "But fencing of node1 is in doubt" in "\n".join(table_lines(survival, list(survival.outcomes())))
+    assert table_data(survival, [])["doubts"] == [told.what]
 
 
 def test_a_device_is_no_outage_but_a_node_without_one_is_told_though_nothing_runs_there() -> None:
@@ -239,6 +242,19 @@ def test_a_device_is_no_outage_but_a_node_without_one_is_told_though_nothing_run
     lines = table_lines(survival, [outcome])
     assert "loss of node1 (not fenced)" in "\n".join(lines)
     assert lines[-1] == "Worst: loss of node1: nothing fences node1."
+
+
+@pytest.mark.parametrize(("node", "told"), [("node3", 1), ("node2", 0)])
+def test_the_monitor_foresees_that_a_stop_takes_the_last_who_may_fence(node: str, told: int) -> None:
+    said = forecast_command(f"cluster stop {node}", meaning_of(["cluster", "stop", node]), running(OFF_2))
+    assert sum(line.startswith("nobody can fence node1 any more") for line in said) == told
+
+
+def test_the_review_tells_of_nodes_without_a_device_when_fencing_is_switched_on() -> None:
+    before, after = (running(f"property stonith-enabled={value}\n") for value in ("false", "true"))
+    for root in (before, after):
+        root.find(".//primitive[@id='rest']//nvpair").set("value", "node2")
+    assert any(line.startswith("nobody can fence node3 now that fencing is on") for line in effects(before, after))
 
 
 def test_a_misspelt_target_is_pointed_at(hashell: Hashell) -> None:

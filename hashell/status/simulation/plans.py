@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from lxml import etree
 
-from hashell.client.fencereach import device_users, lacks
+from hashell.client.fencereach import lacks_at
 from hashell.model.coverage import Questions
 from hashell.model.coverage.nodes import is_member
 from hashell.model.ids import base_name
@@ -145,7 +145,7 @@ def plan_from(working_set: WorkingSet) -> Plan:
 def _possible(plan: Plan, working_set: WorkingSet) -> Plan:
     """The plan as the fencers can carry it out: the policy engine does not ask which nodes the devices are for."""
     cib = working_set.cib
-    lacking = lacks(cib, device_users(cib, working_set.now.epoch())) if plan.fencing else {}
+    lacking = lacks_at(cib, working_set.now.epoch()) if plan.fencing else {}
     why = {node: lack for node, lack in lacking.items() if node in plan.fencing}
     nodes = [
         one._replace(task=CANNOT, reason=f"{one.reason}; {why[one.node]}") if one.node in why else one

@@ -24,6 +24,8 @@ from hashell.stack.pengine.kinds import Role, Variant
 from hashell.stack.pengine.operations.digests import operation_digests
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.unpack.upgrade import upgrade
+from hashell.status.board.build import build_board
+from hashell.status.board.unfenced import in_doubt
 from hashell.status.simulation.record import Recorder, as_if_down
 from hashell.status.simulation.summary import node_actions
 
@@ -128,6 +130,12 @@ class Survival:
     def _leaves(self) -> Iterator[Resource]:
         for top in self.usual.resources:
             yield from top.leaves()
+
+    def doubts(self) -> list[str]:
+        """Sentences about devices that have failed: the cases count on them all the same."""
+        if not self.usual.failed:
+            return []
+        return [doubt.what for doubt in in_doubt(build_board(self.cib, now=self.now.epoch()))]
 
     def outcomes(self) -> Iterator[Outcome]:
         """One outcome a loss, in the order of `losses`."""

@@ -5,8 +5,6 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from hashell.status.board.build import build_board
-from hashell.status.board.unfenced import in_doubt
 from hashell.status.jsontoxml import xml_of
 from hashell.status.simulation.survive import PROMOTED
 
@@ -17,6 +15,7 @@ _TAGS = {
     "places": "resource",
     "resource": "node",
     "cases": "case",
+    "doubts": "doubt",
     "nodes": "node",
     "moved": "move",
     "down": "resource",
@@ -46,8 +45,7 @@ def table_lines(survival: Survival, ranked: list[Outcome], width: int = 0) -> li
     lines = [_summary(ranked, "nothing else" if already else "nothing")]
     if already:
         lines.append(f"Not running even without a loss: {_names(already)}")
-    if survival.usual.failed:
-        lines += [f"But {doubt.what}." for doubt in in_doubt(build_board(survival.cib, now=survival.now.epoch()))]
+    lines += [f"But {doubt}." for doubt in survival.doubts()]
     if harmful:
         rows = [("", "case", "down", "moved", "restarted", "fewer instances"), *(_row(outcome) for outcome in harmful)]
         table = _aligned(rows)
@@ -123,6 +121,6 @@ def _words(outcome: Outcome) -> str:
 
 
 def table_data(survival: Survival, ranked: list[Outcome]) -> dict[str, Any]:
-    """What the JSON and XML forms hold: where each resource usually runs, and every case."""
+    """What the JSON and XML forms hold: where each resource usually runs, every case, and what is in doubt."""
     usual = {unit: list(nodes) for unit, nodes in survival.places.items()}
-    return {"places": usual, "cases": [outcome.as_json() for outcome in ranked]}
+    return {"places": usual, "cases": [outcome.as_json() for outcome in ranked], "doubts": survival.doubts()}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.client.fencereach import Lack, device_users, lacks
+from hashell.client.fencereach import Lack, lacks_at
 from hashell.status.why.answer import Cause
 
 if TYPE_CHECKING:
@@ -77,8 +77,7 @@ def _unclean(case: Case, node: Node) -> Cause:
         name = broken[0]
         text = f"{said}, and {name}, which is to fence it, does not run"
         return Cause(kind="unclean", node=node.name, text=text, remedy=f"why {name}")
-    users = device_users(case.original, case.ws.now.epoch())
-    lack = lacks(case.original, users).get(node.name) if case.ws.fencing_enabled else None
+    lack = lacks_at(case.original, case.ws.now.epoch()).get(node.name) if case.ws.fencing_enabled else None
     if lack is not None and lack.barred and case.ws.quorate:
         text, remedy = f"{said}; it cannot be fenced, {lack}", f"resource constraints {lack.device}"
         return Cause(kind="unclean", node=node.name, text=text, remedy=remedy)

@@ -10,6 +10,7 @@ from textual.binding import Binding
 from textual.screen import Screen
 
 from hashell.grammar.configuration import Configuration
+from hashell.model.threeway import same
 from hashell.tui.heading import Heading
 from hashell.tui.studio.fencingpage import Ask, FencingPage
 from hashell.tui.studio.graphview import GraphView
@@ -28,6 +29,13 @@ class GraphScreen(Screen[str]):
     def compose(self) -> ComposeResult:
         yield Heading(self._view, "What hangs on what")
         yield GraphView(self._config, self._wanted)
+
+    def show(self, config: Configuration) -> None:
+        """The draft has changed, or the cluster beneath it. Only other rules and resources move the picture."""
+        before, self._config = self._config, config
+        if not same(before.configuration, config.configuration):
+            for graph in self.query(GraphView):
+                graph.show(config)
 
     def on_graph_view_chosen(self, event: GraphView.Chosen) -> None:
         self.dismiss(event.subject)

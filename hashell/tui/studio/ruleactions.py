@@ -150,6 +150,8 @@ class RuleActions(StudioBase):
         for above in self.app.screen_stack:
             if isinstance(above, FencingScreen):
                 above.show(self.desk.picture.config.root)
+            elif isinstance(above, GraphScreen):
+                above.show(self.desk.picture.config)
 
     def action_fencing(self) -> None:
         def chosen(found: FencingPage.Chosen | FencingPage.Wanted | FencingPage.SwitchedOn | None) -> None:

@@ -60,6 +60,19 @@ async def test_the_graph_leads_to_what_it_shows(tmp_path: Path) -> None:
         assert screen.edited == "web-with-disk"
 
 
+async def test_the_graph_follows_changes(tmp_path: Path) -> None:
+    async with monitor(cib_file(tmp_path)) as (app, pilot):
+        screen = await studio(app, pilot)
+        screen.outline.go_to("web")
+        await press(pilot, "G")
+        await until(pilot, lambda: isinstance(app.screen, GraphScreen) and bool(app.screen.query(GraphCanvas)))
+        canvas = app.screen.query_one(GraphCanvas)
+        await until(pilot, lambda: canvas.subject == "web")
+        await screen.change(lambda draft: draft.put("colocation db-with-web inf: db web"))
+        await until(pilot, lambda: "db-with-web" in canvas.rules_here())
+        assert canvas.subject == "web"
+
+
 async def test_a_node_without_a_device_gets_one(tmp_path: Path) -> None:
     async with monitor(cib_file(tmp_path)) as (app, pilot):
         screen = await studio(app, pilot)

@@ -185,9 +185,8 @@ def perform(cib: etree._Element, request: CibRequest, around: Surroundings) -> C
         return CibOutcome(Rc.SCHEMA_VALIDATION, cib, reason=reason)
     # What is exchanged for the same counts as a change, and the CIB with most of them wins.
     judged = found or ([etree.Element("change", operation="modify", path=touched)] if touched else [])
-    if acl.needed(cib, request.user) and not acl.may_change(
-        cib, work, judged, request.user or "", around.groups(request.user or "")
-    ):
+    bound = acl.needed(cib, request.user)
+    if bound and not acl.may_change(cib, work, judged, request.user or "", around.groups(request.user or "")):
         return CibOutcome(Rc.EACCES, cib, output)
     config_changed = patchset.touches_configuration(found) or touched.startswith("/cib/configuration")
     if config_changed and not request.is_update and (reason := size_fault(cib, work)):
@@ -200,7 +199,8 @@ def perform(cib: etree._Element, request: CibRequest, around: Surroundings) -> C
         found = patchset.refresh_root(cib, work, found)
     patch = patchset.create(cib, work, found=found, digest=around.with_digest)
     if request.section != "status" and found and not is_valid(work):
-        return CibOutcome(Rc.SCHEMA_VALIDATION, cib, work, patch, config_changed)
+        shown = None if bound else work  # it has all of the CIB, also what the user may not read
+        return CibOutcome(Rc.SCHEMA_VALIDATION, cib, shown, patch, config_changed)
     if not found or request.options & CallOption.DRYRUN:
         return CibOutcome(Rc.OK, cib, output, patch, config_changed)
     return CibOutcome(Rc.OK, work, output, patch, config_changed)

@@ -30,6 +30,7 @@ from dataclasses import replace
 
 from lxml import etree
 
+from hashell.model import acl
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import quoted
 from hashell.model.digest import digest_v2
@@ -356,7 +357,7 @@ class CibCore:
                 versions = f"{CibVersion.of(outcome.document)} for {CibVersion.of(self.document)}"
                 effects.append(LogLine("info", f"the CIB of {request.source} takes the place of ours: {versions}"))
             if request.is_update and request.brings_whole:
-                self.meetings.taken(CibVersion.of(outcome.document))
+                self.meetings.taken(CibVersion.of(outcome.document), CibVersion.of(self.document))
             effects += self._activate(request, outcome)
         elif outcome.rc:
             text = f"{request.op} of {element.get('cib_clientname', 'a peer')} at {request.source} failed"
@@ -368,7 +369,8 @@ class CibCore:
         quiet = CallOption.DRYRUN | CallOption.INHIBIT_NOTIFY | CallOption.TRANSACTION
         if outcome.patch is not None and not request.options & quiet:
             effects += self._notify(element, outcome.rc, outcome.patch)
-        if outcome.rc == Rc.DIFF_RESYNC:
+        # Whoever may not ask for copies must not get them by a patch: the primary's next ping finds what differs.
+        if outcome.rc == Rc.DIFF_RESYNC and not acl.needed(self.document, request.user):
             effects += self._request_resync()
         if request.source == self.node:
             effects += self._renewals.lifted(element.get(messages.LIFTED_FOR, ""), outcome.rc, self.document)

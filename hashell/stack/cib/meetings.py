@@ -36,7 +36,11 @@ class Meetings:
         """The CIB of this peer had a later epoch than ours; it had this version."""
         self._ahead[peer] = version
 
-    def taken(self, version: CibVersion) -> None:
-        """A peer's CIB has taken the place of ours."""
-        self._met = {name: max(ours, version) for name, ours in self._met.items()}
+    def taken(self, version: CibVersion, before: CibVersion) -> None:
+        """A peer's CIB has taken the place of ours, which had the version `before`.
+
+        One of the same epoch has counted the same changes since a meeting, and knew no more then than ours.
+        """
+        if version[:2] > before[:2]:
+            self._met = {name: max(ours, version) for name, ours in self._met.items()}
         self._ahead = {name: theirs for name, theirs in self._ahead.items() if theirs[:2] > version[:2]}

@@ -25,6 +25,8 @@ from hashell.stack.wire.cib import messages
 
 #: Changes and announcements that are kept for a sender that hangs. Then its copy is taken as it comes.
 _KEPT = 500
+#: Whole CIBs among these: each is carried out on every later copy.
+_KEPT_WHOLE = 4
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,7 +109,8 @@ class Transfers:
         return replace(copy, data=cib, digest=None)
 
     def _limit(self) -> None:
-        if len(self._expected) + len(self._changes) > _KEPT:
+        whole = sum(change.brings_whole for change in self._changes)
+        if len(self._expected) + len(self._changes) > _KEPT or whole > _KEPT_WHOLE:
             self.keep_of(())
 
     def check_invariants(self) -> None:

@@ -127,6 +127,31 @@ def test_who_may_not_read_all_hears_only_that_something_changed(net):
     assert apply(before, hint.find("cib_update_result/diff")) == Rc.DIFF_RESYNC
 
 
+def with_access_rules(node) -> None:
+    options = """<crm_config><cluster_property_set id="s"><nvpair id="e" name="enable-acl" value="true"/>
+    </cluster_property_set></crm_config>"""
+    node.call(node.client("root"), "cib_modify", options, cib_section="configuration")
+
+
+@pytest.mark.parametrize(("user", "shown"), [("eve", False), ("root", True)])
+def test_an_invalid_result_is_not_shown_to_whom_access_rules_bind(net, user: str, shown: bool):
+    node = net["n1"]
+    with_access_rules(node)
+    client = node.client(user, user=user, privileged=shown)
+    rc, output = node.call(client, "cib_create", '<primitive id="x"/>', cib_section="resources")
+    assert rc == Rc.SCHEMA_VALIDATION and (output is not None) == shown
+
+
+@pytest.mark.parametrize(("user", "copies"), [("eve", False), ("root", True)])
+def test_nor_does_his_patch_have_copies_sent(net, user: str, copies: bool):
+    node = net["n1"]
+    with_access_rules(node)
+    patch = '<diff format="2"><version><source epoch="9999"/><target epoch="10000"/></version></diff>'
+    node.ask(node.client(user, user=user, privileged=copies), "cib_apply_diff", patch)
+    net.settle()
+    assert any(text.startswith("<copy ") for _, text, _ in net.sent) == copies
+
+
 def test_who_asks_is_told_at_which_version_a_node_left_the_ring(net):
     """The controller's standing orders are for one version of the CIB."""
     core = net["n1"].core

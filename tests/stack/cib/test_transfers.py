@@ -5,10 +5,12 @@ from __future__ import annotations
 import pytest
 
 from hashell.model.document import CallOption, empty_cib
+from hashell.model.request.status import carry_out
 from hashell.model.version import CibVersion
 from hashell.model.xmltext import parse
+from hashell.stack.cib import transfers
 from hashell.stack.wire.cib import messages
-from tests.stack.cib.network import Network
+from tests.stack.cib.network import Network, Node
 from tests.stack.cib.test_meetings import ALL, configured, knowing, version
 
 STOP = """<primitive id="web"><meta_attributes id="m"><nvpair id="m-r" name="target-role" value="Stopped"/>
@@ -150,6 +152,33 @@ def test_changes_are_not_kept_without_end_for_a_sender_that_hangs(net) -> None:
     net.queue.append(copy)
     net.settle()
     assert version(net, "n1") == version(net, "n3")._replace(num_updates=0)
+
+
+def test_many_copies_at_once_are_not_all_carried_out_on_each_other(net, monkeypatch: pytest.MonkeyPatch) -> None:
+    again: list[object] = []
+    monkeypatch.setattr(transfers, "carry_out", lambda *what: again.append(what) or carry_out(*what))
+    for _ in range(40):
+        net["n3"].ask(net["n3"].client("crmd"), "cib_sync")
+    net.settle()
+    assert len(net.digests()) == 1 and len(again) < 40
+
+
+def test_a_copy_that_has_only_counted_a_change_hides_no_newer_one_whose_greeting_is_late() -> None:
+    net, newer = Network("n1", "n2"), configured()
+    newer.set("epoch", str(version(net, "n1").epoch + 1))
+    net["n1"].ask(net["n1"].client("crmd"), "cib_sync")
+    until_the_copy(net)
+    copy = net.queue.popleft()
+    net.nodes["n3"] = Node(net, "n3", newer, 0)
+    net.members()
+    greetings = [message for message in net.queue if message[0] == "n3"]
+    for message in greetings:
+        net.queue.remove(message)
+    net["n2"].ask(net["n2"].client("user"), "cib_modify", ALL, cib_section="crm_config")
+    net.settle()
+    net.queue.extend([copy, *greetings])
+    net.settle()
+    assert knowing(net) == ["n3"] and version(net, "n1") < version(net, "n3")
 
 
 def test_the_copy_of_a_peer_that_announces_none_is_taken_as_it_is() -> None:

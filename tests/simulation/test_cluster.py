@@ -159,6 +159,22 @@ def test_the_last_node_is_heard_once_it_is_told_to_go_on_without_quorum() -> Non
     assert scenario.net.run_until(lambda: last.machine.filter.speaks("vip"), 30)
 
 
+def test_a_node_that_serves_again_when_its_reboot_is_told_goes_on() -> None:
+    """So it is where a second power switch is slow to switch on. To end then would be the next loss, and so on."""
+    scenario = ClusterScenario(6, rounds=0)
+    scenario.run()
+    cluster, net = scenario.cluster, scenario.net
+    (victim,) = (node for node in cluster.nodes.values() if "a" in node.machine.active)
+    cluster.judge.touch(victim.id)
+    cluster.power.untold = []
+    victim.power_off()
+    assert net.run_until(lambda: "a" in victim.machine.active, 25)
+    net.run(4.0)
+    cluster.power.tell()
+    net.run(20.0)
+    assert cluster.judge.fencings == {victim.name: 1} and not scenario.amiss()
+
+
 def test_a_node_that_was_frozen_for_a_moment_is_fenced_once() -> None:
     """It is back long before the device cuts its power; no service has to wait for a second cut."""
     scenario = ClusterScenario(3, rounds=0)

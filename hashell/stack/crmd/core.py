@@ -259,12 +259,14 @@ class Controller(StateMachine):
         self.fencing.result(token, ok, has_device)
         return self._finish()
 
-    def fencing_notice(self, target: str, action: str, origin: str, ok: bool, now: float) -> list[Effect]:
-        """The fencer tells that `origin` had `target` fenced."""
+    def fencing_notice(
+        self, target: str, action: str, origin: str, ok: bool, now: float, *, came_since: bool = False
+    ) -> list[Effect]:
+        """The fencer tells that `origin` had `target` fenced. came_since: that is us, who came after the request."""
         self._turn(now)
         if ok and action != "on":
             self.hosting.fenced(target)
-            self.fencing.notice(target, action, origin)
+            self.fencing.notice(target, action, origin, came_since=came_since)
         return self._finish()
 
     def remote_result(self, node: str, done: Operation, now: float) -> list[Effect]:

@@ -13,6 +13,7 @@ import os
 import time
 import uuid
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 from lxml import etree
@@ -84,7 +85,7 @@ class ControllerDaemon(Daemon[Controller]):
             FencerConnection(
                 settings,
                 self._input(lambda core: core.fencing_result),
-                self._input(lambda core: core.fencing_notice),
+                self._fenced,
                 alerter.tell,
                 lambda token: self.core.fencing.is_wanted(token),
             )
@@ -229,6 +230,9 @@ class ControllerDaemon(Daemon[Controller]):
                 self.perform(method(self.core)(*told, self.now()))
 
         return bring
+
+    def _fenced(self, target: str, action: str, origin: str, ok: bool, came_since: bool) -> None:
+        self._input(lambda core: partial(core.fencing_notice, came_since=came_since))(target, action, origin, ok)
 
     def _lost(self, what: str) -> None:
         if self.link.name:

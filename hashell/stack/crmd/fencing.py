@@ -19,7 +19,7 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdPurge, AttrdUpdate, FallSilent, RequestFencing
 from hashell.stack.crmd.graph import Action, Completion
 from hashell.stack.crmd.nodestates import node_state
-from hashell.stack.crmd.peers import Peer
+from hashell.stack.crmd.peers import OURS, Peer
 from hashell.stack.crmd.remotenodes import NEWS
 from hashell.stack.crmd.remotenodes import TASK as REMOTE_STATE
 from hashell.stack.crmd.transitioner import Transitioner
@@ -179,12 +179,12 @@ class Fencing:
             self.te.confirm(action)
             self.te.advance()
 
-    def notice(self, target: str, action: str, origin: str) -> None:
-        """`target` was fenced at the request of `origin`."""
+    def notice(self, target: str, action: str, origin: str, *, came_since: bool = False) -> None:
+        """`target` was fenced at the request of `origin`. came_since: that is us, who came after the request."""
         # Nobody connects to a remote node before its fencing was told; a member may have come by itself meanwhile.
         since = self.ctx.now - (NEWS if self.ctx.remote(target) else self.ctx.options.stonith_timeout)
         if target.lower() == self.ctx.name.lower():
-            self._fenced_ourselves(action, origin, since)
+            self._fenced_ourselves(action, origin, since, came_since=came_since)
             return
         back = self._is_back(target, since)
         if not back:
@@ -218,8 +218,13 @@ class Fencing:
             else:
                 write()
 
-    def _fenced_ourselves(self, action: str, origin: str, since: float) -> None:
-        if self.began >= since and not self._active():
+    def _fenced_ourselves(self, action: str, origin: str, since: float, *, came_since: bool = False) -> None:
+        """Who has services ends, unless all others take him for back; to end then would have him fenced without end.
+
+        A DC of Pacemaker's never does. Ours does for some time, of which half is left for it to read the news later.
+        """
+        taken_back = came_since and self.ctx.led_by == OURS and self.began >= (since + self.ctx.now) / 2
+        if taken_back or (self.began >= since and not self._active()):
             self.ctx.log("info", f"fencing ({action}) by {origin} was that of our former life")
             return
         self.ctx.log("critical", f"we were fenced ({action}) by {origin}")

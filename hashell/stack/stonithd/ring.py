@@ -16,6 +16,7 @@ class Ring:
         self._numbers = itertools.count(1)
         self._arrivals: dict[str, int] = {}
         self._left: dict[str, int] = {}  #: the arrival of each node whose fencer has left, as it was then
+        self._parted: set[str] = set()  #: whose fencer has ever left us, or we it
         self._resumed: set[str] = set()  #: whose fencer has told it before the ring did
 
     def hear(self, nodes: Iterable[str]) -> None:
@@ -28,6 +29,7 @@ class Ring:
 
     def fencer_left(self, node: str) -> None:
         self._left[node.lower()] = self.arrival(node)
+        self._parted.add(node.lower())
 
     def resumed(self, node: str) -> None:
         """The node's fencer is back, and is the process that left a moment ago: the node was not started anew."""
@@ -48,6 +50,10 @@ class Ring:
     def is_lost_again(self, node: str, arrival: int | None) -> bool:
         """Is the node away, and was it started anew since that arrival?"""
         return arrival is not None and node not in self and self.arrival(node) != arrival
+
+    def is_before_our_time(self, op: FenceOp) -> bool:
+        """Was it asked for before we first met its owner? We have not heard that, and cannot have missed it since."""
+        return op.arrival is None and op.origin.lower() not in self._parted
 
     def arrival(self, node: str) -> int:
         """The number of the arrival that the node's life began with: the same twice says that it was not started anew

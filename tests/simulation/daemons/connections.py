@@ -190,9 +190,11 @@ class FencerLink:
         ok = fencer_messages.read_outcome(element).ok
         controller = self._controller
         target, action, origin = (told.get(key, "") for key in ("st_target", "st_device_action", "st_origin"))
+        came_since = bool(told.get(fencer_messages.CAME_SINCE))
 
         def read() -> None:
-            controller.perform(controller.core.fencing_notice(target, action, origin, ok, controller.now()))
+            now = controller.now()
+            controller.perform(controller.core.fencing_notice(target, action, origin, ok, now, came_since=came_since))
 
         controller.node.after(self.late, lambda: controller.take(read)) if self.late else read()
 

@@ -24,7 +24,7 @@ from hashell.stack.wire.cib import messages
 from hashell.stack.wire.cib.client import CibClient
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
-from hashell.stack.wire.stonithd.messages import LOST_AGAIN
+from hashell.stack.wire.stonithd.messages import CAME_SINCE, LOST_AGAIN
 from tests.patience import DEADLINE
 
 
@@ -260,18 +260,18 @@ async def test_a_fencing_of_others_counts_as_what_its_notification_says(settings
         client.respond(request, etree.Element("answer", st_clientid="me"))
         if request.element.get("st_notify_activate") == "st_notify_fence":
             for target, status, rc in (("n2", 10, 1), ("n3", 0, 1), ("n5", 0, 0), ("n4", 0, 0)):
-                more = f'{LOST_AGAIN}="true"' if target == "n5" else ""
+                more = f'{LOST_AGAIN}="true"' if target == "n5" else f'{CAME_SINCE}="true"' * (target == "n4")
                 text = FENCED.format(target=target, status=status, rc=rc, more=more)
                 client.event(etree.fromstring(text), notification=True)
 
     server = await serve(settings, "stonith-ng", answer)
-    told: list[tuple[str, bool]] = []
+    told: list[tuple[str, bool, bool]] = []
     alerts: list[AlertEvent] = []
     link = FencerConnection(
-        settings, lambda *_: None, lambda node, *rest: told.append((node, rest[-1])), alerts.append, bool
+        settings, lambda *_: None, lambda node, *rest: told.append((node, *rest[-2:])), alerts.append, bool
     )
     await until(lambda: len(told) == 3)
     await link.close()
     await server.close()
-    assert told == [("n2", False), ("n3", False), ("n4", True)]
+    assert told == [("n2", False, False), ("n3", False, False), ("n4", True, True)]
     assert [event.values["rc"] for event in alerts] == ["1", "1", "0", "0"]

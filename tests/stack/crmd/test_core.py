@@ -12,6 +12,7 @@ from hashell.model.document import CallOption
 from hashell.stack.crmd.core import Controller
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.peers import OURS, THEIRS
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 
@@ -477,6 +478,15 @@ def test_news_of_a_former_life_are_no_news() -> None:
     world.run_until(world.settled, 30)
     assert state_of(world, "n1").get("expected") == "member"
     assert not world.hosts[3].core.te.expects_down(world.hosts[3].core.ctx.peers.get("n1"))
+
+
+@pytest.mark.parametrize(("age", "make", "lives"), [(5, OURS, True), (40, OURS, False), (5, THEIRS, False)])
+def test_who_came_since_his_reboot_keeps_his_services_while_the_dc_takes_him_for_back(age, make, lives) -> None:
+    world = cluster(2, "a")
+    host = world.hosts[world.holders("a")[0]]
+    host.core.fencing.began, host.core.ctx.led_by = world.now - age, make
+    host.do(lambda core: core.fencing_notice(host.name, "reboot", "n2", True, world.now, came_since=True))
+    assert host.alive is lives
 
 
 def test_refused_and_fenced_nodes_stay_down() -> None:

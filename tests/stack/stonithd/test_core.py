@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.model.xmltext import compact
 from hashell.stack.stonithd.topology import LevelKey
-from hashell.stack.wire.stonithd.messages import LOST_AGAIN
+from hashell.stack.wire.stonithd.messages import CAME_SINCE, LOST_AGAIN
 from tests.stack.stonithd.bus import BAD, CALL, GOOD, Bus, status
 
 
@@ -499,6 +499,27 @@ def test_who_hears_of_a_fencing_is_told_of_a_loss_that_it_does_not_cover(back: s
     bus.run()
     (told,) = [event for event in bus.events[other] if next(event.iter("st_notify_fence"), None) is not None]
     assert any(element.get(LOST_AGAIN) for element in told.iter()) is (back == "for a moment")
+
+
+@pytest.mark.parametrize(
+    ("action", "was", "since"),
+    [("reboot", "off", True), ("reboot", "cut off", False), ("reboot", "there", False), ("off", "off", False)],
+)
+def test_the_target_is_told_that_it_came_since_its_reboot_was_asked_for(action: str, was: str, since: bool) -> None:
+    bus = Bus("n1", "n2", "n3")
+    bus.device("n1", "F")
+    bus.behaviour = lambda node, o: (5, GOOD)
+    target, watcher = bus.cores["n3"], bus.client("n3")
+    bus.fence(bus.client("n1"), "n3", action)
+    bus.run(2)
+    if was != "there":
+        target.history.ops.clear()
+    if was == "cut off":
+        bus.apply("n3", target.members(["n3"], [], ["n1", "n2"], bus.at()))
+        bus.apply("n3", target.members(["n1", "n2", "n3"], ["n1", "n2"], [], bus.at(), ["n1", "n2"]))
+    bus.run()
+    told = [each for event in bus.events[watcher] for each in event.iter("st_notify_fence")]
+    assert [bool(each.get(CAME_SINCE)) for each in told] == [since]
 
 
 @pytest.mark.parametrize("ring_first", [False, True])

@@ -17,7 +17,7 @@ from hashell.stack.background import BackgroundTasks
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.connections.worker import CLIENT_NAME, FAILURES, RECONNECT
 from hashell.stack.wire.stonithd.client import FencerClient
-from hashell.stack.wire.stonithd.messages import LOST_AGAIN
+from hashell.stack.wire.stonithd.messages import CAME_SINCE, LOST_AGAIN
 
 log = logging.getLogger(__name__)
 
@@ -32,7 +32,7 @@ class FencerConnection:
         self,
         settings: NodeSettings,
         on_result: Callable[[int, bool, bool], None],
-        on_notice: Callable[[str, str, str, bool], None],
+        on_notice: Callable[[str, str, str, bool, bool], None],
         tell: Callable[[AlertEvent], None],
         is_wanted: Callable[[int], bool],
     ) -> None:
@@ -92,7 +92,7 @@ class FencerConnection:
             return
         ok = element.get("op-status", "0") == "0" and element.get("rc-code", "0") == "0"
         target, action = element.get("st_target", ""), element.get("st_device_action", "")
-        self._on_notice(target, action, element.get("st_origin", ""), ok)
+        self._on_notice(target, action, element.get("st_origin", ""), ok, bool(element.get(CAME_SINCE)))
 
     async def close(self) -> None:
         await self._tasks.cancel()

@@ -174,4 +174,18 @@ def monitored(root: Element, device: str) -> Monitored | None:
                     for op in record.iterfind("lrm_rsc_op")
                     if op.get("operation") in ("monitor", "start") and op.get("rc-code") != "7"
                 ]
-    return max(found, key=lambda one: one.since, default=None)
+    return max(found, key=lambda one: (one.since, one.good), default=None)
+
+
+def hanging_on_failed(root: Element) -> dict[str, str]:
+    """The nodes that can be fenced only by devices whose newest result is a failure, each with one of these."""
+    results = {device.id: monitored(root, device.id) for device in configured_devices(Cib(root))}
+    failed = {name for name, known in results.items() if known is not None and not known.good}
+    if not failed or waiting_ms(root.iterfind("configuration/crm_config//nvpair")):
+        return {}
+    found = {}
+    for node in fencing_of_nodes(root):
+        useless = [device for device in node.devices if device.id in failed]
+        if node.has_a_way() and not node.has_a_way(useless):
+            found[node.node] = useless[0].id
+    return found

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from lxml import etree
 
 from hashell.client.diagnostics import Warned
-from hashell.client.fencedevices import fencing_of_nodes, waiting_for_a_device
+from hashell.client.fencedevices import fencing_of_nodes, hanging_on_failed, waiting_for_a_device
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.grammar.fencedevices import configured_devices, is_fencing_on
@@ -83,6 +83,17 @@ def bared(before: Element, after: Element) -> Iterator[Warned]:
         yield from _warnings(started, " yet")
         lacking, since = new, " any more"
     yield from _warnings(lacking, since)
+    if is_fencing_on(Cib(after)):
+        yield from _left_to_failed(before, after)
+
+
+def _left_to_failed(before: Element, after: Element) -> Iterator[Warned]:
+    doubted = hanging_on_failed(after)
+    known = {*hanging_on_failed(before), *waiting_for_a_device(before)} if doubted else ()
+    for device in dict.fromkeys(doubted.values()):
+        if names := [node for node, failed in doubted.items() if failed == device and node not in known]:
+            message = f"fencing of {' '.join(names)} now depends on {device}, which has failed"
+            yield Warned(message=message, hint=f"`why {device}` tells how")
 
 
 def _warnings(lacking: Mapping[str, Lack], since: str) -> Iterator[Warned]:

@@ -30,6 +30,7 @@ from hashell.status.times import host_now
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.ofnode import explain_node
 from hashell.tui.consequences import forecast_command
+from hashell.tui.studio.around import fencing_now
 from tests.grammar.sentences.constraints import configured
 from tests.hashellcommand import Hashell
 from tests.shell.runningcib import let_run
@@ -218,19 +219,43 @@ def test_who_starts_a_device_that_no_other_node_may_use_is_told_that_it_is_not_e
     assert "nobody can fence node1 yet, as no other node" in hashell("resource", "start", "f").err
 
 
-def test_a_device_that_has_failed_everywhere_puts_its_node_in_doubt(cib_file: Path) -> None:
-    cib_file.write_bytes(etree.tostring(configured(BASE).root))
-    let_run(cib_file, web="node1", rest="node1", f="")
+def with_a_failed_device(cib_file: Path, text: str = "") -> etree._Element:
+    cib_file.write_bytes(etree.tostring(configured(BASE + text).root))
+    let_run(cib_file, web="node1", rest="node1", f="", **({"spare": "node2"} if text == SPARE else {}))
     root = etree.parse(cib_file).getroot()
     for probe in root.iterfind(".//lrm_rsc_op[@id='f_last_0']"):
         start = {"id": "f_last_failure_0", "operation": "start", "operation_key": "f_start_0", "rc-code": "1"}
         probe.attrib.update({**start, "transition-key": probe.get("transition-key").replace(":7:", ":0:")})
         set_transient(root, probe.get("on_node"), "fail-count-f#start_0", "INFINITY")
+    cib_file.write_bytes(etree.tostring(root))
+    return root
+
+
+def test_who_stops_the_last_device_that_works_is_told(hashell: Hashell, cib_file: Path) -> None:
+    assert fencing_now(with_a_failed_device(cib_file, SPARE)).startswith("Every node has")
+    assert "each node has a fencing device" in hashell("cluster", "health").out
+    assert "fencing of node1 now depends on f, which has failed" in hashell("resource", "stop", "spare").err
+    assert fencing_now(etree.parse(cib_file).getroot()) == "Fencing of node1 is in doubt: f failed."
+    assert "each node has a fencing device" not in hashell("cluster", "health").out
+    assert "depends on" not in hashell("resource", "stop", "rest").err
+
+
+def test_why_names_the_stopped_device_that_a_lost_node_waits_for() -> None:
+    root = running("", "node1")
+    meta = etree.SubElement(root.find(".//primitive[@id='f']"), "meta_attributes", id="m")
+    etree.SubElement(meta, "nvpair", id="r", name="target-role", value="Stopped")
+    said = "\n".join(explain_node(root, "node1").lines())
+    assert "it cannot be fenced, f is stopped" in said and "resource start f" in said
+
+
+def test_a_device_that_has_failed_everywhere_puts_its_node_in_doubt(cib_file: Path) -> None:
+    root = with_a_failed_device(cib_file)
     (told,) = (problem for problem in problems_of(build_board(root)) if problem.subject == "f")
     assert told.what.startswith("fencing of node1 is in doubt, as f does not run") and told.remedy == "configure edit f"
     survival = Survival(root, 1, host_now())
     assert "But fencing of node1 is in doubt" in "\n".join(table_lines(survival, list(survival.outcomes())))
     assert table_data(survival, [])["doubts"] == [told.what]
+    assert [survival.outcome(Loss(nodes=(name,))).as_json()["doubted"] for name in NODES] == [["node1"], [], []]
 
 
 def test_a_device_is_no_outage_but_a_node_without_one_is_told_though_nothing_runs_there() -> None:

@@ -26,6 +26,7 @@ from hashell.shell.session import Session
 from hashell.stack.corosyncconf.text import is_open
 from hashell.status.board.notices import notices_of
 from hashell.status.board.problems import problems_of
+from hashell.status.board.unfenced import doubted_nodes
 
 if TYPE_CHECKING:
     from hashell.status.board.views import Board
@@ -98,7 +99,7 @@ def findings(session: Session) -> list[Finding]:
     board = replace(session.board(), voters=tuple(voters.items()), lists=lists, shut_out=shut_out)
     if not devices:
         checks.append(Finding("no fencing device is defined: `help Fencing` tells how to do it", False))
-    elif not board.unfenced:  # else it is among the problems
+    elif not board.unfenced and not doubted_nodes(board):  # else it is among the problems
         checks.append(Finding("each node has a fencing device"))
     if not board.have_quorum and not session.is_file and (removed := removal_here(session.environ())) is not None:
         return [Finding(f"{removed.text()}: {removed.remedy()}", False)]  # nothing else here is worth a look

@@ -127,6 +127,11 @@ def _failed_fencers(board: Board) -> dict[str, tuple[str, str]]:
     return found
 
 
+def doubted_nodes(board: Board) -> set[str]:
+    """The nodes whose devices have all failed."""
+    return set(_failed_fencers(board))
+
+
 def told_with_nodes(board: Board) -> set[str]:
     """The devices that are told of with the nodes that wait for them."""
     return {device for device, _ in _failed_fencers(board).values()}

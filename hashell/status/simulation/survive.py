@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from copy import deepcopy
+from functools import cached_property
 from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
@@ -25,7 +26,7 @@ from hashell.stack.pengine.operations.digests import operation_digests
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.unpack.upgrade import upgrade
 from hashell.status.board.build import build_board
-from hashell.status.board.unfenced import in_doubt
+from hashell.status.board.unfenced import doubted_nodes, in_doubt
 from hashell.status.simulation.record import Recorder, as_if_down
 from hashell.status.simulation.summary import node_actions
 
@@ -35,6 +36,7 @@ if TYPE_CHECKING:
     from hashell.model.dates import DateTime
     from hashell.stack.pengine.state import Resource
     from hashell.stack.pengine.workingset import WorkingSet
+    from hashell.status.board.views import Board
     from hashell.status.ring.view import RingView
 
 #: Behind the name of a clone: where it is promoted.
@@ -63,6 +65,7 @@ class Outcome:
     loss: Loss
     quorum: bool = True
     unfenced: list[str] = field(default_factory=list)  #: lost nodes of which nothing starts elsewhere: no device
+    doubted: list[str] = field(default_factory=list)  #: lost nodes whose devices have failed, and are counted on
     down: list[str] = field(default_factory=list)
     moved: list[tuple[str, str, str]] = field(default_factory=list)  #: unit, from, to
     fewer: list[tuple[str, int, int]] = field(default_factory=list)  #: clone, instances left, instances before
@@ -89,6 +92,7 @@ class Outcome:
             "node": self.loss.node,
             "quorum": self.quorum,
             "unfenced": self.unfenced,
+            "doubted": self.doubted,
             "down": self.down,
             "moved": [{"resource": unit, "from": old, "to": new} for unit, old, new in self.moved],
             "fewer": [{"resource": unit, "instances": now, "before": before} for unit, now, before in self.fewer],
@@ -131,11 +135,14 @@ class Survival:
         for top in self.usual.resources:
             yield from top.leaves()
 
+    @cached_property
+    def _board(self) -> Board | None:
+        """Only where something has failed."""
+        return build_board(self.cib, now=self.now.epoch()) if self.usual.failed else None
+
     def doubts(self) -> list[str]:
         """Sentences about devices that have failed: the cases count on them all the same."""
-        if not self.usual.failed:
-            return []
-        return [doubt.what for doubt in in_doubt(build_board(self.cib, now=self.now.epoch()))]
+        return [] if self._board is None else [doubt.what for doubt in in_doubt(self._board)]
 
     def outcomes(self) -> Iterator[Outcome]:
         """One outcome a loss, in the order of `losses`."""
@@ -173,6 +180,8 @@ class Survival:
         if fenced := resting and {action.node for action in node_actions(ws) if action.fences} & resting:
             ws = self._decide(as_if_down(self.with_loss(loss), fenced))
         outcome = Outcome(loss, quorum=ws.quorate, unfenced=[n for n in loss.nodes if n in unfenced])
+        if loss.nodes and self._board is not None:
+            outcome.doubted = sorted(doubted_nodes(self._board).intersection(loss.nodes))
         compare(self._services, self._without_successors(places(ws), outcome.unfenced), outcome)
         outcome.restarted = restarted(ws, loss)
         return outcome

@@ -16,6 +16,7 @@ _TAGS = {
     "resource": "node",
     "cases": "case",
     "doubts": "doubt",
+    "doubted": "node",
     "nodes": "node",
     "moved": "move",
     "down": "resource",
@@ -91,7 +92,8 @@ def _summary(ranked: list[Outcome], nothing: str) -> str:
 def _row(outcome: Outcome) -> tuple[str, ...]:
     moved = [f"{unit} {old} -> {new}" for unit, old, new in outcome.moved]
     fewer = [f"{unit} {now}/{before}" for unit, now, before in outcome.fewer]
-    case = outcome.loss.text() + (" (no quorum)" if not outcome.quorum else " (not fenced)" * bool(outcome.unfenced))
+    fencing = " (not fenced)" if outcome.unfenced else " (if fenced)" * bool(outcome.doubted)
+    case = outcome.loss.text() + (fencing if outcome.quorum else " (no quorum)")
     mark = ">" if outcome.worst else ""
     return (mark, case, _names(outcome.down), _names(moved), _names(outcome.restarted), _names(fewer))
 

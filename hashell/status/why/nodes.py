@@ -78,9 +78,9 @@ def _unclean(case: Case, node: Node) -> Cause:
         text = f"{said}, and {name}, which is to fence it, does not run"
         return Cause(kind="unclean", node=node.name, text=text, remedy=f"why {name}")
     lack = lacks_at(case.original, case.ws.now.epoch()).get(node.name) if case.ws.fencing_enabled else None
-    if lack is not None and lack.barred and case.ws.quorate:
-        text, remedy = f"{said}; it cannot be fenced, {lack}", f"resource constraints {lack.device}"
-        return Cause(kind="unclean", node=node.name, text=text, remedy=remedy)
+    if lack is not None and lack.device and case.ws.quorate:
+        remedy = f"resource {'constraints' if lack.barred else 'start'} {lack.device}"
+        return Cause(kind="unclean", node=node.name, text=f"{said}; it cannot be fenced, {lack}", remedy=remedy)
     bare = lack == Lack()
     if fencing is not None and not fencing.optional and fencing.runnable and not bare:
         return Cause(kind="unclean", node=node.name, text=f"{said}, it is being fenced (`status` tells if that fails)")

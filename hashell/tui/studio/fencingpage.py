@@ -12,7 +12,7 @@ from textual.containers import Vertical
 from textual.message import Message
 from textual.widgets import Static
 
-from hashell.client.fencedevices import FenceDevice, NodeFencing, fencing_of_nodes, monitored
+from hashell.client.fencedevices import FenceDevice, NodeFencing, fencing_of_nodes, hanging_on_failed, monitored
 from hashell.client.fencereach import Lack, lacks
 from hashell.client.fencetest import FenceTest
 from hashell.grammar.cib import Cib
@@ -103,7 +103,8 @@ class FencingPage(Vertical):
     def _rows(self, node: NodeFencing) -> list[Row]:
         if (lack := self._lacks.get(node.node, Lack())).device:
             state = "NO OTHER NODE may use it" if lack.barred else "STOPPED: it fences nobody"
-            cells = ((node.node, "head"), (lack.device, "bad"), (state, "bad"), ("", ""), ("", ""))
+            tested = self._result(lack.device, node.node) if (lack.device, node.node) in self._tests else ("", "")
+            cells = ((node.node, "head"), (lack.device, "bad"), (state, "bad"), ("", ""), tested)
             return [Row(node.node, cells, "resource", lack.device, node.node)]
         if not node.devices:
             said = (f"ends with {node.inside}, in which it runs", "dim") if node.inside else ("NO DEVICE", "bad")
@@ -133,7 +134,7 @@ class FencingPage(Vertical):
         known = monitored(self._cib, device)
         if known is None:
             return "never", "warn"
-        return f"monitor {'good' if known.good else 'FAILED'} since {stamp(known.since)}", "ok" if known.good else "bad"
+        return f"{'monitor good' if known.good else 'FAILED'} since {stamp(known.since)}", "ok" if known.good else "bad"
 
     # -- actions ------------------------------------------------------------------------------------------------
 
@@ -207,8 +208,9 @@ def summary(cib: etree._Element, found: Sequence[NodeFencing], lacking: Mapping[
         where = "No node is known yet: Esc leads to where `a` adds nodes."
         return f"{where} A lost one has to be fenced, by its power switch: `a` adds one here. {without}"
     bare = [node.node for node in found if not node.is_safe or node.node in lacking]
+    doubt = _doubt(hanging_on_failed(cib))
     if not bare:
-        return "Every node has something that fences it."
+        return doubt or "Every node has something that fences it."
     names = ", ".join(bare[:6]) + (f" and {len(bare) - 6} more" if len(bare) > 6 else "")
     told = [f"Nothing fences {names}: what ran there when it was lost cannot start elsewhere."]
     reasons = dict.fromkeys(lacking.get(node, Lack()) for node in bare)
@@ -219,4 +221,10 @@ def summary(cib: etree._Element, found: Sequence[NodeFencing], lacking: Mapping[
     if Lack() in reasons:
         told.append("`a` adds a device.")
         told += [without] * (len(bare) == len(found) and len(reasons) == 1)
-    return " ".join(told)
+    return " ".join([*told, doubt]).rstrip()
+
+
+def _doubt(failed: Mapping[str, str]) -> str:
+    """failed: by node the device that it depends on."""
+    devices = [*dict.fromkeys(failed.values())]
+    return f"Fencing of {listed([*failed])} is in doubt: {listed(devices)} failed." if failed else ""

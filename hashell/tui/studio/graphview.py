@@ -263,7 +263,9 @@ class GraphView(Vertical):
         lines = [f"{self._sentences.get(rule, '')}  [{rule}]" for rule in rules]
         if len(lines) > 3:
             lines = [*lines[:2], f"and {len(lines) - 2} more"]
-        self.query_one("#graph-rules", Static).update("\n".join(lines) or f"no rule is about {canvas.subject}")
+        self.query_one("#graph-rules", Static).update(
+            "\n".join(lines) or f"no order or colocation is about {canvas.subject}"
+        )
 
     def on_graph_canvas_opened(self) -> None:
         self.post_message(self.Chosen(self.canvas.subject))

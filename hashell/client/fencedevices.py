@@ -164,17 +164,25 @@ def _topology(cib: Cib) -> Topology:
 
 
 def monitored(root: Element, device: str) -> Monitored | None:
-    """What the cluster found when it last looked after a device; None if it never did."""
-    found = []
+    """What the cluster found when it last looked after a device; None if it never did.
+
+    Where it runs well that counts, whatever has failed elsewhere: a monitor that stays good is not written again.
+    """
+    found: list[tuple[bool, Monitored]] = []
     for state in root.iterfind("status/node_state"):
         for record in state.iterfind("lrm/lrm_resources/lrm_resource"):
-            if (record.get("id") or "").partition(":")[0] == device:
-                found += [
-                    Monitored(op.get("rc-code") == "0", integer_of(op, "last-rc-change"), state.get("uname") or "")
-                    for op in record.iterfind("lrm_rsc_op")
-                    if op.get("operation") in ("monitor", "start") and op.get("rc-code") != "7"
-                ]
-    return max(found, key=lambda one: (one.since, one.good), default=None)
+            if (record.get("id") or "").partition(":")[0] != device:
+                continue
+            ops = sorted(record.iterfind("lrm_rsc_op"), key=lambda op: (integer_of(op, "call-id"), _has_failed(op)))
+            if looks := [op for op in ops if op.get("operation") in ("monitor", "start") and op.get("rc-code") != "7"]:
+                last = looks[-1]
+                known = Monitored(not _has_failed(last), integer_of(last, "last-rc-change"), state.get("uname") or "")
+                found.append((known.good and last is ops[-1], known))
+    return max(found, key=lambda one: (one[0], one[1].since))[1] if found else None
+
+
+def _has_failed(op: Element) -> bool:
+    return op.get("rc-code") != "0"
 
 
 def hanging_on_failed(root: Element) -> dict[str, str]:

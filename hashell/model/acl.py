@@ -171,6 +171,10 @@ def may_change(
             target = find_path(new, path)
             if target is None or not _allowed(target, "write", new_flags):
                 return False
+            # A rule may name it by what is changed: under another name it must not become his.
+            former = find_path(old, path)
+            if former is not None and not _allowed(former, "write", old_flags):
+                return False
     return True
 
 

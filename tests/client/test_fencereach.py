@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from lxml import etree
 
+from hashell.client.fencedevices import hanging_on_failed
 from hashell.client.fencereach import Lack, device_users, lacks
 from hashell.client.file import CibFile
 from hashell.client.source import FileSource
@@ -238,6 +239,14 @@ def test_who_stops_the_last_device_that_works_is_told(hashell: Hashell, cib_file
     assert fencing_now(etree.parse(cib_file).getroot()) == "Fencing of node1 is in doubt: f failed."
     assert "each node has a fencing device" not in hashell("cluster", "health").out
     assert "depends on" not in hashell("resource", "stop", "rest").err
+
+
+def test_a_device_that_runs_well_has_not_failed_whatever_happened_elsewhere_since(cib_file: Path) -> None:
+    root = with_a_failed_device(cib_file)
+    assert hanging_on_failed(root) == {"node1": "f"}
+    well = root.find("status/node_state[@uname='node2']//lrm_resource[@id='f']/lrm_rsc_op")
+    well.attrib.update({"rc-code": "0", "last-rc-change": "-1"})
+    assert not hanging_on_failed(root)
 
 
 def test_why_names_the_stopped_device_that_a_lost_node_waits_for() -> None:

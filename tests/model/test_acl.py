@@ -82,6 +82,22 @@ def test_changes(user, op, data, rc):
     assert change(user, op, data) == rc
 
 
+@pytest.mark.parametrize(
+    ("rules", "data", "rc"),
+    [
+        ({"//resources": "write", "//nvpair[@name='password']": "deny"}, '<nvpair id="a-pw" name="x"/>', Rc.EACCES),
+        ({"//nvpair[@name='target-role']": "write"}, '<nvpair id="a-pw" name="target-role"/>', Rc.EACCES),
+        ({"//nvpair[@name='target-role']": "write"}, '<nvpair id="e" name="target-role"/>', Rc.EACCES),
+        ({"//nvpair[@name='target-role']": "write"}, '<nvpair id="a-role" value="Stopped"/>', 0),
+    ],
+)
+def test_nothing_becomes_his_by_another_name(rules: dict[str, str], data: str, rc: int):
+    own = "".join(f'<acl_permission id="q{kind}" kind="{kind}" xpath="{path}"/>' for path, kind in rules.items())
+    eve = f'<acl_role id="r">{own}</acl_role><acl_target id="eve"><role id="r"/></acl_target>'
+    cib = parse(CIB.replace("<acls>", f"<acls>{eve}"))
+    assert perform(cib, CibRequest("cib_modify", "configuration", data=parse(data), user="eve"), AROUND).rc == rc
+
+
 def test_nobody_gives_himself_a_right():
     grant = '<acl_target id="bob"><role id="editor"/></acl_target>'
     assert change("ann", "cib_create", grant, "acls") == Rc.EACCES

@@ -159,7 +159,8 @@ def test_the_last_node_is_heard_once_it_is_told_to_go_on_without_quorum() -> Non
     assert scenario.net.run_until(lambda: last.machine.filter.speaks("vip"), 30)
 
 
-def test_a_node_that_serves_again_when_its_reboot_is_told_goes_on() -> None:
+@pytest.mark.parametrize("late", [4.0, 45.0])
+def test_a_node_that_serves_again_when_its_reboot_is_told_goes_on(late: float) -> None:
     """So it is where a second power switch is slow to switch on. To end then would be the next loss, and so on."""
     scenario = ClusterScenario(6, rounds=0)
     scenario.run()
@@ -169,10 +170,32 @@ def test_a_node_that_serves_again_when_its_reboot_is_told_goes_on() -> None:
     cluster.power.untold = []
     victim.power_off()
     assert net.run_until(lambda: "a" in victim.machine.active, 25)
-    net.run(4.0)
+    net.run(late)
     cluster.power.tell()
     net.run(20.0)
     assert cluster.judge.fencings == {victim.name: 1} and not scenario.amiss()
+
+
+def test_the_late_answer_to_a_reboot_is_none_for_a_stop_that_has_failed_since() -> None:
+    scenario = ClusterScenario(6, rounds=0)
+    scenario.run()
+    cluster, net = scenario.cluster, scenario.net
+    dc, victim, other = sorted(cluster.nodes.values(), key=lambda node: not node.processes["crmd"].core.ctx.is_dc)
+    cluster.judge.touch(*net.members)
+    rule = f'<rsc_location id="h" rsc="a" node="{victim.name}" score="{{}}"/>'
+    cluster.configure(dc.id, "constraints", rule.format("INFINITY"))
+    net.run(8.0)
+    cluster.power.untold = []
+    cluster.fence(victim, other)
+    assert net.run_until(lambda: not victim.up, 5) and net.run_until(lambda: "a" in victim.machine.active, 30)
+    net.run(3.0)
+    victim.machine.broken["a", "stop"] = 9
+    cluster.configure(dc.id, "constraints", rule.format("-INFINITY"))
+    net.run(4.0)
+    cluster.power.delay = 5.0
+    cluster.power.tell()
+    assert net.run_until(lambda: "a" in {*dc.machine.active, *other.machine.active}, 25)
+    assert cluster.judge.fencings == {victim.name: 2}
 
 
 def test_a_node_that_was_frozen_for_a_moment_is_fenced_once() -> None:

@@ -15,6 +15,7 @@ class Trouble:
     """`strike()` has one thing happen, chosen by the seed."""
 
     def __init__(self, cluster: Cluster, resources: tuple[str, ...]) -> None:
+        self._ended = 0  #: how often
         self._cluster, self._net, self._pick = cluster, cluster.net, cluster.random
         self._resources = resources
         self._kinds: tuple[tuple[int, Callable[[], None]], ...] = (
@@ -43,6 +44,7 @@ class Trouble:
 
     def end(self) -> None:
         """Network, fence device and agents are as they should be."""
+        self._ended += 1
         self._calm_network()
         self._mend_device()
         self._cluster.slow = SLOW
@@ -174,7 +176,9 @@ class Trouble:
         power = self._cluster.power
         power.failing, power.hanging = self._pick.choice(((0.5, 0.0), (0.0, 0.5), (0.9, 0.0)))
         self._note(f"the fence device fails {power.failing} and hangs {power.hanging}")
-        self._later(self._mend_device)
+        ended = self._ended
+        # In a later round it would mend what a story has broken.
+        self._later(lambda: self._mend_device() if self._ended == ended else None)
 
     # -- users -----------------------------------------------------------------------------------------------
 

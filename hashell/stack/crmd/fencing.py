@@ -180,12 +180,16 @@ class Fencing:
             self.te.advance()
 
     def notice(self, target: str, action: str, origin: str, *, came_since: bool = False) -> None:
-        """`target` was fenced at the request of `origin`. came_since: that is us, who came after the request."""
+        """`target` was fenced at the request of `origin`. came_since: it came anew after the request."""
         # Nobody connects to a remote node before its fencing was told; a member may have come by itself meanwhile.
         since = self.ctx.now - (NEWS if self.ctx.remote(target) else self.ctx.options.stonith_timeout)
         if target.lower() == self.ctx.name.lower():
             self._fenced_ourselves(action, origin, since, came_since=came_since)
             return
+        peer = self.ctx.peers.get(target)
+        if came_since and peer is not None and peer.active:
+            self.ctx.log("info", f"node {target} is back from its fencing")
+            return  # that answers no request of ours: what it runs now has not been fenced
         back = self._is_back(target, since)
         if not back:
             self.te.fenced(target)
@@ -221,9 +225,10 @@ class Fencing:
     def _fenced_ourselves(self, action: str, origin: str, since: float, *, came_since: bool = False) -> None:
         """Who has services ends, unless all others take him for back; to end then would have him fenced without end.
 
-        A DC of Pacemaker's never does. Ours does for some time, of which half is left for it to read the news later.
+        A controller of Pacemaker's never does.
         """
-        taken_back = came_since and self.ctx.led_by == OURS and self.began >= (since + self.ctx.now) / 2
+        others = (peer for peer in self.ctx.peers.active() if peer.name != self.ctx.name)
+        taken_back = came_since and all(peer.make == OURS for peer in others)
         if taken_back or (self.began >= since and not self._active()):
             self.ctx.log("info", f"fencing ({action}) by {origin} was that of our former life")
             return

@@ -31,6 +31,7 @@ from hashell.stack.wire.lrmd.messages import DROP_RECURRING, NOTIFY_ORIG_ONLY
 class _Client:
     id: str
     host: bool = False  #: a cluster node that we are a remote node of
+    privileged: bool = True  #: others hear of no results: these have parameters, and so passwords
     name: str = ""  #: '' until it has registered
 
 
@@ -77,9 +78,9 @@ class Executor:
 
     # --- clients
 
-    def connected(self, client: str, *, host: bool = False) -> list[Effect]:
+    def connected(self, client: str, *, host: bool = False, privileged: bool = True) -> list[Effect]:
         """A client has come; `host` is a cluster node that we are a remote node of."""
-        self._clients[client] = _Client(client, host)
+        self._clients[client] = _Client(client, host, privileged)
         return []
 
     def client_closed(self, client: str, now: float) -> list[Effect]:
@@ -291,7 +292,7 @@ class Executor:
         event = messages.result_event(op, kind)
         if op.options & NOTIFY_ORIG_ONLY:
             return [SendEvent(op.client, event)] if op.client in self._clients else []
-        return self._broadcast(event)
+        return [SendEvent(c.id, event) for c in self._clients.values() if c.name and c.privileged]
 
     def timer(self, name: str, now: float) -> list[Effect]:
         """A timer has run out."""

@@ -63,7 +63,7 @@ class ExecutorFrame(Daemon[Executor]):
         self.tasks.start(serve_tools(self.settings))
 
     def opened(self, client: Client) -> None:
-        self.core.connected(client.id)
+        self.core.connected(client.id, privileged=client.privileged)
 
     def request(self, client: Client, request: Request) -> None:
         if request.wants_response:

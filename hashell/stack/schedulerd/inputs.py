@@ -13,6 +13,7 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.atomicfile import write_atomically
+from hashell.model import acl
 from hashell.model.digest import digest_v1
 from hashell.model.values import integer
 from hashell.model.xmltext import pretty
@@ -21,7 +22,8 @@ log = logging.getLogger(__name__)
 
 #: Files kept by default: -1 all, 0 none.
 DEFAULTS = {"pe-error": -1, "pe-warn": 5000, "pe-input": 4000}
-_MODE = 0o640
+#: An input has all of the CIB: where access rules bind members of the cluster's group, they must not read it here.
+_MODE, _PRIVATE = 0o640, 0o600
 
 
 class InputStore:
@@ -60,9 +62,11 @@ class InputStore:
         if not series:
             return
         cib.set("execution-date", str(made))
+        options = cib.find("configuration/crm_config")
+        mode = _PRIVATE if options is not None and acl.enabled(options) else _MODE
         try:
             write_atomically(self.folder / f"{series}.last", str(following), mode=_MODE)
-            write_atomically(Path(self._last_name), bz2.compress(pretty(cib).encode()), mode=_MODE)
+            write_atomically(Path(self._last_name), bz2.compress(pretty(cib).encode()), mode=mode)
         except OSError as error:
             log.warning("scheduler input not saved: %s", error)
             self._last_digest = ""

@@ -51,6 +51,10 @@ class Ring:
         """Is the node away, and was it started anew since that arrival?"""
         return arrival is not None and node not in self and self.arrival(node) != arrival
 
+    def may_have_come_since(self, op: FenceOp) -> bool:
+        """Is its target here, and started anew since it was asked for? Who has not heard that cannot rule it out."""
+        return op.target in self and op.arrival != self.arrival(op.target)
+
     def is_before_our_time(self, op: FenceOp) -> bool:
         """Was it asked for before we first met its owner? We have not heard that, and cannot have missed it since."""
         return op.arrival is None and op.origin.lower() not in self._parted

@@ -105,13 +105,14 @@ class FencerLink:
         self._link: Connection | None = None
         self._asked: dict[str, tuple[fx.RequestFencing, int]] = {}  #: by call: what for, and which limit counts
         self._waiting: dict[int, fx.RequestFencing] = {}  #: by token, until there is a fencer
+        self._fencers = 0
         self.late = 0.0  #: seconds after which this controller reads what it is told of others' fencings
 
     def connect(self) -> None:
         connect(self._controller, "stonithd", self._heard, self._lost, self._connected)
 
     def _connected(self, link: Connection) -> None:
-        self._link = link
+        self._link, self._fencers = link, self._fencers + 1
         link.send(etree.Element("stonith_command", t=fencer_messages.TYPE, st_op="register", st_clientname="crmd"))
         link.send(etree.Element("stonith_set_notification", st_op="st_notify", st_notify_activate="st_notify_fence"))
         for token in list(self._waiting):
@@ -190,7 +191,8 @@ class FencerLink:
         ok = fencer_messages.read_outcome(element).ok
         controller = self._controller
         target, action, origin = (told.get(key, "") for key in ("st_target", "st_device_action", "st_origin"))
-        came_since = bool(told.get(fencer_messages.CAME_SINCE))
+        mark = told.get(fencer_messages.CAME_SINCE)
+        came_since = mark is not None and (mark != fencer_messages.WE or self._fencers <= 1)
 
         def read() -> None:
             now = controller.now()

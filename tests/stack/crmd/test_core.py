@@ -480,11 +480,12 @@ def test_news_of_a_former_life_are_no_news() -> None:
     assert not world.hosts[3].core.te.expects_down(world.hosts[3].core.ctx.peers.get("n1"))
 
 
-@pytest.mark.parametrize(("age", "make", "lives"), [(5, OURS, True), (40, OURS, False), (5, THEIRS, False)])
-def test_who_came_since_his_reboot_keeps_his_services_while_the_dc_takes_him_for_back(age, make, lives) -> None:
-    world = cluster(2, "a")
+@pytest.mark.parametrize(("make", "lives"), [(OURS, True), (THEIRS, False), ("", False)])
+def test_who_came_since_his_reboot_keeps_his_services_where_all_take_him_for_back(make: str, lives: bool) -> None:
+    world = cluster(3, "a")
+    world.run(100)
     host = world.hosts[world.holders("a")[0]]
-    host.core.fencing.began, host.core.ctx.led_by = world.now - age, make
+    next(peer for peer in host.core.ctx.peers.active() if peer.name != host.name).make = make
     host.do(lambda core: core.fencing_notice(host.name, "reboot", "n2", True, world.now, came_since=True))
     assert host.alive is lives
 

@@ -129,6 +129,16 @@ def test_exec_answers_with_its_call_id_and_reports_in_the_original_form() -> Non
     )
 
 
+def test_results_are_not_for_users_without_privileges() -> None:
+    """They have the parameters, which access rules may keep from him."""
+    bench = Bench()
+    for name in ("root", "eve"):
+        bench.core.connected(name, privileged=name == "root")
+        bench.ask('<lrmd_command t="lrmd" lrmd_op="register" lrmd_protocol_version="1.2"/>', name)
+    (run,) = [e for e in bench.exec("start", options=0) if isinstance(e, RunAgent)]
+    assert [e.client_id for e in bench.finish(run.run) if isinstance(e, SendEvent)] == ["c", "root"]
+
+
 def test_one_active_operation_per_resource_in_order() -> None:
     bench = Bench()
     bench.register("E")

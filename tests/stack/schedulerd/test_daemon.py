@@ -240,6 +240,14 @@ def test_series_wrap_and_repeat(tmp_path: Path) -> None:
     assert saved(again, cibs[0], "pe-input", -1).endswith("pe-input-1.bz2")
 
 
+def test_whom_access_rules_bind_cannot_read_the_inputs(tmp_path: Path) -> None:
+    store = InputStore(tmp_path)
+    for value, mode in (("false", 0o640), ("true", 0o600), ("false", 0o640)):
+        options = f'<cluster_property_set><nvpair name="enable-acl" value="{value}"/></cluster_property_set>'
+        cib = etree.fromstring(f"<cib><configuration><crm_config>{options}</crm_config></configuration></cib>")
+        assert Path(saved(store, cib, "pe-input", 1)).stat().st_mode & 0o777 == mode
+
+
 def test_an_unwritable_folder_is_no_failure(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     assert saved(InputStore(tmp_path / "file"), etree.Element("cib"), "pe-input", 10) == ""

@@ -17,7 +17,7 @@ from hashell.stack.background import BackgroundTasks
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.connections.worker import CLIENT_NAME, FAILURES, RECONNECT
 from hashell.stack.wire.stonithd.client import FencerClient
-from hashell.stack.wire.stonithd.messages import CAME_SINCE, LOST_AGAIN
+from hashell.stack.wire.stonithd.messages import CAME_SINCE, LOST_AGAIN, WE
 
 log = logging.getLogger(__name__)
 
@@ -42,6 +42,7 @@ class FencerConnection:
         self._on_result = on_result
         self._on_notice = on_notice
         self._client: FencerClient | None = None
+        self._fencers = 0  #: to how many we were connected, one after the other
         self._ready = asyncio.Event()
         self._tasks = BackgroundTasks(vital=True)
         self._tasks.start(self._keep())
@@ -52,7 +53,7 @@ class FencerConnection:
             client = FencerClient(self._settings, name=CLIENT_NAME, on_notify=self._notified, on_lost=gone.set)
             try:
                 await client.connect(30.0)
-                self._client = client
+                self._client, self._fencers = client, self._fencers + 1
                 self._ready.set()
                 await gone.wait()
             except FAILURES as error:
@@ -92,7 +93,9 @@ class FencerConnection:
             return
         ok = element.get("op-status", "0") == "0" and element.get("rc-code", "0") == "0"
         target, action = element.get("st_target", ""), element.get("st_device_action", "")
-        self._on_notice(target, action, element.get("st_origin", ""), ok, bool(element.get(CAME_SINCE)))
+        # A fencer that is younger than we are does not know since when this node is here.
+        came_since = CAME_SINCE in element.attrib and (element.get(CAME_SINCE) != WE or self._fencers <= 1)
+        self._on_notice(target, action, element.get("st_origin", ""), ok, came_since)
 
     async def close(self) -> None:
         await self._tasks.cancel()

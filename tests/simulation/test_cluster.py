@@ -25,11 +25,13 @@ from tests.simulation.agreement import MARK, attributes_differ
 from tests.simulation.breeding import Herd, failures
 from tests.simulation.cluster import Cluster, Violation
 from tests.simulation.cluster_scenario import KINDS, ClusterScenario, configuration, run_seed
+from tests.simulation.node import Node
 
 ONE = os.environ.get("HASHELL_SEED")
 SEEDS = int(os.environ.get("HASHELL_SEEDS", "0"))
 BUDGET = 5.0  #: seconds of processor time
 AT_LEAST = 3
+PLACE = '<rsc_location id="h" rsc="a" node="{}" score="{}"/>'
 
 
 @pytest.mark.skipif(ONE is not None, reason="one seed is wanted")
@@ -176,26 +178,50 @@ def test_a_node_that_serves_again_when_its_reboot_is_told_goes_on(late: float) -
     assert cluster.judge.fencings == {victim.name: 1} and not scenario.amiss()
 
 
-def test_the_late_answer_to_a_reboot_is_none_for_a_stop_that_has_failed_since() -> None:
-    scenario = ClusterScenario(6, rounds=0)
+def rebooted_untold(*, at_once: bool = False) -> tuple[ClusterScenario, Node, Node]:
+    """The DC, and a node that a user has had rebooted and that runs `a` again; the device has not answered yet."""
+    scenario = ClusterScenario(1, rounds=0)
     scenario.run()
     cluster, net = scenario.cluster, scenario.net
     dc, victim, other = sorted(cluster.nodes.values(), key=lambda node: not node.processes["crmd"].core.ctx.is_dc)
     cluster.judge.touch(*net.members)
-    rule = f'<rsc_location id="h" rsc="a" node="{victim.name}" score="{{}}"/>'
-    cluster.configure(dc.id, "constraints", rule.format("INFINITY"))
-    net.run(8.0)
+    cluster.set_option(dc.id, "stonith-timeout", "20s")
+    cluster.configure(dc.id, "constraints", PLACE.format(victim.name, "INFINITY"))
+    net.run(12.0)
     cluster.power.untold = []
     cluster.fence(victim, other)
-    assert net.run_until(lambda: not victim.up, 5) and net.run_until(lambda: "a" in victim.machine.active, 30)
+    assert net.run_until(lambda: not victim.up, 5)
+    if at_once:
+        victim.boot_later(0.1)
+    assert net.run_until(lambda: "a" in victim.machine.active, 30)
     net.run(3.0)
-    victim.machine.broken["a", "stop"] = 9
-    cluster.configure(dc.id, "constraints", rule.format("-INFINITY"))
+    return scenario, dc, victim
+
+
+@pytest.mark.parametrize("trouble", ["failing stop", "freeze that a new fencer sees"])
+def test_the_late_answer_to_a_reboot_is_none_for_the_trouble_since(trouble: str) -> None:
+    scenario, dc, victim = rebooted_untold()
+    cluster, net = scenario.cluster, scenario.net
+    cluster.power.delay = 8.0
+    if trouble == "failing stop":
+        victim.machine.broken["a", "stop"] = 9
+        cluster.configure(dc.id, "constraints", PLACE.format(victim.name, "-INFINITY"))
+    else:
+        dc.kill("stonithd")
+        net.run(5.0)
+        victim.freeze(20.0)
     net.run(4.0)
-    cluster.power.delay = 5.0
     cluster.power.tell()
-    assert net.run_until(lambda: "a" in {*dc.machine.active, *other.machine.active}, 25)
+    assert net.run_until(lambda: bool({*cluster.holders("a")} - {victim.name}), 30)
     assert cluster.judge.fencings == {victim.name: 2}
+
+
+def test_a_node_that_is_back_before_the_ring_misses_it_is_not_written_down_as_fenced() -> None:
+    scenario, _, _ = rebooted_untold(at_once=True)
+    scenario.net.run(30.0)
+    scenario.cluster.power.tell()
+    scenario.net.run(10.0)
+    assert not scenario.amiss()
 
 
 def test_a_node_that_was_frozen_for_a_moment_is_fenced_once() -> None:

@@ -262,7 +262,7 @@ class Controller(StateMachine):
     def fencing_notice(
         self, target: str, action: str, origin: str, ok: bool, now: float, *, came_since: bool = False
     ) -> list[Effect]:
-        """The fencer tells that `origin` had `target` fenced. came_since: it came anew after the request."""
+        """The fencer tells that `origin` had `target` fenced. came_since: that is us, who came after the request."""
         self._turn(now)
         if ok and action != "on":
             self.hosting.fenced(target)

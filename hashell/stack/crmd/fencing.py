@@ -180,16 +180,12 @@ class Fencing:
             self.te.advance()
 
     def notice(self, target: str, action: str, origin: str, *, came_since: bool = False) -> None:
-        """`target` was fenced at the request of `origin`. came_since: it came anew after the request."""
+        """`target` was fenced at the request of `origin`. came_since: that is us, who came after the request."""
         # Nobody connects to a remote node before its fencing was told; a member may have come by itself meanwhile.
         since = self.ctx.now - (NEWS if self.ctx.remote(target) else self.ctx.options.stonith_timeout)
         if target.lower() == self.ctx.name.lower():
             self._fenced_ourselves(action, origin, since, came_since=came_since)
             return
-        peer = self.ctx.peers.get(target)
-        if came_since and peer is not None and peer.active:
-            self.ctx.log("info", f"node {target} is back from its fencing")
-            return  # that answers no request of ours: what it runs now has not been fenced
         back = self._is_back(target, since)
         if not back:
             self.te.fenced(target)

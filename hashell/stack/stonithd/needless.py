@@ -74,7 +74,8 @@ class Needless:
             self._fenced.pop(name, None)
         anew = names.difference(node.lower() for node in resumed)
         for op in self._open():
-            op.outlived = op.outlived or op.target.lower() in anew
+            if op.target.lower() in anew:
+                op.outlived = op.rejoined = True
 
     def _open(self) -> Iterator[FenceOp]:
         """Also those whose end their owner knows, and has not heard from the group yet."""

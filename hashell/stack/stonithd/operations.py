@@ -25,8 +25,8 @@ from hashell.stack.stonithd.ring import Ring
 from hashell.stack.stonithd.selffencing import SelfFencing
 from hashell.stack.stonithd.topology import Topology
 from hashell.stack.wire.stonithd import messages
-from hashell.stack.wire.stonithd.messages import CAME_SINCE, LOST_AGAIN, WE, CallOption, find_data
-from hashell.stack.wire.stonithd.operation import NO_DEVICE, FenceOp, State
+from hashell.stack.wire.stonithd.messages import CAME_SINCE, OUTDATED, CallOption, find_data
+from hashell.stack.wire.stonithd.operation import A_HUMAN, NO_DEVICE, FenceOp, State
 
 
 class Operations:
@@ -140,13 +140,11 @@ class Operations:
         effects.append(LogLine("notice" if outcome.ok else "error", text))
         effects += self._answer_op(op)
         told = messages.describe_fence(op, result=False)
-        if self._ring.is_lost_again(op.target, op.arrival):
-            told.set(LOST_AGAIN, "true")
-        if op.target.lower() != self.local.lower():
-            if self._ring.may_have_come_since(op):
+        if op.target.lower() == self.local.lower():
+            if op.action == "reboot" and self._ring.is_before_our_time(op):
                 told.set(CAME_SINCE, "true")
-        elif op.action == "reboot" and self._ring.is_before_our_time(op):
-            told.set(CAME_SINCE, WE)
+        elif op.delegate != A_HUMAN and self._ring.may_have_come_since(op):
+            told.set(OUTDATED, "true")
         effects += self._clients.notify("st_notify_fence", outcome, told)
         return effects + self._end_duplicates(op)
 

@@ -47,13 +47,10 @@ class Ring:
     def __contains__(self, node: str) -> bool:
         return node.lower() in (self._here or ())
 
-    def is_lost_again(self, node: str, arrival: int | None) -> bool:
-        """Is the node away, and was it started anew since that arrival?"""
-        return arrival is not None and node not in self and self.arrival(node) != arrival
-
     def may_have_come_since(self, op: FenceOp) -> bool:
-        """Is its target here, and started anew since it was asked for? Who has not heard that cannot rule it out."""
-        return op.target in self and op.arrival != self.arrival(op.target)
+        """Was its target started anew since it was asked for? Who has not heard that cannot rule it out, and the ring
+        does not miss a node that is back at once."""
+        return op.rejoined or op.arrival != self.arrival(op.target)
 
     def is_before_our_time(self, op: FenceOp) -> bool:
         """Was it asked for before we first met its owner? We have not heard that, and cannot have missed it since."""

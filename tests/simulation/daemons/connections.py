@@ -186,13 +186,12 @@ class FencerLink:
         told = next(element.iter("st_notify_fence"), None)
         if told is None or self._link is None or told.get("st_clientid") == self._link.id:
             return
-        if told.get(fencer_messages.LOST_AGAIN):
+        if told.get(fencer_messages.OUTDATED):
             return
         ok = fencer_messages.read_outcome(element).ok
         controller = self._controller
         target, action, origin = (told.get(key, "") for key in ("st_target", "st_device_action", "st_origin"))
-        mark = told.get(fencer_messages.CAME_SINCE)
-        came_since = mark is not None and (mark != fencer_messages.WE or self._fencers <= 1)
+        came_since = fencer_messages.CAME_SINCE in told.attrib and self._fencers <= 1
 
         def read() -> None:
             now = controller.now()

@@ -24,7 +24,7 @@ from hashell.stack.wire.cib import messages
 from hashell.stack.wire.cib.client import CibClient
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
-from hashell.stack.wire.stonithd.messages import CAME_SINCE, LOST_AGAIN
+from hashell.stack.wire.stonithd.messages import CAME_SINCE, OUTDATED
 from tests.patience import DEADLINE
 
 
@@ -260,7 +260,7 @@ async def test_a_fencing_of_others_counts_as_what_its_notification_says(settings
         client.respond(request, etree.Element("answer", st_clientid="me"))
         if request.element.get("st_notify_activate") == "st_notify_fence":
             for target, status, rc in (("n2", 10, 1), ("n3", 0, 1), ("n5", 0, 0), ("n4", 0, 0)):
-                more = f'{LOST_AGAIN}="true"' if target == "n5" else f'{CAME_SINCE}="true"' * (target == "n4")
+                more = f'{OUTDATED}="true"' if target == "n5" else f'{CAME_SINCE}="true"' * (target == "n4")
                 text = FENCED.format(target=target, status=status, rc=rc, more=more)
                 client.event(etree.fromstring(text), notification=True)
 

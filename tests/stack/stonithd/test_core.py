@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.model.xmltext import compact
 from hashell.stack.stonithd.topology import LevelKey
-from hashell.stack.wire.stonithd.messages import CAME_SINCE, LOST_AGAIN
+from hashell.stack.wire.stonithd.messages import CAME_SINCE, OUTDATED
 from tests.stack.stonithd.bus import BAD, CALL, GOOD, Bus, status
 
 
@@ -498,7 +498,7 @@ def test_who_hears_of_a_fencing_is_told_of_a_loss_that_it_does_not_cover(back: s
         fencer.hear_ring(["n1", "n2"])
     bus.run()
     (told,) = [event for event in bus.events[other] if next(event.iter("st_notify_fence"), None) is not None]
-    assert any(element.get(LOST_AGAIN) for element in told.iter()) is (back == "for a moment")
+    assert any(element.get(OUTDATED) for element in told.iter()) is bool(back)
 
 
 @pytest.mark.parametrize(
@@ -554,4 +554,4 @@ def test_a_node_that_was_frozen_when_it_was_to_be_fenced_is_fenced_once(frozen: 
     bus.run()
     assert len(bus.fencing_runs()) == (1 if frozen else 2)
     told = [event for event in bus.events[other] if next(event.iter("st_notify_fence"), None) is not None]
-    assert any(element.get(LOST_AGAIN) for element in told[0].iter()) is not frozen
+    assert any(element.get(OUTDATED) for element in told[0].iter()) is not frozen

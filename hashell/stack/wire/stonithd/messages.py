@@ -15,12 +15,11 @@ from hashell.model.xmltext import representable
 from hashell.stack.wire.stonithd.operation import FenceOp, Outcome, State
 
 TYPE = "stonith-ng"
-#: Our attribute of a notification: the node was back after this was asked for, and is lost once more. Whatever was done
-#: to it may have been done before.
-LOST_AGAIN = "hashell-lost-again"
-#: Our attribute of a notification: the node has come to the others anew since this was asked for. It says `WE` where
-#: that is the fencer's own node.
-CAME_SINCE, WE = "hashell-came-since", "we"
+#: Our attribute of a notification: the node may have been back since this was asked for. Whatever was done to it may
+#: have been done before, and says nothing of what runs there now.
+OUTDATED = "hashell-outdated"
+#: The same on the node itself: its reboot was asked for before this fencer came to the others, who all say `OUTDATED`.
+CAME_SINCE = "hashell-came-since"
 #: Our attribute of a greeting: the milliseconds after which a watchdog resets the sender's node, 0 for never.
 RESETS_IN = "hashell-resets-in"
 

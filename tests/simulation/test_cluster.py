@@ -216,6 +216,21 @@ def test_the_late_answer_to_a_reboot_is_none_for_the_trouble_since(trouble: str)
     assert cluster.judge.fencings == {victim.name: 2}
 
 
+def test_a_fencing_counts_though_the_fencer_of_its_target_was_restarted_before() -> None:
+    scenario = ClusterScenario(1, rounds=0)
+    scenario.run()
+    cluster, net = scenario.cluster, scenario.net
+    _, victim, other = sorted(cluster.nodes.values(), key=lambda node: not node.processes["crmd"].core.ctx.is_dc)
+    cluster.judge.touch(victim.id)
+    cluster.power.delay = 5.0
+    cluster.power.wrecks.append(victim)
+    cluster.fence(victim, other)
+    net.run(1.0)
+    victim.kill("stonithd")
+    net.run(30.0)
+    assert cluster.judge.fencings == {victim.name: 1}
+
+
 def test_a_node_that_is_back_before_the_ring_misses_it_is_not_written_down_as_fenced() -> None:
     scenario, _, _ = rebooted_untold(at_once=True)
     scenario.net.run(30.0)

@@ -45,6 +45,7 @@ from hashell.stack.crmd.hosting.connection import Connection
 from hashell.stack.crmd.inheritance import INHERITANCE_TIMER
 from hashell.stack.crmd.join import AGAIN_TIMER, ANNOUNCE_TIMER, HISTORY_REPLACED
 from hashell.stack.crmd.latecomers import TIMER as LATECOMERS_TIMER
+from hashell.stack.crmd.latenews import LateNews
 from hashell.stack.crmd.members import Member
 from hashell.stack.crmd.newcomers import TIMER as NEWCOMERS_TIMER
 from hashell.stack.crmd.peers import JoinPhase
@@ -260,13 +261,16 @@ class Controller(StateMachine):
         return self._finish()
 
     def fencing_notice(
-        self, target: str, action: str, origin: str, ok: bool, now: float, *, came_since: bool = False
+        self, target: str, action: str, origin: str, ok: bool, now: float, late: LateNews | None = None
     ) -> list[Effect]:
-        """The fencer tells that `origin` had `target` fenced. came_since: that is us, who came after the request."""
+        """The fencer tells that `origin` had `target` fenced."""
         self._turn(now)
         if ok and action != "on":
-            self.hosting.fenced(target)
-            self.fencing.notice(target, action, origin, came_since=came_since)
+            if late is not None and late.is_outdated(self.ctx.peers.get(target), self.fencing.began):
+                self.ctx.log("info", f"{target} may have been back before its fencing was told: that does not count")
+            else:
+                self.hosting.fenced(target)
+                self.fencing.notice(target, action, origin, came_since=late is not None and late.came_since)
         return self._finish()
 
     def remote_result(self, node: str, done: Operation, now: float) -> list[Effect]:

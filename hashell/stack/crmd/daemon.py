@@ -32,6 +32,7 @@ from hashell.stack.crmd.connections.remotes import News, RemoteConnections
 from hashell.stack.crmd.connections.scheduler import SchedulerConnection
 from hashell.stack.crmd.connections.worker import CLIENT_NAME
 from hashell.stack.crmd.core import Controller
+from hashell.stack.crmd.latenews import LateNews
 from hashell.stack.crmd.pulse import Pulse
 from hashell.stack.crmd.throttle import load_mode
 from hashell.stack.effects import AskCib, Effect, FetchMetadata, TellAlerts
@@ -231,8 +232,8 @@ class ControllerDaemon(Daemon[Controller]):
 
         return bring
 
-    def _fenced(self, target: str, action: str, origin: str, ok: bool, came_since: bool) -> None:
-        self._input(lambda core: partial(core.fencing_notice, came_since=came_since))(target, action, origin, ok)
+    def _fenced(self, target: str, action: str, origin: str, ok: bool, late: LateNews) -> None:
+        self._input(lambda core: partial(core.fencing_notice, late=late))(target, action, origin, ok)
 
     def _lost(self, what: str) -> None:
         if self.link.name:

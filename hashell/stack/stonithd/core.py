@@ -31,7 +31,6 @@ from hashell.stack.stonithd.calls import Call, Caller
 from hashell.stack.stonithd.cibdevices import FencingConfiguration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.devices import DeviceSpec
-from hashell.stack.stonithd.execution import DEFAULT_TIMEOUT
 from hashell.stack.stonithd.moment import Moment
 from hashell.stack.stonithd.needless import ALREADY
 from hashell.stack.stonithd.operations import Operations
@@ -298,14 +297,15 @@ class Fencer(Operations):
 
     def _peer_relay(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
         """A node asks us to fence it: own the operation under an id of our own."""
-        target, action = element.get("st_target") or "", element.get("st_device_action") or ""
+        inner = find_data(element, "st_target")  # Pacemaker passes its client's request on as it is
+        data = element if inner is None else inner
+        target, action = data.get("st_target") or "", data.get("st_device_action") or ""
         relay = element.get("st_remote_op") or ""
         if target.lower() != sender.lower() or action not in FENCING_ACTIONS or not relay:
             return [LogLine("warning", f"{sender} may relay only the fencing of itself, not {action} of {target!r}")]
         op = FenceOp.asked_for(element, at.fresh, target, action, self.local, at.wall)
         self.history.add(self._needless.note(op, at.now))
-        timeout = integer_of(element, "st_timeout") or DEFAULT_TIMEOUT
-        return self._own(op, element, timeout, integer_of(element, "st_delay"), relay)
+        return self._own(op, element, data, relay)
 
     def _peer_notify(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
         data = next(element.iter("st_notify_fence"), None)

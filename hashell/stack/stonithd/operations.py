@@ -25,7 +25,7 @@ from hashell.stack.stonithd.ring import Ring
 from hashell.stack.stonithd.selffencing import SelfFencing
 from hashell.stack.stonithd.topology import Topology
 from hashell.stack.wire.stonithd import messages
-from hashell.stack.wire.stonithd.messages import CAME_SINCE, OUTDATED, CallOption, find_data
+from hashell.stack.wire.stonithd.messages import BACK_SINCE, CAME_SINCE, CallOption, find_data
 from hashell.stack.wire.stonithd.operation import A_HUMAN, NO_DEVICE, FenceOp, State
 
 
@@ -62,12 +62,10 @@ class Operations:
         data = find_data(call.element, "st_target")
         if data is None:
             return []
-        timeout = integer_of(data, "st_timeout") or integer_of(call.element, "st_timeout") or DEFAULT_TIMEOUT
-        delay = integer_of(data, "st_delay", integer_of(call.element, "st_delay"))
         others = [name for name in self._members if name.lower() != self.local.lower()]
         if op.target.lower() == self.local.lower() and others and op.action != "on":
             return self._relay(op, call.element, data, others[0])
-        return self._own(op, call.element, timeout, delay, "")
+        return self._own(op, call.element, data, "")
 
     def _lost_by(self, twin: FenceOp) -> bool:
         drive = self._drives.get(twin.id)
@@ -83,7 +81,10 @@ class Operations:
         """The fencer that has to end an operation. One that was relayed is unknown to all others until it asks them."""
         return self._relayed.get(op.id, op.origin)
 
-    def _own(self, op: FenceOp, command: etree._Element, timeout: int, delay: int, relay: str) -> list[Effect]:
+    def _own(self, op: FenceOp, command: etree._Element, data: etree._Element, relay: str) -> list[Effect]:
+        """data: the part of the command that names the target."""
+        timeout = integer_of(data, "st_timeout") or integer_of(command, "st_timeout") or DEFAULT_TIMEOUT
+        delay = integer_of(data, "st_delay", integer_of(command, "st_delay"))
         call = {"st_callid": command.get("st_callid") or "0", "st_callopt": command.get("st_callopt") or "0"}
         levels = self.topology.levels_for(op.target)
         needless = partial(self._needless.outcome, op)
@@ -144,7 +145,7 @@ class Operations:
             if op.action == "reboot" and self._ring.is_before_our_time(op):
                 told.set(CAME_SINCE, "true")
         elif op.delegate != A_HUMAN and self._ring.may_have_come_since(op):
-            told.set(OUTDATED, "true")
+            told.set(BACK_SINCE, str(int(op.heard_at)))
         effects += self._clients.notify("st_notify_fence", outcome, told)
         return effects + self._end_duplicates(op)
 

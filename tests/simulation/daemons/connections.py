@@ -10,6 +10,7 @@ from lxml import etree
 
 from hashell.model.values import integer_of
 from hashell.stack.crmd import effects as fx
+from hashell.stack.crmd.latenews import LateNews
 from hashell.stack.effects import Effect
 from hashell.stack.wire.attrd import messages as attrd_messages
 from hashell.stack.wire.pacemaker import envelope
@@ -186,16 +187,13 @@ class FencerLink:
         told = next(element.iter("st_notify_fence"), None)
         if told is None or self._link is None or told.get("st_clientid") == self._link.id:
             return
-        if told.get(fencer_messages.OUTDATED):
-            return
         ok = fencer_messages.read_outcome(element).ok
         controller = self._controller
         target, action, origin = (told.get(key, "") for key in ("st_target", "st_device_action", "st_origin"))
-        came_since = fencer_messages.CAME_SINCE in told.attrib and self._fencers <= 1
+        late = LateNews.of(told, self._fencers)
 
         def read() -> None:
-            now = controller.now()
-            controller.perform(controller.core.fencing_notice(target, action, origin, ok, now, came_since=came_since))
+            controller.perform(controller.core.fencing_notice(target, action, origin, ok, controller.now(), late))
 
         controller.node.after(self.late, lambda: controller.take(read)) if self.late else read()
 

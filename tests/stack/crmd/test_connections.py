@@ -19,12 +19,13 @@ from hashell.stack.crmd.connections.attributes import AttributesConnection
 from hashell.stack.crmd.connections.cib import CibConnection
 from hashell.stack.crmd.connections.fencer import FencerConnection
 from hashell.stack.crmd.connections.scheduler import SchedulerConnection
+from hashell.stack.crmd.latenews import LateNews
 from hashell.stack.effects import AskCib
 from hashell.stack.wire.cib import messages
 from hashell.stack.wire.cib.client import CibClient
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
-from hashell.stack.wire.stonithd.messages import CAME_SINCE, OUTDATED
+from hashell.stack.wire.stonithd.messages import BACK_SINCE, CAME_SINCE
 from tests.patience import DEADLINE
 
 
@@ -260,18 +261,19 @@ async def test_a_fencing_of_others_counts_as_what_its_notification_says(settings
         client.respond(request, etree.Element("answer", st_clientid="me"))
         if request.element.get("st_notify_activate") == "st_notify_fence":
             for target, status, rc in (("n2", 10, 1), ("n3", 0, 1), ("n5", 0, 0), ("n4", 0, 0)):
-                more = f'{OUTDATED}="true"' if target == "n5" else f'{CAME_SINCE}="true"' * (target == "n4")
+                more = f'{BACK_SINCE}="7"' if target == "n5" else f'{CAME_SINCE}="true"' * (target == "n4")
                 text = FENCED.format(target=target, status=status, rc=rc, more=more)
                 client.event(etree.fromstring(text), notification=True)
 
     server = await serve(settings, "stonith-ng", answer)
-    told: list[tuple[str, bool, bool]] = []
+    told: list[tuple[str, bool, LateNews]] = []
     alerts: list[AlertEvent] = []
     link = FencerConnection(
         settings, lambda *_: None, lambda node, *rest: told.append((node, *rest[-2:])), alerts.append, bool
     )
-    await until(lambda: len(told) == 3)
+    await until(lambda: len(told) == 4)
     await link.close()
     await server.close()
-    assert told == [("n2", False, False), ("n3", False, False), ("n4", True, True)]
+    assert told[:2] == [("n2", False, LateNews()), ("n3", False, LateNews())]
+    assert told[2:] == [("n5", True, LateNews(back_since=7)), ("n4", True, LateNews(came_since=True))]
     assert [event.values["rc"] for event in alerts] == ["1", "1", "0", "0"]

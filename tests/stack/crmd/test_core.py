@@ -12,6 +12,7 @@ from hashell.model.document import CallOption
 from hashell.stack.crmd.core import Controller
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.latenews import LateNews
 from hashell.stack.crmd.peers import OURS, THEIRS
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
@@ -486,7 +487,7 @@ def test_who_came_since_his_reboot_keeps_his_services_where_all_take_him_for_bac
     world.run(100)
     host = world.hosts[world.holders("a")[0]]
     next(peer for peer in host.core.ctx.peers.active() if peer.name != host.name).make = make
-    host.do(lambda core: core.fencing_notice(host.name, "reboot", "n2", True, world.now, came_since=True))
+    host.do(lambda core: core.fencing_notice(host.name, "reboot", "n2", True, world.now, LateNews(came_since=True)))
     assert host.alive is lives
 
 

@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.model.xmltext import compact
 from hashell.stack.stonithd.topology import LevelKey
-from hashell.stack.wire.stonithd.messages import CAME_SINCE, OUTDATED
+from hashell.stack.wire.stonithd.messages import BACK_SINCE, CAME_SINCE
 from tests.stack.stonithd.bus import BAD, CALL, GOOD, Bus, status
 
 
@@ -180,6 +180,17 @@ def test_fencing_oneself_is_relayed() -> None:
     assert bus.fencing_runs() == [("n2", "reboot")]
     assert status(bus.result(client)) == ("0", "0")
     assert len(bus.cores["n1"].history.ops) == 1
+
+
+def test_pacemaker_relays_the_request_as_its_client_has_made_it() -> None:
+    bus = Bus("n1", "n2")
+    bus.device("n2", "F")
+    what = '<stonith_api_fence st_target="n1" st_device_action="reboot" st_timeout="60"/>'
+    frame = 't="stonith-ng" st_op="st_relay" st_remote_op="7" st_clientid="c" st_clientname="stonith_admin.1"'
+    message = etree.fromstring(f"<stonith_command {frame}><st_calldata>{what}</st_calldata></stonith_command>")
+    bus.apply("n2", bus.cores["n2"].peer_message("n1", message, bus.at()))
+    bus.run()
+    assert bus.fencing_runs() == [("n2", "reboot")]
 
 
 def test_it_fails_when_the_peer_is_lost_before_it_has_taken_it_on() -> None:
@@ -498,7 +509,7 @@ def test_who_hears_of_a_fencing_is_told_of_a_loss_that_it_does_not_cover(back: s
         fencer.hear_ring(["n1", "n2"])
     bus.run()
     (told,) = [event for event in bus.events[other] if next(event.iter("st_notify_fence"), None) is not None]
-    assert any(element.get(OUTDATED) for element in told.iter()) is bool(back)
+    assert any(element.get(BACK_SINCE) for element in told.iter()) is bool(back)
 
 
 @pytest.mark.parametrize(
@@ -554,4 +565,4 @@ def test_a_node_that_was_frozen_when_it_was_to_be_fenced_is_fenced_once(frozen: 
     bus.run()
     assert len(bus.fencing_runs()) == (1 if frozen else 2)
     told = [event for event in bus.events[other] if next(event.iter("st_notify_fence"), None) is not None]
-    assert any(element.get(OUTDATED) for element in told[0].iter()) is not frozen
+    assert any(element.get(BACK_SINCE) for element in told[0].iter()) is not frozen

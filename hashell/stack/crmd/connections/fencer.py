@@ -16,8 +16,8 @@ from hashell.settings import NodeSettings
 from hashell.stack.background import BackgroundTasks
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.connections.worker import CLIENT_NAME, FAILURES, RECONNECT
+from hashell.stack.crmd.latenews import LateNews
 from hashell.stack.wire.stonithd.client import FencerClient
-from hashell.stack.wire.stonithd.messages import CAME_SINCE, OUTDATED
 
 log = logging.getLogger(__name__)
 
@@ -32,7 +32,7 @@ class FencerConnection:
         self,
         settings: NodeSettings,
         on_result: Callable[[int, bool, bool], None],
-        on_notice: Callable[[str, str, str, bool, bool], None],
+        on_notice: Callable[[str, str, str, bool, LateNews], None],
         tell: Callable[[AlertEvent], None],
         is_wanted: Callable[[int], bool],
     ) -> None:
@@ -88,16 +88,9 @@ class FencerConnection:
         self._tell(_fencing_event(element))
         if self._client is not None and element.get("st_clientid") == self._client.client_id:
             return
-        if element.get(OUTDATED):
-            log.info(
-                "%s may have been back before its fencing was told: that counts for no loss", element.get("st_target")
-            )
-            return
         ok = element.get("op-status", "0") == "0" and element.get("rc-code", "0") == "0"
         target, action = element.get("st_target", ""), element.get("st_device_action", "")
-        # A fencer that is younger than we are does not know since when this node is here.
-        came_since = CAME_SINCE in element.attrib and self._fencers <= 1
-        self._on_notice(target, action, element.get("st_origin", ""), ok, came_since)
+        self._on_notice(target, action, element.get("st_origin", ""), ok, LateNews.of(element, self._fencers))
 
     async def close(self) -> None:
         await self._tasks.cancel()

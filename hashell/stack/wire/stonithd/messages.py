@@ -15,10 +15,10 @@ from hashell.model.xmltext import representable
 from hashell.stack.wire.stonithd.operation import FenceOp, Outcome, State
 
 TYPE = "stonith-ng"
-#: Our attribute of a notification: the node may have been back since this was asked for. Whatever was done to it may
-#: have been done before, and says nothing of what runs there now.
-OUTDATED = "hashell-outdated"
-#: The same on the node itself: its reboot was asked for before this fencer came to the others, who all say `OUTDATED`.
+#: Our attribute of a notification: the node may have been back since this was asked for, and whatever was done to it
+#: may have been done before. It says when that was, in seconds of this machine's monotonic clock; 0 = nobody knows.
+BACK_SINCE = "hashell-back-since"
+#: On the node itself: its reboot was asked for before this fencer came to the others, who all say `BACK_SINCE`.
 CAME_SINCE = "hashell-came-since"
 #: Our attribute of a greeting: the milliseconds after which a watchdog resets the sender's node, 0 for never.
 RESETS_IN = "hashell-resets-in"

@@ -9,6 +9,7 @@ from lxml import etree
 from hashell.grammar.cib import Cib
 from hashell.grammar.fencedevices import configured_devices
 from hashell.lightclass import dataclass
+from hashell.model.agentcodes import ExecStatus
 from hashell.model.nodekinds import NodeKind
 from hashell.model.parameters import parameters
 from hashell.model.selffencing import waiting_ms
@@ -173,7 +174,8 @@ def monitored(root: Element, device: str) -> Monitored | None:
         for record in state.iterfind("lrm/lrm_resources/lrm_resource"):
             if (record.get("id") or "").partition(":")[0] != device:
                 continue
-            ops = sorted(record.iterfind("lrm_rsc_op"), key=lambda op: (integer_of(op, "call-id"), _has_failed(op)))
+            ended = (op for op in record.iterfind("lrm_rsc_op") if integer_of(op, "op-status") != ExecStatus.PENDING)
+            ops = sorted(ended, key=lambda op: (integer_of(op, "call-id"), _has_failed(op)))
             if looks := [op for op in ops if op.get("operation") in ("monitor", "start") and op.get("rc-code") != "7"]:
                 last = looks[-1]
                 known = Monitored(not _has_failed(last), integer_of(last, "last-rc-change"), state.get("uname") or "")

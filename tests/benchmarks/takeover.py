@@ -4,9 +4,10 @@ Three hosts, the same ring, configuration and fence agent for both stacks. The s
 everywhere, its address moves) or cold (both are started one after the other). Each second loss takes the DC as well.
 Times are what the visitor was without an answer; the load of the machine stands beside them, since all hosts share it.
 
-Two things make one loss longer than another. Without the DC, the election and the join of both survivors compete with
-the start for the same processors: 0.02 s on two. And the last node of the ring dies while the first one holds the
-token, so that the second has it once more, and has to wait for the lease from then on: up to one hold, 0.02 s.
+Two things seem to make one loss longer than another, by the logs; neither was removed to prove it. Without the DC, the
+election and the join of both survivors compete with the start for the same processors: 0.02 s on two. And the last node
+of the ring dies while the first one holds the token, so that the second has it once more, and has to wait for the lease
+from then on: up to one hold, 0.02 s.
 """
 
 from __future__ import annotations

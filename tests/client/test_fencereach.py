@@ -249,6 +249,13 @@ def test_a_device_that_runs_well_has_not_failed_whatever_happened_elsewhere_sinc
     assert not hanging_on_failed(root)
 
 
+def test_nor_has_one_that_is_just_being_started(cib_file: Path) -> None:
+    root = with_a_failed_device(cib_file)
+    for start in root.iterfind(".//lrm_resource[@id='f']/lrm_rsc_op"):
+        start.attrib.update({"rc-code": "193", "op-status": "-1"})
+    assert not hanging_on_failed(root)
+
+
 def test_why_names_the_stopped_device_that_a_lost_node_waits_for() -> None:
     root = running("", "node1")
     meta = etree.SubElement(root.find(".//primitive[@id='f']"), "meta_attributes", id="m")

@@ -43,6 +43,11 @@ class Attribute:
     changed: bool = False
     waiting: bool = False  #: the dampening timer runs
     writing: int = 0
+    written: tuple[str, ...] = ()  #: the nodes whose values the last write has set
+
+    def forgotten(self) -> list[str]:
+        """The nodes of the last write of which nothing is known any more: they have left since."""
+        return [host for host in self.written if self.value(host) is None]
 
     def value(self, host: str) -> Value | None:
         """The entry of a node; names compare without regard to case."""

@@ -60,14 +60,20 @@ class CibWrites:
             return asking
         self._last += 1
         attribute.writing = self._last
+        attribute.written = tuple(value.host for value in attribute.values.values() if value.text is not None)
         self._names[self._last] = attribute.name
         for part in commands:
             part.set("cib_callid", str(self._last))
         write = AskCib(self._last, "cib_commit_transact", None, transaction(commands), 0, user=attribute.user)
         return [*asking, *changes(attribute), write]
 
-    def sweep(self, host: str) -> list[Effect]:
-        """Delete the values of our node of which the table knows nothing; any manager may, not only the writer."""
+    def sweep(self, host: str, doubted: str = "") -> list[Effect]:
+        """Delete the values of our node of which the table knows nothing; any manager may, not only the writer.
+
+        An unset value is the writer's to delete, but for that of the attribute `doubted`: the writer has forgotten it.
+        """
+        if (attribute := self._table.get(doubted)) and attribute.text(host) is None:
+            attribute.values.pop(host.lower(), None)
         self._sweeps = host
         if not self._connected or not self._table.complete:
             return []

@@ -9,7 +9,8 @@ Rules of the house (docs/reference/daemons.md 4):
 - The writer sends all values when a node joins. When it is lost the others elect a new one, which sends all
   values to all and writes them all. The values of a node that leaves are forgotten.
 - A deletion that was meant for a lost node may reach the CIB when the node is back, and so may values of its
-  former life. Its controller sees that and asks for a `refresh` with the node's name.
+  former life. Its controller sees that and asks for a `refresh` with the node's name. A writer whose write has
+  outlasted the absence of a node tells that node, which alone knows whether the value is still its own.
 - A list of values is old when it arrives: updates may stand between its making and its delivery. Its sender therefore
   notes what changed meanwhile and, seeing its own list come back, sends those values after it.
 
@@ -107,8 +108,10 @@ class AttrdCore:
 
     def _client_refresh(self, ack: AckClient, element: etree._Element, now: float) -> list[Effect]:
         own = element.get("attr_host") == self.node
-        looks = [self._writes.ask_for_values(self.node)] if now < self._looks_until else []
-        return [ack, *(self._writes.sweep(self.node) if own else looks), *self._refresh(now, wiped=own)]
+        return [ack, *(self._writes.sweep(self.node) if own else self._look_again(now)), *self._refresh(now, wiped=own)]
+
+    def _look_again(self, now: float) -> list[Effect]:
+        return [self._writes.ask_for_values(self.node)] if now < self._looks_until else []
 
     def _refresh(self, now: float, *, wiped: bool) -> list[Effect]:
         """Peers have no message for "write again", but whoever wins an election does: the original, too."""
@@ -293,6 +296,8 @@ class AttrdCore:
         return True
 
     def _sync_response(self, sender: str, element: etree._Element, now: float) -> list[Effect]:
+        if doubted := element.get(messages.LEFTOVER):
+            return self._look_again(now) or self._writes.sweep(self.node, doubted)
         if sender == self.node:
             return self._list_arrived()
         effects: list[Effect] = []
@@ -442,7 +447,8 @@ class AttrdCore:
         attribute = self._writes.finished(call_id)
         if attribute is None:
             return []
-        effects: list[Effect] = []
+        back = [host for host in attribute.forgotten() if host in self.members]
+        effects: list[Effect] = [self._send(messages.leftover(attribute), host) for host in back]
         if rc == Rc.EACCES:
             text = f"access rules do not let {attribute.user} have the attribute {attribute.name} in the CIB"
             effects.append(LogLine("warning", text))
@@ -450,7 +456,7 @@ class AttrdCore:
             attribute.changed = attribute.waiting = True
             text = f"the attribute {attribute.name} could not be written: {rc_text(rc)} ({rc}); trying again"
             delay = attribute.dampening or _RETRY_SECONDS
-            return [LogLine("warning", text), SetTimer(_DAMPENING + attribute.name, delay)]
+            return [*effects, LogLine("warning", text), SetTimer(_DAMPENING + attribute.name, delay)]
         if attribute.changed and not attribute.waiting:
             effects += self._write(attribute)
         return effects

@@ -10,6 +10,8 @@ from hashell.stack.attrd.attributes import Attribute, Value
 from hashell.stack.wire.access.verdicts import PROTOCOL as PROTOCOL_NAME
 from hashell.stack.wire.attrd.messages import PROTOCOL, set_all
 
+LEFTOVER = "hashell_leftover"
+
 
 def stamp(element: etree._Element, state: int, confirm: bool = False) -> etree._Element:
     """What every message to peers carries at its end; `state` is the sender's election state."""
@@ -56,6 +58,11 @@ def sync_response_without(attributes: list[Attribute], known: Container[tuple[st
             if (attribute.name, host) not in known and value.text is not None:
                 element.append(entry(attribute, value))
     return element
+
+
+def leftover(attribute: Attribute) -> etree._Element:
+    """Tells a node that the CIB may have a value of it that no manager knows. To the original it is an empty list."""
+    return etree.Element("attrd_peer_sync", {"task": "sync-response", LEFTOVER: attribute.name})
 
 
 def entry(attribute: Attribute, value: Value) -> etree._Element:

@@ -469,6 +469,27 @@ def test_a_new_value_that_was_taken_for_a_leftover_comes_back(net, monkeypatch):
     assert net.written("new") == {"2": "1"}
 
 
+@pytest.mark.parametrize("own", ["", None, "1", "2"], ids=["never set", "deleted", "another", "the same"])
+def test_a_write_from_the_other_side_of_a_cut_leaves_the_node_its_own_value(net, monkeypatch, own):
+    """The writer was cut off when it wrote the value, and has met the others again before the CIB took it."""
+    writer = net[net.writers()[0]]
+    node = next(each for each in net.nodes.values() if each is not writer)
+    if own != "":
+        node.set("x", own)
+    late, commit = [], net.commit
+    monkeypatch.setattr(net, "commit", lambda *asked: late.append(asked))
+    writer.set("x", "2", settle=False, attr_host=node.name)
+    writer.run(writer.core.peer_message(writer.name, parse(net.queue.pop()[1]), net.now))
+    monkeypatch.setattr(net, "commit", commit)
+    writer.run(writer.core.peers([(writer.name, writer.node_id)], net.now))
+    net.members()
+    for asked in late:
+        commit(*asked)
+    net.settle()
+    assert net.written("x") == ({node.node_id: own} if own else {})
+    assert all(each.values("x") == ({node.name: own} if own else {}) for each in net.nodes.values())
+
+
 def test_a_manager_that_could_not_take_its_values_over_deletes_nothing(net):
     """It may have asked a CIB manager that knew nothing yet."""
     _left_over(net, "master-db")

@@ -269,7 +269,7 @@ class LiveCluster(Cluster):
         async with self._fencer() as fencer:
             try:
                 outcome = await fencer.fence(node, action, timeout, tolerance=max(0, tolerance))
-                ok, reason = outcome.ok, outcome.reason
+                ok, reason = outcome.ok, outcome.why
             except IpcError as error:
                 if error.errno != errno.ENOTCONN:
                     raise
@@ -293,7 +293,7 @@ class LiveCluster(Cluster):
             return f"it is {state}: switch it off first, or have it fenced"
         async with self._fencer() as fencer:
             outcome = await fencer.confirm(node)
-        return "" if outcome.ok else outcome.reason or rc_text(-201)
+        return "" if outcome.ok else outcome.why
 
     # -- attributes ------------------------------------------------------------------------------------------
 

@@ -135,7 +135,7 @@ class Operations:
             self.history.drop(op)
             log = LogLine("notice", f"{op.target} is not fenced for {op.client_name}@{op.origin}: {outcome.reason}")
             return [*effects, log, *self._answer_op(op), *self._end_duplicates(op)]
-        word = "succeeded" if outcome.ok else f"failed ({outcome.reason or outcome.status.name.lower()})"
+        word = "succeeded" if outcome.ok else f"failed ({outcome.why})"
         by = f" by {op.delegate}" if op.delegate else ""
         text = f"{op.action} of {op.target}{by} for {op.client_name}@{op.origin} {word}"
         effects.append(LogLine("notice" if outcome.ok else "error", text))

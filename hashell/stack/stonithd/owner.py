@@ -155,7 +155,7 @@ def executed(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
             drive.done += [("on", o.id) for o in drive.answers[host].offers.values() if o.unfences]
         return effects + _advance(drive)
     drive.last = outcome
-    effects.append(LogLine("warning", f"{_what(drive)} by {host} failed: {outcome.reason or outcome.status.name}"))
+    effects.append(LogLine("warning", f"{_what(drive)} by {host} failed: {outcome.why}"))
     if drive.levels and not _is_epilogue(drive):
         _change_level(drive)
     return effects + _advance(drive)
@@ -235,7 +235,7 @@ def _not_reset(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
     drive.peer, drive.last = "", outcome
     if host in drive.answers:
         drive.answers[host].offers.clear()
-    log = LogLine("warning", f"{host} does not reset itself: {outcome.reason or outcome.status.name}")
+    log = LogLine("warning", f"{host} does not reset itself: {outcome.why}")
     return [log, CancelTimer(f"op:reset:{drive.op.id}"), *_advance(drive)]
 
 

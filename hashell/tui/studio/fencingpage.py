@@ -16,7 +16,7 @@ from hashell.client.fencedevices import FenceDevice, NodeFencing, fencing_of_nod
 from hashell.client.fencereach import Lack, lacks
 from hashell.client.fencetest import FenceTest
 from hashell.grammar.cib import Cib
-from hashell.grammar.fencedevices import is_fencing_on
+from hashell.grammar.fencedevices import configured_devices, is_fencing_on
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
 from hashell.status.simulation.effects import listed
@@ -70,6 +70,7 @@ class FencingPage(Vertical):
         super().__init__()
         self._cib, self._ask = cib, ask
         self._found: list[NodeFencing] = []
+        self._stopped: set[str] = set()
         self._lacks: dict[str, Lack] = {}
         self._tests: dict[tuple[str, str], FenceTest | None] = {}  #: None while one waits for the answer
 
@@ -89,23 +90,19 @@ class FencingPage(Vertical):
     def show(self, cib: etree._Element) -> None:
         """The configuration has changed."""
         self._cib, self._found, self._lacks = cib, fencing_of_nodes(cib), lacks(cib)
+        self._stopped = {device.id for device in configured_devices(Cib(cib)) if device.stopped}
         self._draw()
 
     # -- drawing ------------------------------------------------------------------------------------------------
 
     def _draw(self) -> None:
-        self.grid.show([row for node in self._found for row in self._rows(node)])
+        self.grid.show([row for node in fencing_of_nodes(self._cib, switched_off=True) for row in self._rows(node)])
         said = summary(self._cib, self._found, self._lacks)
         if not is_fencing_on(Cib(self._cib)):
             said += f" {_way_to_fencing(self._found)}"
         self.query_one("#fencing-said", Static).update(said)
 
     def _rows(self, node: NodeFencing) -> list[Row]:
-        if (lack := self._lacks.get(node.node, Lack())).device:
-            state = "NO OTHER NODE may use it" if lack.barred else "STOPPED: it fences nobody"
-            tested = self._result(lack.device, node.node) if (lack.device, node.node) in self._tests else ("", "")
-            cells = ((node.node, "head"), (lack.device, "bad"), (state, "bad"), ("", ""), tested)
-            return [Row(node.node, cells, "resource", lack.device, node.node)]
         if not node.devices:
             said = (f"ends with {node.inside}, in which it runs", "dim") if node.inside else ("NO DEVICE", "bad")
             cells = ((node.node, "head"), said, ("", ""), ("", ""), ("", ""))
@@ -114,17 +111,26 @@ class FencingPage(Vertical):
 
     def _row(self, node: NodeFencing, device: FenceDevice, number: int) -> Row:
         tried = f"level {device.level}" if device.level else "then" if number else ""
-        agent = "there is no such device" if device.missing else device.agent
-        if not device.named and not device.missing:
-            agent += ", if it knows the node"
+        fault = self._fault(node.node, device)
+        agent = device.agent if device.named else f"{device.agent}, if it knows the node"
+        # What the cluster's monitor found is of no account for a device that is of no use.
+        unsaid = fault and (device.id, node.node) not in self._tests
         cells = (
             (node.node if number == 0 else "", "head"),
-            (device.id, "bad" if device.missing else ""),
-            (agent, "bad" if device.missing else "dim"),
+            (device.id, "bad" if fault else ""),
+            (fault, "bad") if fault else (agent, "dim"),
             (tried, ""),
-            self._result(device.id, node.node),
+            ("", "") if unsaid else self._result(device.id, node.node),
         )
         return Row(f"{node.node}/{device.id}/{device.level}", cells, "resource", device.id, node.node)
+
+    def _fault(self, node: str, device: FenceDevice) -> str:
+        """Why the device does not fence the node; "" if it does."""
+        if device.id in self._stopped:
+            return "STOPPED: it fences nobody"
+        if self._lacks.get(node) == Lack(device.id, barred=True):
+            return "NO OTHER NODE may use it"
+        return "there is no such device" if device.missing else ""
 
     def _result(self, device: str, node: str) -> tuple[str, str]:
         """The last test, or what the cluster's own monitor found."""

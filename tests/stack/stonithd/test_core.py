@@ -5,7 +5,9 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
+from hashell.model.agentcodes import ExecStatus
 from hashell.model.xmltext import compact
+from hashell.ra.agent import FenceResult
 from hashell.stack.stonithd.topology import LevelKey
 from hashell.stack.wire.stonithd.messages import BACK_SINCE, CAME_SINCE
 from tests.stack.stonithd.bus import BAD, CALL, GOOD, Bus, status
@@ -83,6 +85,15 @@ def test_nobody_has_a_device() -> None:
     inner = next(answer.iter("st_notify_fence"))
     assert inner.get("state") == "4"
     assert bus.now < 1010, "must not wait for a timeout when all have answered"
+
+
+def test_a_failure_without_a_reason_is_told_in_words() -> None:
+    bus = Bus("n1", "n2", "n3")
+    bus.device("n2", "F")
+    bus.behaviour = lambda _node, _options: (1, FenceResult(1, ExecStatus.DONE, ""))
+    bus.fence(bus.client("n1"), "n3")
+    bus.run()
+    assert "n1 warning reboot of n3 by n2 failed: the agent returned 1" in bus.log
 
 
 def test_a_failing_peer_is_replaced() -> None:

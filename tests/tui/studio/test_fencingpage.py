@@ -85,6 +85,21 @@ async def test_a_stopped_device_is_to_be_started_and_fencing_is_not_to_be_switch
     assert "Stopped: power" in said and "stonith-enabled" not in said
 
 
+async def test_a_stopped_device_stands_among_the_others_of_its_node() -> None:
+    text = "node 1: node1\nnode 2: node2\nfencing_topology node1: left,right\n"
+    text += "primitive left stonith:fence_apc params pcmk_host_list=node1,node2\n"
+    text += "primitive right stonith:fence_apc params pcmk_host_list=node1,node2 meta target-role=Stopped\n"
+    page = FencingPage(configured(text).root)
+    async with alone(page, (100, 20)):
+        assert [row[:4] for row in rows(page)] == [
+            ["node1", "left", "fence_apc", "level 1"],
+            ["", "right", "STOPPED: it fences nobody", "level 1"],
+            ["node2", "left", "fence_apc", ""],
+            ["", "right", "STOPPED: it fences nobody", "then"],
+        ]
+        assert "Nothing fences node1:" in str(page.query_one("#fencing-said").render())
+
+
 async def test_one_reason_does_not_hide_another() -> None:
     barred = "location only power1 rule -inf: #uname ne node1\nlocation only2 disk rule -inf: #uname ne node1\n"
     page = FencingPage(configured(TEXT + barred).root)

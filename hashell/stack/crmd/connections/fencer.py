@@ -77,7 +77,7 @@ class FencerConnection:
                 outcome = await client.fence(asked.target, asked.action, asked.timeout, delay=asked.delay)
                 ok, has_device = outcome.ok, not outcome.no_device
                 if not ok:
-                    log.warning("fencing of %s: %s", asked.target, outcome.reason or f"status {outcome.status}")
+                    log.warning("fencing of %s: %s", asked.target, outcome.why)
         except FAILURES as error:
             log.warning("fencing of %s: %s", asked.target, error or "no answer from the fencer")
         self._on_result(asked.token, ok, has_device)

@@ -12,12 +12,13 @@ from dataclasses import dataclass
 
 from lxml import etree
 
+from hashell.model.agentcodes import ExecStatus
 from hashell.model.values import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 from hashell.stack.wire.stonithd.messages import TYPE, CallOption, command, read_history_entry, read_outcome
-from hashell.stack.wire.stonithd.operation import FenceOp
+from hashell.stack.wire.stonithd.operation import FenceOp, Outcome
 
 _RESULT = ("op-status", "rc-code", "exit-reason", "st_rc")
 NOTIFICATIONS = ("st_notify_fence", "st_notify_history", "st_notify_history_synced")
@@ -41,7 +42,12 @@ class FenceOutcome:
 
     @property
     def no_device(self) -> bool:
-        return self.status == 10
+        return self.status == ExecStatus.NO_FENCE_DEVICE
+
+    @property
+    def why(self) -> str:
+        """The reason of a failure, also where none was given."""
+        return Outcome(ExecStatus(self.status), self.rc, self.reason).why
 
 
 @dataclass(frozen=True)

@@ -37,6 +37,12 @@ class Outcome:
         return self.status == ExecStatus.DONE and self.rc == 0
 
     @property
+    def why(self) -> str:
+        """The reason of a failure, also where none was given: the original gives none for an agent that says no."""
+        unsaid = f"the agent returned {self.rc}" if self.status == ExecStatus.DONE else self.status.name
+        return self.reason or unsaid.lower().replace("_", " ")
+
+    @property
     def legacy(self) -> int:
         """The negative errno that older peers read (docs/reference/ipc.md 3.9)."""
         if self.ok:

@@ -29,8 +29,7 @@ class CibWrites:
         self._question = 0  #: the number of the question which remote nodes there are
         self._look = 0  #: that of the question for the values of our node
         self._sweeps = ""  #: the node whose leftovers are to be deleted
-        self._sweep = 0  #: the number of that deletion
-        self._spared: list[str] = []
+        self._spared: dict[int, tuple[str, list[str]]] = {}  #: by the number of each such deletion: node and names
 
     def connected(self) -> list[Effect]:
         """Writes that were under way are lost."""
@@ -78,16 +77,19 @@ class CibWrites:
         if not self._connected or not self._table.complete:
             return []
         self._last += 1
-        self._sweep, self._spared = self._last, self._table.names_of(host)
-        path, options = leftovers_path(host, self._spared), CallOption.XPATH | CallOption.MULTIPLE
+        spared = self._table.names_of(host)
+        self._spared[self._last] = host, spared
+        path, options = leftovers_path(host, spared), CallOption.XPATH | CallOption.MULTIPLE
         return [AskCib(self._last, "cib_delete", path, None, options)]
 
     def swept_too_much(self, number: int, rc: int) -> bool:
         """Whether this answers the deletion of leftovers, and the node got a new value that it may have met."""
-        if number != self._sweep or rc == Rc.ENOTCONN:
+        host, spared = self._spared.pop(number, ("", []))
+        if not host or rc == Rc.ENOTCONN:
             return False
-        host, self._sweeps = self._sweeps, ""
-        return self._table.names_of(host) != self._spared
+        if not self._spared:
+            self._sweeps = ""
+        return self._table.names_of(host) != spared
 
     def ask_for_values(self, host: str) -> Effect:
         """Ask what the CIB has of our node."""

@@ -18,7 +18,7 @@ from hashell.model.featureset import TIMES, kept_feature_set, knows, with_flags
 from hashell.model.version import FEATURE_SET, feature_set_compatible
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.options import Options
-from hashell.stack.crmd.peers import MAKE, OURS, PeerTable
+from hashell.stack.crmd.peers import MAKE, MARK, MARKED, OURS, PeerTable
 from hashell.stack.crmd.remotenodes import RemoteNode, RemoteNodes
 from hashell.stack.effects import AskCib, CancelTimer, Effect, LogLine, SendEvent, SendPeer, SetTimer
 from hashell.stack.wire.pacemaker import envelope
@@ -51,6 +51,7 @@ class Context:
         self.kept = feature_set  #: what the cluster keeps to, for nodes of an older release
         self.led_by = ""  #: the make of the last DC
         self.now = self.epoch = 0.0
+        self.mark = ""  #: tells this process from the others that the node has had
         self.out: list[Effect] = []
         self.inputs: deque[tuple[str, Any]] = deque()
         self.state = State.STA
@@ -199,7 +200,7 @@ class Context:
     ) -> etree._Element:
         """A request envelope (docs/reference/daemons.md 1.4)."""
         if sys_from in ("crmd", "dc"):
-            extra = {**(extra or {}), MAKE: OURS}
+            extra = {**(extra or {}), MAKE: OURS, **({MARK: self.mark} if task in MARKED else {})}
         return Envelope(
             task=task,
             reference=self.reference(task, sys_from),

@@ -84,7 +84,7 @@ class Controller(StateMachine):
         with which they may run since before the configuration named others."""
         self._turn(now)
         self.lrm.state.registered.update(registered or {})
-        self.fencing.began = now
+        self.fencing.began, self.ctx.mark = now, f"{self.ctx.epoch:.6f}"
         self.ctx.raise_input("STARTUP")
         return self._finish()
 
@@ -266,11 +266,12 @@ class Controller(StateMachine):
         """The fencer tells that `origin` had `target` fenced."""
         self._turn(now)
         if ok and action != "on":
-            if late is not None and late.is_outdated(self.ctx.peers.get(target), self.fencing.began):
+            late = late or LateNews()
+            if late.is_outdated(self.ctx.peers.get(target) or self.ctx.remote(target), self.fencing.began):
                 self.ctx.log("info", f"{target} may have been back before its fencing was told: that does not count")
             else:
                 self.hosting.fenced(target)
-                self.fencing.notice(target, action, origin, came_since=late is not None and late.came_since)
+                self.fencing.notice(target, action, origin, late)
         return self._finish()
 
     def remote_result(self, node: str, done: Operation, now: float) -> list[Effect]:

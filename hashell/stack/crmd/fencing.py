@@ -6,6 +6,7 @@ its fencing is reported, and must then not be taken for the one that was fenced.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Collection
 from functools import partial
 
@@ -18,6 +19,7 @@ from hashell.model.xmltext import literal
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdPurge, AttrdUpdate, FallSilent, RequestFencing
 from hashell.stack.crmd.graph import Action, Completion
+from hashell.stack.crmd.latenews import LateNews
 from hashell.stack.crmd.nodestates import node_state
 from hashell.stack.crmd.peers import OURS, Peer
 from hashell.stack.crmd.remotenodes import NEWS
@@ -179,12 +181,12 @@ class Fencing:
             self.te.confirm(action)
             self.te.advance()
 
-    def notice(self, target: str, action: str, origin: str, *, came_since: bool = False) -> None:
-        """`target` was fenced at the request of `origin`. came_since: that is us, who came after the request."""
+    def notice(self, target: str, action: str, origin: str, late: LateNews) -> None:
+        """`target` was fenced at the request of `origin`."""
         # Nobody connects to a remote node before its fencing was told; a member may have come by itself meanwhile.
         since = self.ctx.now - (NEWS if self.ctx.remote(target) else self.ctx.options.stonith_timeout)
         if target.lower() == self.ctx.name.lower():
-            self._fenced_ourselves(action, origin, since, came_since=came_since)
+            self._fenced_ourselves(action, origin, math.inf if late.asked_since else since, came_since=late.came_since)
             return
         back = self._is_back(target, since)
         if not back:

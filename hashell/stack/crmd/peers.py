@@ -16,8 +16,11 @@ from hashell.model.release import OUR_MARK
 
 #: By this attribute of their messages our controllers know each other.
 MAKE, OURS, THEIRS = "make", OUR_MARK, "pacemaker"
+#: By this one they tell a process from the one before it, whose id it may have after a boot.
+MARK = "mark"
 #: What only controllers say, and say of themselves.
-_OF_THEMSELVES = frozenset({"hello", "noop", "join_announce", "join_offer", "join_request", "join_confirm"})
+MARKED = frozenset({"hello", "join_announce", "join_offer", "join_request", "join_confirm"})
+_OF_THEMSELVES = MARKED | {"noop"}
 
 
 class JoinPhase(IntEnum):
@@ -45,6 +48,7 @@ class Peer:
     when_member: int = 0
     when_online: int = 0
     came: float = 0.0  #: when the controller came last as a new process, also if it has left since
+    mark: str = ""  #: as that process has told it
     vanished: float = 0.0  #: when the controller left although the node stayed in the ring, 0 = it did not
     fell: bool = False  #: we saw a ring with quorum go on without the node, and no controller of it since
     expected: str = ""
@@ -185,7 +189,7 @@ class PeerTable:
                     peer.make = peer.feature_set = ""
                     peer.fell = False
                 if online and not (peer.came and peer.node_id in resumed):
-                    peer.came = now
+                    peer.came, peer.mark = now, ""
                 peer.takes_orders = False
                 peer.leaving = False
                 peer.vanished = 0.0 if online or not peer.member else now
@@ -195,10 +199,14 @@ class PeerTable:
         return changed
 
 
-def hear(peer: Peer, message: etree._Element) -> None:
+def hear(peer: Peer, message: etree._Element, now: float) -> None:
     """Learn from a message of a controller what it is."""
     if message.get("crm_task") in _OF_THEMSELVES:
         peer.make, peer.feature_set = message.get(MAKE) or THEIRS, message.get("version", "")
+    if message.get("crm_task") in MARKED and (mark := message.get(MARK)):
+        if peer.mark not in ("", mark):
+            peer.came = now
+        peer.mark = mark
 
 
 def set_phase(peer: Peer, phase: JoinPhase) -> bool:

@@ -94,7 +94,7 @@ class Router:
         task = message.get("crm_task", "")
         message.set("src", sender)
         if (peer := self.ctx.peers.get(sender)) is not None:
-            hear(peer, message)
+            hear(peer, message, self.ctx.now)
         if not is_envelope(message):
             self.ctx.log("warning", f"ignored a {message.tag} from {sender}: not a controller message")
         elif task in ("vote", "no-vote"):

@@ -31,6 +31,7 @@ from hashell.stack.stonithd.calls import Call, Caller
 from hashell.stack.stonithd.cibdevices import FencingConfiguration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.devices import DeviceSpec
+from hashell.stack.stonithd.marks import ANEW, Process
 from hashell.stack.stonithd.moment import Moment
 from hashell.stack.stonithd.needless import ALREADY
 from hashell.stack.stonithd.operations import Operations
@@ -38,7 +39,7 @@ from hashell.stack.stonithd.registration import Registered, change_devices, chan
 from hashell.stack.stonithd.selffencing import MustLeave
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import CallOption, find_data
-from hashell.stack.wire.stonithd.operation import A_HUMAN, SUCCESS, FenceOp, Outcome, State, not_off
+from hashell.stack.wire.stonithd.operation import A_HUMAN, SUCCESS, FenceOp, Outcome, State, abandoned, not_off
 
 _UNKNOWN = 76
 
@@ -46,8 +47,11 @@ _UNKNOWN = 76
 class Fencer(Operations):
     """`local` is this node's name; `told` is what the fencer before us kept (KeepTold)."""
 
-    def __init__(self, local: str, told: Mapping[str, int | None] = MappingProxyType({})) -> None:
+    def __init__(
+        self, local: str, told: Mapping[str, int | None] = MappingProxyType({}), process: Process | None = None
+    ) -> None:
         super().__init__(local, told)
+        self._process = process or Process()
         self._configured: list[DeviceSpec] = []
         self._telling = historysync.Telling(local, self.history)
         self._quorate = True  #: as far as we know
@@ -67,7 +71,7 @@ class Fencer(Operations):
             "st_fence": self._peer_fence,
             "st_fence_history": self._peer_history,
             "st_relay": self._peer_relay,
-            "poke": lambda sender, element, at: self._selves.greeted(sender, element),
+            "poke": self._peer_greeting,
             "st_timeout_update": lambda sender, element, at: [],
         }
 
@@ -130,7 +134,7 @@ class Fencer(Operations):
         selves, effects = self._selves, list[Effect]()
         if resets_in != selves.resets_in:
             selves.resets_in = resets_in
-            effects = [*self._replace_devices(at.now), SendPeer(selves.greeting())]
+            effects = [*self._replace_devices(at.now), self._greeting()]
         # A watchdog of our own is not armed without the majority, and nothing runs here then.
         if selves.must_leave(self._members, at.now, guarded=guarded or not self._quorate):
             effects.append(MustLeave())
@@ -200,7 +204,7 @@ class Fencer(Operations):
             return self._answer_op(op)
         twin = self.history.in_flight(target, action)
         self.history.add(op)
-        if twin is not None and (twin.client_id != op.client_id or self._lost_by(twin)):
+        if twin is not None and self._answers_too(twin, op):
             op.state = State.DUPLICATE
             self._duplicates.setdefault(twin.id, []).append(op.id)
             return [LogLine("notice", f"{action} of {target} is in flight already, its result will be taken")]
@@ -236,10 +240,11 @@ class Fencer(Operations):
         for name in resumed:
             self._ring.resumed(name)
         self._needless.heard(joined, resumed)
+        self._marks.resumed(resumed)
         effects: list[Effect] = []
         if any(name != self.local for name in joined):
             self._announced.clear()
-            effects.append(SendPeer(self._selves.greeting()))
+            effects.append(self._greeting())
         effects += self._telling.met(before, members, joined)
         for name in joined:
             for drive in [d for d in self._drives.values() if d.op.target.lower() == name.lower()]:
@@ -249,8 +254,7 @@ class Fencer(Operations):
                 effects += self._drive(drive, owner.peer_lost(drive, name))
             for op in [o for o in self.history.ops.values() if o.pending and self._in_charge_of(o) == name]:
                 if op.id not in self._drives:
-                    op.state = State.FAILED
-                    op.outcome = Outcome(ExecStatus.ERROR, 1, f"{name} left while it was in charge of it")
+                    op.state, op.outcome = State.FAILED, abandoned(name)
                     effects += self._finish(op, at.wall)
         return effects
 
@@ -271,6 +275,14 @@ class Fencer(Operations):
             return [LogLine("warning", f"message {quoted(op or element.tag)} of {sender} is not known, ignored")]
         return handler(sender, element, at)
 
+    def _greeting(self) -> SendPeer:
+        return SendPeer(self._process.signed(self._selves.greeting()))
+
+    def _peer_greeting(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
+        if self._marks.is_another(sender, element):
+            self._needless.heard([sender], ())
+        return self._selves.greeted(sender, element)
+
     def _peer_query(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
         ident, target = element.get("st_remote_op") or "", element.get("st_target") or ""
         action = element.get("st_device_action") or ""
@@ -290,6 +302,8 @@ class Fencer(Operations):
 
     def _peer_fence(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
         """The owner tells us to do it."""
+        if self._process.is_spared(element):
+            return [SendPeer(messages.execution_reply(element, "", ANEW), sender)]
         op = self.history.ops.get(element.get("st_remote_op") or "")
         if op is not None and op.pending:
             op.state = State.EXECUTING
@@ -318,7 +332,7 @@ class Fencer(Operations):
             op = FenceOp(ident, target, action, data.get("st_origin") or sender, data.get("st_clientid") or "")
             op.client_name = data.get("st_clientname") or ""
             self.history.add(op)
-        elif op.completed:
+        elif op.completed and not op.given_up:
             return []
         op.outcome = messages.read_outcome(data)
         by_hand = data.get("st_delegate") == A_HUMAN
@@ -328,6 +342,8 @@ class Fencer(Operations):
             op.outcome = not_off(op.target)
         op.state = State.DONE if op.outcome.ok else State.FAILED
         op.delegate = data.get("st_delegate") or op.delegate
+        if op.completed:  # for the record only: nobody has followed the target since
+            return self._clients.notify("st_notify_history", SUCCESS, None)
         if op.outcome.ok and op.outcome != ALREADY and not by_hand:
             self._needless.fenced(op, at.now, member=self._execution.is_member(op.target))
         return self._finish(op, at.wall)
@@ -399,6 +415,8 @@ class Fencer(Operations):
         timed_out = Outcome(ExecStatus.TIMEOUT, 1, f"Fencing did not complete within {what} timeout")
         if what == "reset":
             return self._drive(drive, owner.reset_over(drive))
+        if what == "again":
+            return self._drive(drive, owner.tell_again(drive))
         if what == "peer":
             return self._drive(drive, owner.executed(drive, drive.peer, timed_out))
         return self._drive(drive, owner.end(drive, timed_out))

@@ -35,6 +35,7 @@ from hashell.stack.stonithd import selffencing
 from hashell.stack.stonithd.cibdevices import concerns_fencing, read_configuration
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.device import FENCING_ACTIONS
+from hashell.stack.stonithd.marks import Process
 from hashell.stack.stonithd.moment import Moment
 from hashell.stack.stonithd.selffencing import KeepTold, MustLeave
 from hashell.stack.watchdog import guard
@@ -90,7 +91,7 @@ class FencerDaemon(Daemon[Fencer]):
         }
 
     def make_core(self) -> Fencer:
-        return Fencer(self.link.name, self._kept())
+        return Fencer(self.link.name, self._kept(), Process(str(uuid.uuid4()), self.settings.resumes))
 
     async def start(self) -> None:
         await self._record.end_former()

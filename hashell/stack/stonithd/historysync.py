@@ -111,12 +111,23 @@ def merge(history: History, message: etree._Element, local: str, wall: float) ->
                 entry.state, entry.outcome, entry.completed = State.FAILED, _EXPIRED, wall
                 merged.news.append(entry)
             history.add(entry)
-        elif known.pending and not entry.pending and not known.completed:
+        elif _is_better_end(entry, known):
+            merged.closed += [known] if known.pending else []
             known.state, known.outcome = entry.state, entry.outcome
             known.delegate, known.completed = entry.delegate, entry.completed
             merged.changed = True
-            merged.closed.append(known)
-        elif entry.pending and not known.pending:
+        elif not known.pending and (entry.pending or _is_better_end(known, entry)):
             merged.news.append(known)
     merged.news += [op for op in history.ops.values() if op.id not in seen]
     return merged
+
+
+def _is_better_end(told: FenceOp, known: FenceOp) -> bool:
+    """Whoever was away for a moment has given up what the others go on with. Who has followed an operation from its
+    beginning, among the majority, would have seen its owner leave."""
+    if told.pending:
+        return False
+    if not known.pending:
+        return known.given_up and not told.given_up
+    followed = known.arrival is not None and not known.outlived
+    return not known.completed and not (told.given_up and followed)

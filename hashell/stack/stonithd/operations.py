@@ -18,6 +18,7 @@ from hashell.stack.stonithd.calls import Call, Callers, timeout_events
 from hashell.stack.stonithd.devices import DeviceTable
 from hashell.stack.stonithd.execution import DEFAULT_TIMEOUT, Execution
 from hashell.stack.stonithd.history import History
+from hashell.stack.stonithd.marks import Marks
 from hashell.stack.stonithd.needless import ALREADY, BACK, Needless
 from hashell.stack.stonithd.owner import Drive
 from hashell.stack.stonithd.queues import RunQueue
@@ -25,7 +26,7 @@ from hashell.stack.stonithd.ring import Ring
 from hashell.stack.stonithd.selffencing import SelfFencing
 from hashell.stack.stonithd.topology import Topology
 from hashell.stack.wire.stonithd import messages
-from hashell.stack.wire.stonithd.messages import BACK_SINCE, CAME_SINCE, CallOption, find_data
+from hashell.stack.wire.stonithd.messages import ASKED_SINCE, BACK_SINCE, CAME_SINCE, CallOption, find_data
 from hashell.stack.wire.stonithd.operation import A_HUMAN, NO_DEVICE, FenceOp, State
 
 
@@ -36,6 +37,7 @@ class Operations:
         self.local = local
         self.history = History()
         self._ring = Ring()
+        self._marks = Marks()
         self._needless = Needless(self._ring, self.history)
         self.runs = RunQueue()
         self.table = DeviceTable(local, self.runs)
@@ -67,7 +69,13 @@ class Operations:
             return self._relay(op, call.element, data, others[0])
         return self._own(op, call.element, data, "")
 
-    def _lost_by(self, twin: FenceOp) -> bool:
+    def _answers_too(self, twin: FenceOp, op: FenceOp) -> bool:
+        """Whether a new request may wait for the end of one that is in flight, and perhaps carried out long ago.
+
+        That of another controller is looked at again then; a user has no such second chance.
+        """
+        if twin.client_id != op.client_id:
+            return op.by_controller or not self._ring.may_have_come_since(twin)
         drive = self._drives.get(twin.id)
         return drive is not None and owner.lost_by(drive, self._ring)
 
@@ -91,7 +99,7 @@ class Operations:
         drive = Drive(op, call, timeout, delay, list(self._members), levels, needless, relay, self.table.stay_off())
         member = self._execution.is_member(op.target)
         drive.fences_itself, drive.last = self._selves.does(op.target, member=member)
-        drive.reset_seconds = self._selves.seconds(op.target)
+        drive.reset_seconds, drive.mark = self._selves.seconds(op.target), self._marks.of(op.target).mark
         self._drives[op.id] = drive
         if not self._members:
             return [LogLine("warning", "not connected to the cluster"), *owner.end(drive, NO_DEVICE)]
@@ -140,14 +148,22 @@ class Operations:
         text = f"{op.action} of {op.target}{by} for {op.client_name}@{op.origin} {word}"
         effects.append(LogLine("notice" if outcome.ok else "error", text))
         effects += self._answer_op(op)
-        told = messages.describe_fence(op, result=False)
-        if op.target.lower() == self.local.lower():
-            if op.action == "reboot" and self._ring.is_before_our_time(op):
-                told.set(CAME_SINCE, "true")
-        elif op.delegate != A_HUMAN and self._ring.may_have_come_since(op):
-            told.set(BACK_SINCE, str(int(op.heard_at)))
-        effects += self._clients.notify("st_notify_fence", outcome, told)
+        effects += self._clients.notify("st_notify_fence", outcome, self._news(op))
         return effects + self._end_duplicates(op)
+
+    def _news(self, op: FenceOp) -> etree._Element:
+        """What clients are told of an end, with what we know of the target's life. No ring tells of a remote node."""
+        told, remote = messages.describe_fence(op, result=False), not self._execution.is_member(op.target)
+        if op.target.lower() == self.local.lower():
+            if op.arrival is not None:
+                told.set(ASKED_SINCE, "true")
+            elif op.action == "reboot" and self._ring.is_before_our_time(op):
+                told.set(CAME_SINCE, "true")
+        elif op.delegate != A_HUMAN and (remote or self._ring.may_have_come_since(op)):
+            # If the whole node came since, no clock is needed; we may have read the request late.
+            whole = op.rejoined and not self._marks.of(op.target).resumes
+            told.set(BACK_SINCE, "0" if whole else str(int(op.heard_at)))
+        return told
 
     def _end_duplicates(self, op: FenceOp) -> list[Effect]:
         """Tell whoever asked for the same how it ended, or carry out his request by itself.

@@ -16,7 +16,8 @@ Rules (docs/reference/daemons.md 5.3):
 - `on` is complete when every device that unfences the node has done so: some can on the node itself only.
 - A node that nobody can fence may fence itself: its watchdog resets it. If its fencer is there it is told to do so at
   once. Either way the operation has succeeded when the time is over that this takes at most. If the node is back
-  before, as the process that had left, it lives, and is told anew.
+  before, as the process that had left, it lives, and is told anew. So is one of ours that was told and comes as a new
+  process: perhaps only its fencer was restarted. It says so if the node was.
 - The requested delay holds for the first device of the first level only.
 
 State of one operation (Drive): asking (not `started`) -> executing (`peer` set) -> ended (dropped by the caller).
@@ -32,6 +33,7 @@ from lxml import etree
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.xmltext import representable
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
+from hashell.stack.stonithd.marks import ANEW
 from hashell.stack.stonithd.needless import ALREADY
 from hashell.stack.stonithd.offers import Offer, read_offers
 from hashell.stack.stonithd.ring import Ring
@@ -41,7 +43,9 @@ from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, FenceOp, O
 
 TIMEOUT_SHARE = 1.2
 #: Each is called `op:KIND:ID OF THE OPERATION`.
-TIMERS = ("query", "peer", "total", "reset")
+TIMERS = ("query", "peer", "total", "reset", "again")
+#: How often a fencer of ours that lacks its watchdog is told to use it, a second apart: it may just have been started.
+_ORDERS = 5
 
 
 @dataclass
@@ -82,6 +86,8 @@ class Drive:
     fences_itself: bool = False  #: the target is known to
     reset_seconds: float = 0.0  #: after which a target that does has certainly been reset; 0 = nobody is to
     resetting: bool = False  #: that time runs
+    refusals: int = 0  #: how often it has said that it has no such device
+    mark: str = ""  #: of the target's fencer when this was asked for
     arrival: int = 0  #: that of the target in the ring when the last order was given; set by the caller
 
     @property
@@ -140,6 +146,8 @@ def query_over(drive: Drive) -> list[Effect]:
 def executed(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
     """The peer that was told to do it has ended."""
     if drive.resetting and _is_target(drive, host):
+        if outcome == ANEW:
+            return _started_anew(drive)
         return [] if outcome.ok else _not_reset(drive, host, outcome)
     if host != drive.peer:
         return []
@@ -185,7 +193,7 @@ def lost_by(drive: Drive, ring: Ring) -> bool:
     """
     if not drive.started:
         return True
-    absent = drive.op.target not in ring and drive.arrival == ring.arrival(drive.op.target)
+    absent = drive.op.target not in ring and drive.arrival == ring.arrival(drive.op.target) and not drive.op.rejoined
     return absent and (bool(drive.peer) or drive.resetting) and not drive.levels
 
 
@@ -204,12 +212,21 @@ def target_back(drive: Drive, *, resumed: bool) -> list[Effect]:
     """The fencer of a target that was to be reset is there again."""
     if not drive.resetting:
         return []
-    if resumed:
-        log = LogLine("warning", f"{drive.op.target} is back and was not reset: it is told to reset itself")
+    if resumed or (drive.peer and drive.mark):
+        log = LogLine("notice", f"{drive.op.target} is back: unless it was started anew, it is to reset itself")
         return [log, *_reset(drive)]
+    return _started_anew(drive)
+
+
+def _started_anew(drive: Drive) -> list[Effect]:
     if drive.peer:
-        return end(drive, SUCCESS)  # it has done as it was told, and was started anew
+        return end(drive, SUCCESS)  # it has done as it was told
     return end(drive, Outcome(ExecStatus.ERROR, 1, "The node is back, and perhaps was not reset"))
+
+
+def tell_again(drive: Drive) -> list[Effect]:
+    """The target has had a moment to find its watchdog."""
+    return _reset(drive) if drive.resetting and drive.op.outcome is None else []
 
 
 def reset_over(drive: Drive) -> list[Effect]:
@@ -222,15 +239,21 @@ def _reset(drive: Drive) -> list[Effect]:
     """Tell the target to reset itself, and wait for as long as its watchdog takes if it does not hear that."""
     op, seconds = drive.op, drive.reset_seconds
     drive.resetting, drive.tell = True, round(TIMEOUT_SHARE * seconds)
+    order = _command(drive, drive.phase, round(seconds), 0, DEVICE)
+    if drive.mark:
+        order.set(messages.MARK, drive.mark)
     return [
         LogLine("notice", f"nobody else can fence {op.target}: its watchdog resets it within {seconds:g} s"),
-        SendPeer(_command(drive, drive.phase, round(seconds), 0, DEVICE), op.target),
+        SendPeer(order, op.target),
         SetTimer(f"op:reset:{op.id}", seconds),
     ]
 
 
 def _not_reset(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
     """The target says that it cannot."""
+    if drive.mark and outcome == NO_DEVICE and drive.refusals < _ORDERS:
+        drive.refusals += 1
+        return [CancelTimer(f"op:reset:{drive.op.id}"), SetTimer(f"op:again:{drive.op.id}", 1.0)]
     drive.resetting = drive.fences_itself = False
     drive.peer, drive.last = "", outcome
     if host in drive.answers:

@@ -8,6 +8,7 @@ from hashell.model.agentmeta import parse_metadata
 from hashell.model.commandcodes import ExitCode
 from hashell.ra.agent import FenceResult
 from hashell.stack.effects import FetchMetadata, KillRun, RunAgent
+from hashell.stack.stonithd import marks
 from hashell.stack.stonithd.cibdevices import concerns_fencing
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.device import FENCING_ACTIONS
@@ -31,8 +32,12 @@ class FencerProcess(Process):
     name = "stonithd"
     core: Fencer
 
+    def __init__(self, node) -> None:  # type: ignore[no-untyped-def]
+        super().__init__(node)
+        self._process = marks.Process(str(self.number), node.supervisor.resumes(self.name))
+
     def start(self) -> None:
-        self.core = Fencer(self.node.name, self.node.machine.watchdogs)
+        self.core = Fencer(self.node.name, self.node.machine.watchdogs, self._process)
         self._configuring = False
         self.link = PeerLink(
             self,

@@ -7,7 +7,8 @@ import random
 import pytest
 
 from hashell.model.xmltext import compact, parse
-from hashell.stack.attrd.attributes import expand, failure_pattern, seconds
+from hashell.stack.attrd import messages
+from hashell.stack.attrd.attributes import Attribute, expand, failure_pattern, seconds
 from hashell.stack.attrd.resuming import LAST_LOOK, SECOND_LOOK
 from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 from tests.stack.attrd.network import Network
@@ -467,6 +468,18 @@ def test_a_new_value_that_was_taken_for_a_leftover_comes_back(net, monkeypatch):
     assert net.written("new") == {}
     net.settle()
     assert net.written("new") == {"2": "1"}
+
+
+def test_so_it_does_when_a_second_deletion_of_leftovers_spares_it(net, monkeypatch):
+    late, commit = [], net.commit
+    monkeypatch.setattr(net, "commit", lambda *asked: late.append(asked) if asked[1].section else commit(*asked))
+    net["n2"].set(FEATURE_SET_ATTRIBUTE, "3.20.0")
+    net["n2"].set("new", "1")
+    net["n2"].run(net["n2"].core.peer_message("n1", messages.leftover(Attribute("old")), net.now))
+    for asked in late:
+        commit(*asked)
+    net.settle()
+    assert len(late) == 2 and net.written("new") == {"2": "1"}
 
 
 @pytest.mark.parametrize("own", ["", None, "1", "2"], ids=["never set", "deleted", "another", "the same"])

@@ -491,6 +491,15 @@ def test_who_came_since_his_reboot_keeps_his_services_where_all_take_him_for_bac
     assert host.alive is lives
 
 
+@pytest.mark.parametrize("asked_since", [False, True])
+def test_an_idle_node_that_has_just_come_ends_if_its_fencing_was_asked_for_since(asked_since: bool) -> None:
+    """It has lost its disks, and would be given services."""
+    world = cluster(3)
+    host, late = world.hosts[1], LateNews(asked_since=asked_since)
+    host.do(lambda core: core.fencing_notice(host.name, "off", "n2", True, world.now, late))
+    assert host.alive is not asked_since
+
+
 def test_refused_and_fenced_nodes_stay_down() -> None:
     world = cluster(2, "a")
     host = world.hosts[1]

@@ -7,9 +7,9 @@ from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.xmltext import compact
-from hashell.ra.agent import FenceResult
 from hashell.stack.stonithd.topology import LevelKey
-from hashell.stack.wire.stonithd.messages import BACK_SINCE, CAME_SINCE
+from hashell.stack.wire.stonithd.messages import ASKED_SINCE, BACK_SINCE, CAME_SINCE
+from hashell.stack.wire.stonithd.operation import Outcome
 from tests.stack.stonithd.bus import BAD, CALL, GOOD, Bus, status
 
 
@@ -28,7 +28,7 @@ def test_fencing_by_a_peer() -> None:
     assert compact(timeout) == ('<st-async-timeout-value t="st-async-timeout-value" st_callid="2" st_timeout="72"/>')
     assert (
         compact(notify)
-        == compact(bus.events[watcher][0])
+        == compact(bus.events[watcher][0]).replace(f' {ASKED_SINCE}="true"', "")
         == (
             '<notify t="st_notify" subt="st_notify_fence" st_op="st_notify_fence" op-status="0" rc-code="0" st_rc="0">'
             '<st_calldata><st_notify_fence state="2" st_target="n3" st_device_action="reboot" st_delegate="n2" '
@@ -36,6 +36,7 @@ def test_fencing_by_a_peer() -> None:
             "</st_calldata></notify>"
         )
     )
+    assert ASKED_SINCE in compact(bus.events[watcher][0])
     for name in bus.cores:
         (op,) = bus.cores[name].history.ops.values()
         assert (op.state, op.delegate, op.target) == (2, "n2", "n3") and op.completed
@@ -88,12 +89,18 @@ def test_nobody_has_a_device() -> None:
 
 
 def test_a_failure_without_a_reason_is_told_in_words() -> None:
-    bus = Bus("n1", "n2", "n3")
-    bus.device("n2", "F")
-    bus.behaviour = lambda _node, _options: (1, FenceResult(1, ExecStatus.DONE, ""))
-    bus.fence(bus.client("n1"), "n3")
+    assert Outcome(ExecStatus.DONE, 1).why == "the agent returned 1"
+    assert Outcome(ExecStatus.NO_FENCE_DEVICE, 1).why == "no fence device"
+    assert Outcome(ExecStatus.ERROR, 1, "wrong password").why == "wrong password"
+
+
+def test_of_a_remote_node_nobody_rules_out_that_it_is_back() -> None:
+    bus = Bus("n1", "n2")
+    bus.device("n2", "F", pcmk_host_list="far")
+    watcher = bus.client("n2")
+    bus.fence(bus.client("n1"), "far")
     bus.run()
-    assert "n1 warning reboot of n3 by n2 failed: the agent returned 1" in bus.log
+    assert 1000 <= int(next(bus.events[watcher][0].iter("st_notify_fence")).get(BACK_SINCE, 0)) <= bus.now
 
 
 def test_a_failing_peer_is_replaced() -> None:

@@ -20,6 +20,12 @@ TYPE = "stonith-ng"
 BACK_SINCE = "hashell-back-since"
 #: On the node itself: its reboot was asked for before this fencer came to the others, who all say `BACK_SINCE`.
 CAME_SINCE = "hashell-came-since"
+#: On the node itself: this fencer has heard the request, so it is about the present life of the node.
+ASKED_SINCE = "hashell-asked-since"
+#: In a greeting: what tells this fencer from all others. In an order to reset itself: the fencer that was meant.
+MARK = "hashell-mark"
+#: In a greeting: this fencer was started together with its node.
+FIRST = "hashell-first"
 #: Our attribute of a greeting: the milliseconds after which a watchdog resets the sender's node, 0 for never.
 RESETS_IN = "hashell-resets-in"
 

@@ -12,6 +12,7 @@ from hashell.model.commandcodes import ExitCode
 from hashell.stack.wire.crmd.names import CONTROLLER_NAMES
 
 A_HUMAN = "a human"
+_LEFT = " left while it was in charge of it"
 
 
 class State(IntEnum):
@@ -61,6 +62,11 @@ SUCCESS = Outcome(ExecStatus.DONE, 0)
 NO_DEVICE = Outcome(ExecStatus.NO_FENCE_DEVICE, 1)
 
 
+def abandoned(owner: str) -> Outcome:
+    """What a fencer takes for the end of an operation when it loses the owner; it may be the one that is lost."""
+    return Outcome(ExecStatus.ERROR, 1, owner + _LEFT)
+
+
 def not_off(target: str) -> Outcome:
     """Somebody has confirmed that a node is off which is heard: its resources would run twice."""
     reason = f"{target} is on, the cluster hears it: switch it off first, or have it fenced"
@@ -97,6 +103,11 @@ class FenceOp:
     @property
     def pending(self) -> bool:
         return self.state in (State.QUERY, State.EXECUTING, State.DUPLICATE)
+
+    @property
+    def given_up(self) -> bool:
+        """Is its end only `abandoned`, and no word of its owner?"""
+        return self.outcome is not None and self.outcome.reason.endswith(_LEFT)
 
     @property
     def by_controller(self) -> bool:

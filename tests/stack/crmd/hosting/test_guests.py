@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
+from hashell.stack.crmd.latenews import LateNews
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
@@ -56,6 +57,22 @@ def test_a_guest_whose_daemon_dies_is_started_anew_without_a_fence_device() -> N
     assert sum(host.operations.count("vm_start_0") for host in world.hosts.values()) == sum(starts) + 1
     assert fenced(world) == []
     assert list(guest.active) == ["d"] and guest.operations.count("d_start_0") == 2
+
+
+@pytest.mark.parametrize(("asked", "starts"), [("before", 2), ("after", 3)])
+def test_the_fencing_of_a_guest_counts_unless_it_was_asked_for_before_its_start(asked: str, starts: int) -> None:
+    world, guest = cluster()
+    world.run(10)
+    began = int(world.now)
+    guest.active.clear()
+    world.run(1)
+    world.remotes.daemon_dies(guest)
+    world.run(15)
+    late = LateNews(back_since=began if asked == "before" else int(world.now))
+    for host in world.hosts.values():
+        host.do(lambda core: core.fencing_notice("g1", "reboot", "n2", True, world.now, late))
+    world.run(30)
+    assert sum(host.operations.count("vm_start_0") for host in world.hosts.values()) == starts
 
 
 def test_a_guest_that_is_lost_with_its_host_needs_no_fencing_of_its_own() -> None:

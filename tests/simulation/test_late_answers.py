@@ -1,0 +1,136 @@
+"""Fencings whose end comes late, or is not what it seems: whole clusters in virtual time."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.stack.wire.peers.lives import Lives
+from tests.simulation.cluster_scenario import ClusterScenario
+from tests.simulation.node import Node
+from tests.simulation.watchdogs import WatchdogScenario
+
+PLACE = '<rsc_location id="h" rsc="a" node="{}" score="{}"/>'
+
+
+class Stage:
+    """A calm cluster: its DC, a `victim` that runs `a`, and the `others`."""
+
+    def __init__(self, scenario: ClusterScenario) -> None:
+        scenario.run()
+        self.scenario, self.cluster, self.net = scenario, scenario.cluster, scenario.net
+        nodes = sorted(self.cluster.nodes.values(), key=lambda node: not node.processes["crmd"].core.ctx.is_dc)
+        self.dc, self.victim, *self.others = nodes
+        self.cluster.judge.touch(*self.net.members)
+        self.place("INFINITY")
+        self.net.run(12.0)
+
+    def place(self, score: str) -> None:
+        self.cluster.configure(self.dc.id, "constraints", PLACE.format(self.victim.name, score))
+
+    def put_device_on(self, node: Node) -> None:
+        rule = f'<rsc_location id="p" rsc="power" node="{node.name}" score="INFINITY"/>'
+        self.cluster.configure(self.dc.id, "constraints", rule)
+        self.net.run(8.0)
+
+    def fail_stop(self) -> None:
+        self.victim.machine.broken["a", "stop"] = 1
+        self.place("-INFINITY")
+
+    def serves_again(self, boot: float | None = None) -> None:
+        """The victim goes off, and is back at work; `boot`: that many seconds later, and not when the device likes."""
+        assert self.net.run_until(lambda: not self.victim.up, 20)
+        if boot is not None:
+            self.victim.boot_later(boot)
+        self.place("INFINITY")
+        assert self.net.run_until(lambda: "a" in self.victim.machine.active, 40)
+        self.net.run(6.0)
+
+    def resets(self) -> int:
+        return sum(line.endswith(f"power off {self.victim.name}") for line in self.cluster.log)
+
+
+def same_pids(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Machines that boot alike each time."""
+    left, goes_on = Lives.left, Lives.goes_on
+    monkeypatch.setattr(Lives, "left", lambda self, node, _pid, now: left(self, node, 7, now))
+    monkeypatch.setattr(Lives, "goes_on", lambda self, node, _pid, now: goes_on(self, node, 7, now))
+
+
+@pytest.mark.parametrize("hangs", [False, True])
+@pytest.mark.parametrize("pids", ["others", "the same"])
+def test_a_reboot_that_the_ring_has_missed_covers_no_later_loss(monkeypatch, pids: str, hangs: bool) -> None:
+    if pids == "the same":
+        same_pids(monkeypatch)
+    stage = Stage(ClusterScenario(1, rounds=0))
+    stage.cluster.power.untold = []
+    stage.fail_stop()
+    stage.serves_again(boot=0.1)
+    if hangs:
+        stage.cluster.power.delay = 8.0
+        stage.victim.freeze(40.0)
+        stage.net.run(4.0)
+    stage.cluster.power.tell()
+    stage.net.run(50.0)
+    assert stage.cluster.judge.fencings == {stage.victim.name: 1 + hangs} and not stage.scenario.amiss()
+
+
+def test_a_user_does_not_get_the_answer_to_a_reboot_of_the_former_life() -> None:
+    stage = Stage(ClusterScenario(1, rounds=0))
+    stage.cluster.power.untold = []
+    stage.victim.power_off()
+    stage.serves_again()
+    stage.cluster.fence(stage.victim, stage.others[0])
+    stage.net.run(1.0)
+    stage.cluster.power.tell()
+    stage.net.run(20.0)
+    assert stage.cluster.judge.fencings == {stage.victim.name: 2}
+
+
+def test_nor_does_a_dc_whose_fencer_stood_still_until_the_node_was_back() -> None:
+    stage = Stage(ClusterScenario(1, rounds=0))
+    stage.put_device_on(stage.others[0])
+    stage.cluster.power.untold = []
+    stage.dc.processes["stonithd"].freeze(9.0)
+    stage.cluster.fence(stage.victim, stage.others[0])
+    stage.serves_again(boot=2.0)
+    stage.cluster.power.delay = 8.0
+    stage.victim.freeze(40.0)
+    stage.net.run(4.0)
+    stage.cluster.power.tell()
+    stage.net.run(30.0)
+    assert stage.cluster.judge.fencings == {stage.victim.name: 2}
+
+
+def test_a_bystander_that_is_away_for_a_moment_ends_no_fencing() -> None:
+    stage = Stage(ClusterScenario(4, rounds=0))
+    stage.put_device_on(stage.dc)
+    stage.cluster.power.delay = 10.0
+    stage.victim.power_off()
+    stage.net.run(3.0)
+    stage.others[0].freeze(2.0)
+    stage.net.run(60.0)
+    assert stage.cluster.judge.fencings[stage.victim.name] == 1
+    histories = (node.processes["stonithd"].core.history for node in stage.cluster.nodes.values() if node.up)
+    assert all(op.outcome.ok for history in histories for op in history.newest_first(stage.victim.name))
+
+
+def _dies_at_the_order(node: Node) -> None:
+    def die(*_: object) -> list[object]:
+        node.kill("stonithd")
+        return []
+
+    node.processes["stonithd"].core._peer_handlers["st_fence"] = die
+
+
+@pytest.mark.parametrize("boot", [0.1, 4.0])
+@pytest.mark.parametrize("trouble", ["none", "its fencer dies", "the same pids"])
+def test_a_node_that_is_to_reset_itself_does_so_once(monkeypatch, trouble: str, boot: float) -> None:
+    if trouble == "the same pids":
+        same_pids(monkeypatch)
+    stage = Stage(WatchdogScenario(1, rounds=0, verbose=True))
+    if trouble == "its fencer dies":
+        _dies_at_the_order(stage.victim)
+    stage.fail_stop()
+    stage.serves_again(boot)
+    stage.net.run(30.0)
+    assert stage.resets() == 1 and not stage.scenario.amiss()

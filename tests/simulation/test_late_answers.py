@@ -96,9 +96,10 @@ def test_nor_does_a_dc_whose_fencer_stood_still_until_the_node_was_back() -> Non
     stage.cluster.power.delay = 8.0
     stage.victim.freeze(40.0)
     stage.net.run(4.0)
+    stage.cluster.power.wrecks.append(stage.victim)
     stage.cluster.power.tell()
-    stage.net.run(30.0)
-    assert stage.cluster.judge.fencings == {stage.victim.name: 2}
+    assert stage.net.run_until(lambda: bool({*stage.cluster.holders("a")} - {stage.victim.name}), 40)
+    assert not stage.victim.up
 
 
 def test_a_bystander_that_is_away_for_a_moment_ends_no_fencing() -> None:

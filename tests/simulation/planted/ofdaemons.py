@@ -189,7 +189,7 @@ FAULTS = (
         "any-twin-will-do",
         f"{_FENCER}.core",
         "Fencer._fence",
-        "(twin.client_id != op.client_id or self._lost_by(twin))",
+        "self._answers_too(twin, op)",
         "True",
         "loss_before_the_answer",
     ),

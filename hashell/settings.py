@@ -52,7 +52,7 @@ _FITS: Mapping[str, Callable[[Any], bool]] = {
     ),
 }
 #: What one daemon process is told beside the settings that all share.
-_OF_PROCESSES = frozenset({"refused", "listeners", "resumes", "leaves"})
+_OF_PROCESSES = frozenset({"refused", "listeners", "resumes", "respawned", "leaves"})
 
 
 @dataclass(frozen=True)
@@ -80,6 +80,8 @@ class NodeSettings:
     listeners: dict[str, int] = field(default_factory=dict)
     #: of one daemon process: the daemon was started again, and its node goes on
     resumes: bool = False
+    #: of one daemon process: its supervisor has had another one before, perhaps on a ring that was lost
+    respawned: bool = False
     #: of one daemon process: it was started for the stop of its node
     leaves: bool = False
 

@@ -115,9 +115,9 @@ def test_a_bystander_that_is_away_for_a_moment_ends_no_fencing() -> None:
     assert all(op.outcome.ok for history in histories for op in history.newest_first(stage.victim.name))
 
 
-def _dies_at_the_order(node: Node) -> None:
+def _dies_at_the_order(node: Node, daemon: str) -> None:
     def die(*_: object) -> list[object]:
-        node.kill("stonithd")
+        node.kill(daemon)
         return []
 
     node.processes["stonithd"].core._peer_handlers["st_fence"] = die
@@ -130,8 +130,16 @@ def test_a_node_that_is_to_reset_itself_does_so_once(monkeypatch, trouble: str, 
         same_pids(monkeypatch)
     stage = Stage(WatchdogScenario(1, rounds=0, verbose=True))
     if trouble == "its fencer dies":
-        _dies_at_the_order(stage.victim)
+        _dies_at_the_order(stage.victim, "stonithd")
     stage.fail_stop()
     stage.serves_again(boot)
     stage.net.run(30.0)
     assert stage.resets() == 1 and not stage.scenario.amiss()
+
+
+def test_a_restart_of_the_ring_daemons_is_no_reset() -> None:
+    stage = Stage(WatchdogScenario(1, rounds=0, verbose=True))
+    _dies_at_the_order(stage.victim, "membership")
+    stage.cluster.fence(stage.victim, stage.others[0])
+    stage.net.run(40.0)
+    assert stage.resets() == 1

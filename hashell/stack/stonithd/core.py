@@ -342,7 +342,8 @@ class Fencer(Operations):
             op.outcome = not_off(op.target)
         op.state = State.DONE if op.outcome.ok else State.FAILED
         op.delegate = data.get("st_delegate") or op.delegate
-        if op.completed:  # for the record only: nobody has followed the target since
+        # We have not followed the target since we gave up, unless we are it.
+        if op.completed and (op.target.lower() != self.local.lower() or op.arrival is None):
             return self._clients.notify("st_notify_history", SUCCESS, None)
         if op.outcome.ok and op.outcome != ALREADY and not by_hand:
             self._needless.fenced(op, at.now, member=self._execution.is_member(op.target))
@@ -375,12 +376,14 @@ class Fencer(Operations):
         if sender == self.local:
             self._telling.heard(all_known=True)
             return self._clients.notify("st_notify_history_synced", SUCCESS, None)
-        merged = historysync.merge(self.history, element, self.local, at.wall)
+        merged = historysync.merge(self.history, element, self.local, at.wall, self._goes_on)
         self._telling.heard(all_known=not merged.news)
         tell = [op for op in merged.news if op.id not in self._announced]
         self._announced.update(dict.fromkeys(op.id for op in tell))
         effects: list[Effect] = [SendPeer(historysync.broadcast_message(tell))] if tell else []
         for op in merged.closed:
+            if op.id in self._drives:  # others wait for our word
+                effects.append(SendPeer(messages.fence_broadcast(op)))
             effects += self._finish(op, op.completed or at.wall)
         if merged.changed:
             effects += self._clients.notify("st_notify_history", SUCCESS, None)
@@ -416,7 +419,8 @@ class Fencer(Operations):
         if what == "reset":
             return self._drive(drive, owner.reset_over(drive))
         if what == "again":
-            return self._drive(drive, owner.tell_again(drive))
+            has_watchdog, _ = self._selves.does(drive.op.target, member=True)
+            return self._drive(drive, owner.tell_again(drive, has_watchdog=has_watchdog))
         if what == "peer":
             return self._drive(drive, owner.executed(drive, drive.peer, timed_out))
         return self._drive(drive, owner.end(drive, timed_out))

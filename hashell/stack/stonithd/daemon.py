@@ -91,7 +91,7 @@ class FencerDaemon(Daemon[Fencer]):
         }
 
     def make_core(self) -> Fencer:
-        return Fencer(self.link.name, self._kept(), Process(str(uuid.uuid4()), self.settings.resumes))
+        return Fencer(self.link.name, self._kept(), Process(str(uuid.uuid4()), self.settings.respawned))
 
     async def start(self) -> None:
         await self._record.end_former()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
 from lxml import etree
@@ -91,8 +91,13 @@ def cleanup_message(target: str) -> etree._Element:
     return message
 
 
-def merge(history: History, message: etree._Element, local: str, wall: float) -> Merged:
-    """Take over what a peer's history has beyond ours: unknown entries, and ends of what is pending here."""
+def merge(
+    history: History, message: etree._Element, local: str, wall: float, goes_on: Callable[[FenceOp], bool]
+) -> Merged:
+    """Take over what a peer's history has beyond ours: unknown entries, and ends of what is pending here.
+
+    goes_on: whether a pending operation does, although a peer that was away has given it up.
+    """
     merged = Merged()
     seen: dict[str, None] = {}
     for element in message.iter("st_execute"):
@@ -111,7 +116,7 @@ def merge(history: History, message: etree._Element, local: str, wall: float) ->
                 entry.state, entry.outcome, entry.completed = State.FAILED, _EXPIRED, wall
                 merged.news.append(entry)
             history.add(entry)
-        elif _is_better_end(entry, known):
+        elif _is_better_end(entry, known) and not (entry.given_up and goes_on(known)):
             merged.closed += [known] if known.pending else []
             known.state, known.outcome = entry.state, entry.outcome
             known.delegate, known.completed = entry.delegate, entry.completed
@@ -123,11 +128,6 @@ def merge(history: History, message: etree._Element, local: str, wall: float) ->
 
 
 def _is_better_end(told: FenceOp, known: FenceOp) -> bool:
-    """Whoever was away for a moment has given up what the others go on with. Who has followed an operation from its
-    beginning, among the majority, would have seen its owner leave."""
     if told.pending:
         return False
-    if not known.pending:
-        return known.given_up and not told.given_up
-    followed = known.arrival is not None and not known.outlived
-    return not known.completed and not (told.given_up and followed)
+    return not known.completed if known.pending else known.given_up and not told.given_up

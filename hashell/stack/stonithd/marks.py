@@ -21,20 +21,20 @@ ANEW = Outcome(ExecStatus.DONE, 0, "it was started anew")
 
 
 class Process(NamedTuple):
-    """A fencer. `resumes`: it has found a node that had gone on without it."""
+    """A fencer. `respawned`: it is not the first one since its node was started."""
 
     mark: str = ""
-    resumes: bool = False
+    respawned: bool = False
 
     def signed(self, greeting: etree._Element) -> etree._Element:
         if self.mark:
             greeting.set(MARK, self.mark)
-            greeting.set(FIRST, "false" if self.resumes else "true")
+            greeting.set(FIRST, "false" if self.respawned else "true")
         return greeting
 
     def is_spared(self, order: etree._Element) -> bool:
         """Whether an order to reset this node was meant for it before it was started anew."""
-        return order.get(MARK, self.mark) != self.mark and not self.resumes
+        return order.get(MARK, self.mark) != self.mark and not self.respawned
 
 
 class Marks:
@@ -46,7 +46,7 @@ class Marks:
 
     def of(self, node: str) -> Process:
         """What its fencer said last; without a mark if nothing, as the original's."""
-        return self._known.get(node.lower(), Process(resumes=True))
+        return self._known.get(node.lower(), Process(respawned=True))
 
     def resumed(self, nodes: Iterable[str]) -> None:
         self._believed.update(node.lower() for node in nodes)

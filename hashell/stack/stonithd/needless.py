@@ -87,7 +87,7 @@ class Needless:
         if not quorate:
             self._fenced.clear()
             for op in self._open():
-                op.outlived = True
+                op.outlived = op.outvoted = True
 
     def outcome(self, op: FenceOp) -> Outcome | None:
         """How an operation ends that need not be carried out, None for all others."""

@@ -89,6 +89,15 @@ class Operations:
         """The fencer that has to end an operation. One that was relayed is unknown to all others until it asks them."""
         return self._relayed.get(op.id, op.origin)
 
+    def _goes_on(self, op: FenceOp) -> bool:
+        """Whether a pending operation outlasts the word of a peer that has given it up: that one may have been away.
+
+        The owner alone decides that. Who has followed the operation waits for it, if it is known to tell the end.
+        """
+        if op.origin == self.local:
+            return not op.outvoted
+        return op.arrival is not None and bool(self._marks.of(op.origin).mark)
+
     def _own(self, op: FenceOp, command: etree._Element, data: etree._Element, relay: str) -> list[Effect]:
         """data: the part of the command that names the target."""
         timeout = integer_of(data, "st_timeout") or integer_of(command, "st_timeout") or DEFAULT_TIMEOUT
@@ -161,7 +170,7 @@ class Operations:
                 told.set(CAME_SINCE, "true")
         elif op.delegate != A_HUMAN and (remote or self._ring.may_have_come_since(op)):
             # If the whole node came since, no clock is needed; we may have read the request late.
-            whole = op.rejoined and not self._marks.of(op.target).resumes
+            whole = op.rejoined and not self._marks.of(op.target).respawned
             told.set(BACK_SINCE, "0" if whole else str(int(op.heard_at)))
         return told
 

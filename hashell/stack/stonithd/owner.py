@@ -224,9 +224,11 @@ def _started_anew(drive: Drive) -> list[Effect]:
     return end(drive, Outcome(ExecStatus.ERROR, 1, "The node is back, and perhaps was not reset"))
 
 
-def tell_again(drive: Drive) -> list[Effect]:
-    """The target has had a moment to find its watchdog."""
-    return _reset(drive) if drive.resetting and drive.op.outcome is None else []
+def tell_again(drive: Drive, *, has_watchdog: bool) -> list[Effect]:
+    """The target has had a moment to find its watchdog. Its silence proves nothing unless it has said that it did."""
+    if not drive.resetting or drive.op.outcome is not None:
+        return []
+    return _reset(drive) if has_watchdog else _not_reset(drive, drive.op.target, NO_DEVICE)
 
 
 def reset_over(drive: Drive) -> list[Effect]:

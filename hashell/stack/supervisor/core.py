@@ -160,6 +160,7 @@ class _Child:
     waiting: bool = False  #: for its respawn timer
     terminating: bool = False
     again: bool = False  #: it has ended while the node stayed in the ring
+    ended: bool = False  #: ever
     connecting: bool = False  #: it is not told to end yet
 
 
@@ -236,7 +237,7 @@ class Supervisor:
     def exited(self, name: str, code: int, words: str, now: float) -> list[Effect]:
         """A daemon ended with `code` (negative: signal number); `words` is the error it gave up with, or ''."""
         child = self.children[name]
-        child.pid, child.connecting = 0, False
+        child.pid, child.connecting, child.ended = 0, False, True
         if name == CONTROLLER and code == STOPPED_EARLY and not self.abandoned:
             code = ExitCode.OK
         self.abandoned |= name == CONTROLLER and (code != ExitCode.OK or self.phase is Phase.RUNNING)

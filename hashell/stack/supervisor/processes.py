@@ -413,6 +413,7 @@ class NodeProcess:
         refused, listeners = self._suspects[spec.name].refused(time.monotonic()), self._names.keep_only(spec.name)
         resumes, leaves = self._core.resumes(spec.name), self._core.phase is core.Phase.STOPPING
         settings = replace(self._settings, refused=refused, listeners=listeners, resumes=resumes, leaves=leaves)
+        settings = replace(settings, respawned=self._core.children[spec.name].ended)
         blame = functools.partial(_blame, words)
         return run_daemon(settings, spec.name, functools.partial(_guarded, main, words), blame)
 

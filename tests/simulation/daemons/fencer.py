@@ -34,7 +34,7 @@ class FencerProcess(Process):
 
     def __init__(self, node) -> None:  # type: ignore[no-untyped-def]
         super().__init__(node)
-        self._process = marks.Process(str(self.number), node.supervisor.resumes(self.name))
+        self._process = marks.Process(str(self.number), node.supervisor.children[self.name].ended)
 
     def start(self) -> None:
         self.core = Fencer(self.node.name, self.node.machine.watchdogs, self._process)

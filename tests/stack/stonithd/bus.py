@@ -27,6 +27,7 @@ from hashell.stack.effects import (
 )
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.devices import DeviceSpec
+from hashell.stack.stonithd.marks import Process
 from hashell.stack.stonithd.moment import Moment
 from hashell.stack.stonithd.selffencing import KeepTold
 
@@ -59,7 +60,7 @@ class Bus:
     def __init__(self, *names: str) -> None:
         self.now = 1000.0
         self.epoch = 1_700_000_000.0  #: the time of day is this and `now`; a test may set it
-        self.cores = {name: Fencer(name) for name in names}
+        self.cores = {name: Fencer(name, process=Process(name)) for name in names}
         self.alive = list(names)
         self.ids = itertools.count(1)
         self.order = itertools.count(1)

@@ -103,26 +103,6 @@ def test_of_a_remote_node_nobody_rules_out_that_it_is_back() -> None:
     assert 1000 <= int(next(bus.events[watcher][0].iter("st_notify_fence")).get(BACK_SINCE, 0)) <= bus.now
 
 
-@pytest.mark.parametrize("away", [1.0, 20.0], ids=["until before its end", "until after it"])
-def test_who_has_given_an_operation_up_learns_how_it_ended(away: float) -> None:
-    bus = Bus("n1", "n2", "n3", "n4")
-    bus.device("n2", "F")
-    bus.behaviour = lambda node, options: (10, GOOD)
-    client = bus.client("n1")
-    bus.fence(client, "n3")
-    bus.run(1)
-    bus.kill("n4")
-    bus.apply("n4", bus.cores["n4"].members(["n4"], [], bus.alive, bus.at()))
-    bus.run(away)
-    bus.alive.append("n4")
-    for name in bus.alive:
-        joined = bus.alive[:-1] if name == "n4" else ["n4"]
-        bus.apply(name, bus.cores[name].members(bus.alive, joined, [], bus.at(), joined))
-    bus.run()
-    assert status(bus.result(client)) == ("0", "0")
-    assert [op.state for core in bus.cores.values() for op in core.history.ops.values()] == [2] * 4
-
-
 def test_a_failing_peer_is_replaced() -> None:
     bus = Bus("n1", "n2", "n3")
     bus.device("n1", "F")

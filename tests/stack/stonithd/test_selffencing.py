@@ -8,6 +8,8 @@ import pytest
 from lxml import etree
 
 from hashell.stack.stonithd.cibdevices import FencingConfiguration, read_configuration
+from hashell.stack.stonithd.core import Fencer
+from hashell.stack.stonithd.marks import Process
 from hashell.stack.stonithd.selffencing import MustLeave, SelfFencing
 from tests.stack.stonithd.bus import GOOD, Bus, status
 
@@ -125,6 +127,23 @@ def test_one_that_comes_back_alive_is_told_anew() -> None:
     bus.run()
     assert round(bus.now - began) == 18, "the time begins anew"
     assert status(bus.result(client)) == ("0", "0")
+
+
+def test_one_that_has_refused_is_not_taken_for_reset_when_it_falls_silent() -> None:
+    bus = cluster("n1", "n2", "n3")
+    bus.behaviour = lambda node, options: None
+    client = bus.client("n1")
+    bus.fence(client, "n3", "reboot")
+    bus.run(1)
+    bus.kill("n3")
+    bus.alive.append("n3")
+    bus.cores["n3"] = Fencer("n3", process=Process("second", respawned=True))
+    for name in NAMES:
+        bus.apply(name, bus.cores[name].members(NAMES, NAMES if name == "n3" else ["n3"], [], bus.at()))
+    bus.run(1.5)
+    bus.kill("n3")
+    bus.run()
+    assert status(bus.result(client)) == ("10", "1")
 
 
 def test_beside_pacemaker_a_node_without_watchdog_leaves() -> None:

@@ -92,6 +92,7 @@ class FenceOp:
     lost: bool = False  #: the target was away from the ring by then
     heard_at: float = 0.0  #: by the clock that nobody sets, when we heard of it
     outlived: bool = False  #: the target may have been started anew since, whatever the ring says
+    outvoted: bool = False  #: we were without quorum since
     rejoined: bool = False  #: a new fencer of the target has joined since
 
     @staticmethod

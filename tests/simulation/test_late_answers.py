@@ -115,6 +115,19 @@ def test_a_bystander_that_is_away_for_a_moment_ends_no_fencing() -> None:
     assert all(op.outcome.ok for history in histories for op in history.newest_first(stage.victim.name))
 
 
+def test_a_node_that_was_away_while_a_user_had_it_rebooted_is_not_rebooted_a_third_time() -> None:
+    """The second time is the DC's: the node came as a new one, for all it knows."""
+    stage = Stage(ClusterScenario(1, rounds=0))
+    stage.put_device_on(stage.dc)
+    stage.cluster.power.delay = 12.0
+    stage.cluster.power.wrecks.append(stage.victim)
+    stage.cluster.fence(stage.victim, stage.others[0])
+    stage.net.run(1.0)
+    stage.victim.freeze(8.0)
+    stage.net.run(90.0)
+    assert stage.cluster.judge.fencings[stage.victim.name] <= 2
+
+
 def _dies_at_the_order(node: Node, daemon: str) -> None:
     def die(*_: object) -> list[object]:
         node.kill(daemon)

@@ -302,7 +302,7 @@ class Fencer(Operations):
 
     def _peer_fence(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
         """The owner tells us to do it."""
-        if self._process.is_spared(element):
+        if self._process.came_after(element.get(messages.MARK)):
             return [SendPeer(messages.execution_reply(element, "", ANEW), sender)]
         op = self.history.ops.get(element.get("st_remote_op") or "")
         if op is not None and op.pending:
@@ -420,7 +420,9 @@ class Fencer(Operations):
             return self._drive(drive, owner.reset_over(drive))
         if what == "again":
             has_watchdog, _ = self._selves.does(drive.op.target, member=True)
-            return self._drive(drive, owner.tell_again(drive, has_watchdog=has_watchdog))
+            return self._drive(
+                drive, owner.tell_again(drive, self._marks.of(drive.op.target), has_watchdog=has_watchdog)
+            )
         if what == "peer":
             return self._drive(drive, owner.executed(drive, drive.peer, timed_out))
         return self._drive(drive, owner.end(drive, timed_out))

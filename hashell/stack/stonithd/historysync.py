@@ -76,7 +76,7 @@ def broadcast_message(ops: Sequence[FenceOp]) -> etree._Element:
     message.set("st_callopt", str(options))
     wrapper = etree.SubElement(etree.SubElement(message, "st_calldata"), "stonith_send_broadcast_history")
     history = etree.SubElement(wrapper, "st_history")
-    history.extend([messages.history_entry(op, with_id=True) for op in ops])
+    history.extend([messages.history_entry(op, with_id=True) for op in ops if _is_told(op)])
     return message
 
 
@@ -123,7 +123,7 @@ def merge(
             merged.changed = True
         elif not known.pending and (entry.pending or _is_better_end(known, entry)):
             merged.news.append(known)
-    merged.news += [op for op in history.ops.values() if op.id not in seen]
+    merged.news += [op for op in history.ops.values() if op.id not in seen and _is_told(op)]
     return merged
 
 
@@ -131,3 +131,8 @@ def _is_better_end(told: FenceOp, known: FenceOp) -> bool:
     if told.pending:
         return False
     return not known.completed if known.pending else known.given_up and not told.given_up
+
+
+def _is_told(op: FenceOp) -> bool:
+    """Not a request that waits for another one's end: no broadcast would tell the peers of its own."""
+    return op.state != State.DUPLICATE

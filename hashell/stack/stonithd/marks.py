@@ -32,9 +32,9 @@ class Process(NamedTuple):
             greeting.set(FIRST, "false" if self.respawned else "true")
         return greeting
 
-    def is_spared(self, order: etree._Element) -> bool:
-        """Whether an order to reset this node was meant for it before it was started anew."""
-        return order.get(MARK, self.mark) != self.mark and not self.respawned
+    def came_after(self, mark: str | None) -> bool:
+        """Whether its node was started anew since the fencer with that mark."""
+        return mark not in (None, self.mark) and not self.respawned
 
 
 class Marks:

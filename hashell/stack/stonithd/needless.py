@@ -75,7 +75,7 @@ class Needless:
         anew = names.difference(node.lower() for node in resumed)
         for op in self._open():
             if op.target.lower() in anew:
-                op.outlived = op.rejoined = True
+                op.outlived, op.rejoins = True, op.rejoins + 1
 
     def _open(self) -> Iterator[FenceOp]:
         """Also those whose end their owner knows, and has not heard from the group yet."""

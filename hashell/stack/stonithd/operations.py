@@ -118,7 +118,7 @@ class Operations:
         """After each step of an owned operation: pass on a new timeout to the client that waits."""
         if drive.tell is None:
             return effects
-        drive.arrival = self._ring.arrival(drive.op.target)
+        drive.life = self._ring.life(drive.op)
         seconds, drive.tell = drive.tell, None
         return effects + timeout_events(self._calls.get(drive.op.id, []), seconds)
 
@@ -170,7 +170,7 @@ class Operations:
                 told.set(CAME_SINCE, "true")
         elif op.delegate != A_HUMAN and (remote or self._ring.may_have_come_since(op)):
             # If the whole node came since, no clock is needed; we may have read the request late.
-            whole = op.rejoined and not self._marks.of(op.target).respawned
+            whole = op.rejoins and not self._marks.of(op.target).respawned
             told.set(BACK_SINCE, "0" if whole else str(int(op.heard_at)))
         return told
 

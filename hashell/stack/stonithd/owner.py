@@ -16,8 +16,8 @@ Rules (docs/reference/daemons.md 5.3):
 - `on` is complete when every device that unfences the node has done so: some can on the node itself only.
 - A node that nobody can fence may fence itself: its watchdog resets it. If its fencer is there it is told to do so at
   once. Either way the operation has succeeded when the time is over that this takes at most. If the node is back
-  before, as the process that had left, it lives, and is told anew. So is one of ours that was told and comes as a new
-  process: perhaps only its fencer was restarted. It says so if the node was.
+  before, as the process that had left, it lives, and is told anew. One of ours that was told and comes as a new
+  process says whether only its fencer was restarted. Then it is told anew as well, but once: it may be wrong.
 - The requested delay holds for the first device of the first level only.
 
 State of one operation (Drive): asking (not `started`) -> executing (`peer` set) -> ended (dropped by the caller).
@@ -33,7 +33,7 @@ from lxml import etree
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.xmltext import representable
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
-from hashell.stack.stonithd.marks import ANEW
+from hashell.stack.stonithd.marks import ANEW, Process
 from hashell.stack.stonithd.needless import ALREADY
 from hashell.stack.stonithd.offers import Offer, read_offers
 from hashell.stack.stonithd.ring import Ring
@@ -46,6 +46,7 @@ TIMEOUT_SHARE = 1.2
 TIMERS = ("query", "peer", "total", "reset", "again")
 #: How often a fencer of ours that lacks its watchdog is told to use it, a second apart: it may just have been started.
 _ORDERS = 5
+_PERHAPS_NOT_RESET = Outcome(ExecStatus.ERROR, 1, "The node is back, and perhaps was not reset")
 
 
 @dataclass
@@ -88,7 +89,8 @@ class Drive:
     resetting: bool = False  #: that time runs
     refusals: int = 0  #: how often it has said that it has no such device
     mark: str = ""  #: of the target's fencer when this was asked for
-    arrival: int = 0  #: that of the target in the ring when the last order was given; set by the caller
+    returns: int = 0  #: how often it has come as a new process after it was told to reset itself
+    life: tuple[int, int] = (0, 0)  #: that of the target when the last order was given; set by the caller
 
     @property
     def steps(self) -> list[str]:
@@ -193,7 +195,7 @@ def lost_by(drive: Drive, ring: Ring) -> bool:
     """
     if not drive.started:
         return True
-    absent = drive.op.target not in ring and drive.arrival == ring.arrival(drive.op.target) and not drive.op.rejoined
+    absent = drive.op.target not in ring and drive.life == ring.life(drive.op)
     return absent and (bool(drive.peer) or drive.resetting) and not drive.levels
 
 
@@ -212,22 +214,34 @@ def target_back(drive: Drive, *, resumed: bool) -> list[Effect]:
     """The fencer of a target that was to be reset is there again."""
     if not drive.resetting:
         return []
-    if resumed or (drive.peer and drive.mark):
+    if resumed:
         log = LogLine("notice", f"{drive.op.target} is back: unless it was started anew, it is to reset itself")
         return [log, *_reset(drive)]
+    if drive.peer and drive.mark:
+        drive.returns += 1
+        return _pause(drive)
     return _started_anew(drive)
 
 
 def _started_anew(drive: Drive) -> list[Effect]:
     if drive.peer:
         return end(drive, SUCCESS)  # it has done as it was told
-    return end(drive, Outcome(ExecStatus.ERROR, 1, "The node is back, and perhaps was not reset"))
+    return end(drive, _PERHAPS_NOT_RESET)
 
 
-def tell_again(drive: Drive, *, has_watchdog: bool) -> list[Effect]:
-    """The target has had a moment to find its watchdog. Its silence proves nothing unless it has said that it did."""
+def _pause(drive: Drive) -> list[Effect]:
+    """Give the target's fencer a moment to say what it is, and to find its watchdog."""
+    return [CancelTimer(f"op:reset:{drive.op.id}"), SetTimer(f"op:again:{drive.op.id}", 1.0)]
+
+
+def tell_again(drive: Drive, fencer: Process, *, has_watchdog: bool) -> list[Effect]:
+    """The target's `fencer` has had its moment. Its silence proves nothing unless it has told of a watchdog."""
     if not drive.resetting or drive.op.outcome is not None:
         return []
+    if not fencer.mark or fencer.came_after(drive.mark):
+        return _started_anew(drive)
+    if drive.returns > 1:
+        return end(drive, _PERHAPS_NOT_RESET)
     return _reset(drive) if has_watchdog else _not_reset(drive, drive.op.target, NO_DEVICE)
 
 
@@ -255,7 +269,7 @@ def _not_reset(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
     """The target says that it cannot."""
     if drive.mark and outcome == NO_DEVICE and drive.refusals < _ORDERS:
         drive.refusals += 1
-        return [CancelTimer(f"op:reset:{drive.op.id}"), SetTimer(f"op:again:{drive.op.id}", 1.0)]
+        return _pause(drive)
     drive.resetting = drive.fences_itself = False
     drive.peer, drive.last = "", outcome
     if host in drive.answers:

@@ -50,7 +50,11 @@ class Ring:
     def may_have_come_since(self, op: FenceOp) -> bool:
         """Was its target started anew since it was asked for? Who has not heard that cannot rule it out, and the ring
         does not miss a node that is back at once."""
-        return op.rejoined or op.arrival != self.arrival(op.target)
+        return bool(op.rejoins) or op.arrival != self.arrival(op.target)
+
+    def life(self, op: FenceOp) -> tuple[int, int]:
+        """The same twice says that neither the ring nor the fencers have seen its target come between."""
+        return self.arrival(op.target), op.rejoins
 
     def is_before_our_time(self, op: FenceOp) -> bool:
         """Was it asked for before we first met its owner? We have not heard that, and cannot have missed it since."""

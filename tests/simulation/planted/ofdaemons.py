@@ -205,7 +205,7 @@ FAULTS = (
         "late-loss-is-fenced",
         f"{_FENCER}.owner",
         "lost_by",
-        "and drive.arrival == ring.arrival(drive.op.target)",
+        "and drive.life == ring.life(drive.op)",
         "",
         "loss_before_the_answer",
     ),

@@ -66,3 +66,10 @@ def test_nobody_waits_for_an_owner_of_an_older_release(monkeypatch: pytest.Monke
     monkeypatch.setattr(bus.cores["n1"], "peer_message", lambda *_: [])
     be_away(bus, "n4", 1.0)
     assert ends(bus)[1:] == [State.FAILED] * 3
+
+
+def test_a_request_that_has_waited_for_the_same_end_is_pending_nowhere_afterwards() -> None:
+    bus, _ = under_way(Process("n1"))
+    bus.fence(bus.client("n2"), "n3")
+    be_away(bus, "n4", 1.0)
+    assert set(ends(bus)) == {State.DONE}

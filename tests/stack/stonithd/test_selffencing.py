@@ -146,6 +146,29 @@ def test_one_that_has_refused_is_not_taken_for_reset_when_it_falls_silent() -> N
     assert status(bus.result(client)) == ("10", "1")
 
 
+@pytest.mark.parametrize(
+    ("process", "resets", "outcome"),
+    [(Process("next"), 1, ("0", "0")), (Process(), 1, ("0", "0")), (Process("next", respawned=True), 2, ("4", "1"))],
+    ids=["as it should", "as an older release", "with a fencer that is restarted each time"],
+)
+def test_one_that_boots_quickly_is_not_reset_without_end(
+    process: Process, resets: int, outcome: tuple[str, str]
+) -> None:
+    bus = cluster("n1", "n2", "n3")
+    bus.behaviour = lambda node, options: None
+    client = bus.client("n1")
+    bus.fence(client, "n3", "reboot")
+    for _ in range(4):
+        bus.run(3)
+        bus.kill("n3")
+        bus.alive.append("n3")
+        fencer = bus.cores["n3"] = Fencer("n3", process=process)
+        bus.apply("n3", fencer.configure(OPTIONS, bus.now) + fencer.watchdog(5000, bus.at(), guarded=True))
+        for name in NAMES:
+            bus.apply(name, bus.cores[name].members(NAMES, NAMES if name == "n3" else ["n3"], [], bus.at()))
+    assert (len(bus.fencing_runs()), status(bus.result(client))) == (resets, outcome)
+
+
 def test_beside_pacemaker_a_node_without_watchdog_leaves() -> None:
     selves = SelfFencing("n1", {})
     selves.waiting_ms, selves.have_watchdog = 10_000, True

@@ -93,7 +93,7 @@ class FenceOp:
     heard_at: float = 0.0  #: by the clock that nobody sets, when we heard of it
     outlived: bool = False  #: the target may have been started anew since, whatever the ring says
     outvoted: bool = False  #: we were without quorum since
-    rejoined: bool = False  #: a new fencer of the target has joined since
+    rejoins: int = 0  #: how often a new fencer of the target has joined since
 
     @staticmethod
     def asked_for(request: etree._Element, ident: str, target: str, action: str, origin: str, wall: float) -> FenceOp:

@@ -150,6 +150,17 @@ def test_a_node_that_is_to_reset_itself_does_so_once(monkeypatch, trouble: str, 
     assert stage.resets() == 1 and not stage.scenario.amiss()
 
 
+@pytest.mark.parametrize("boot", [2.0, 4.0, 6.0, 9.0])
+def test_a_node_that_its_watchdog_has_reset_for_an_off_goes_on(boot: float) -> None:
+    stage = Stage(WatchdogScenario(1, rounds=0, verbose=True))
+    stage.cluster.set_option(stage.dc.id, "stonith-action", "off")
+    stage.net.run(2.0)
+    stage.fail_stop()
+    stage.serves_again(boot)
+    stage.net.run(30.0)
+    assert stage.resets() == 1 and not stage.scenario.amiss()
+
+
 def test_a_restart_of_the_ring_daemons_is_no_reset() -> None:
     stage = Stage(WatchdogScenario(1, rounds=0, verbose=True))
     _dies_at_the_order(stage.victim, "membership")

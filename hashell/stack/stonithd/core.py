@@ -247,7 +247,7 @@ class Fencer(Operations):
             effects.append(self._greeting())
         effects += self._telling.met(before, members, joined)
         for name in joined:
-            for drive in [d for d in self._drives.values() if d.op.target.lower() == name.lower()]:
+            for drive in self._drives_for(name):
                 effects += self._drive(drive, owner.target_back(drive, resumed=name in resumed))
         for name in left:
             for drive in list(self._drives.values()):
@@ -281,7 +281,10 @@ class Fencer(Operations):
     def _peer_greeting(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
         if self._marks.is_another(sender, element):
             self._needless.heard([sender], ())
-        return self._selves.greeted(sender, element)
+        effects = self._selves.greeted(sender, element)
+        for drive in self._drives_for(sender):
+            effects += owner.target_greeted(drive, self._marks.of(sender))
+        return effects
 
     def _peer_query(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
         ident, target = element.get("st_remote_op") or "", element.get("st_target") or ""
@@ -420,9 +423,7 @@ class Fencer(Operations):
             return self._drive(drive, owner.reset_over(drive))
         if what == "again":
             has_watchdog, _ = self._selves.does(drive.op.target, member=True)
-            return self._drive(
-                drive, owner.tell_again(drive, self._marks.of(drive.op.target), has_watchdog=has_watchdog)
-            )
+            return self._drive(drive, owner.tell_again(drive, has_watchdog=has_watchdog))
         if what == "peer":
             return self._drive(drive, owner.executed(drive, drive.peer, timed_out))
         return self._drive(drive, owner.end(drive, timed_out))

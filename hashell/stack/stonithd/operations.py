@@ -114,6 +114,9 @@ class Operations:
             return [LogLine("warning", "not connected to the cluster"), *owner.end(drive, NO_DEVICE)]
         return self._drive(drive, owner.begin(drive))
 
+    def _drives_for(self, target: str) -> list[Drive]:
+        return [drive for drive in self._drives.values() if drive.op.target.lower() == target.lower()]
+
     def _drive(self, drive: Drive, effects: list[Effect]) -> list[Effect]:
         """After each step of an owned operation: pass on a new timeout to the client that waits."""
         if drive.tell is None:
@@ -164,9 +167,10 @@ class Operations:
         """What clients are told of an end, with what we know of the target's life. No ring tells of a remote node."""
         told, remote = messages.describe_fence(op, result=False), not self._execution.is_member(op.target)
         if op.target.lower() == self.local.lower():
+            reset = op.action == "reboot" or op.delegate.lower() == op.target.lower()  # as by its watchdog
             if op.arrival is not None:
                 told.set(ASKED_SINCE, "true")
-            elif op.action == "reboot" and self._ring.is_before_our_time(op):
+            elif reset and self._ring.is_before_our_time(op):
                 told.set(CAME_SINCE, "true")
         elif op.delegate != A_HUMAN and (remote or self._ring.may_have_come_since(op)):
             # If the whole node came since, no clock is needed; we may have read the request late.

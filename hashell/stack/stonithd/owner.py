@@ -223,8 +223,15 @@ def target_back(drive: Drive, *, resumed: bool) -> list[Effect]:
     return _started_anew(drive)
 
 
+def target_greeted(drive: Drive, fencer: Process) -> list[Effect]:
+    """The end is told at once if that is all that was waited for: the node is about to be given services."""
+    anew = not fencer.mark or fencer.came_after(drive.mark)
+    return _started_anew(drive) if drive.resetting and drive.returns and anew else []
+
+
 def _started_anew(drive: Drive) -> list[Effect]:
     if drive.peer:
+        drive.op.delegate = drive.op.target
         return end(drive, SUCCESS)  # it has done as it was told
     return end(drive, _PERHAPS_NOT_RESET)
 
@@ -234,12 +241,10 @@ def _pause(drive: Drive) -> list[Effect]:
     return [CancelTimer(f"op:reset:{drive.op.id}"), SetTimer(f"op:again:{drive.op.id}", 1.0)]
 
 
-def tell_again(drive: Drive, fencer: Process, *, has_watchdog: bool) -> list[Effect]:
-    """The target's `fencer` has had its moment. Its silence proves nothing unless it has told of a watchdog."""
+def tell_again(drive: Drive, *, has_watchdog: bool) -> list[Effect]:
+    """The target has had its moment. Its silence proves nothing unless it has told of a watchdog."""
     if not drive.resetting or drive.op.outcome is not None:
         return []
-    if not fencer.mark or fencer.came_after(drive.mark):
-        return _started_anew(drive)
     if drive.returns > 1:
         return end(drive, _PERHAPS_NOT_RESET)
     return _reset(drive) if has_watchdog else _not_reset(drive, drive.op.target, NO_DEVICE)

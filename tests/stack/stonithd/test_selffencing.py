@@ -11,6 +11,7 @@ from hashell.stack.stonithd.cibdevices import FencingConfiguration, read_configu
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.marks import Process
 from hashell.stack.stonithd.selffencing import MustLeave, SelfFencing
+from hashell.stack.wire.stonithd.messages import CAME_SINCE
 from tests.stack.stonithd.bus import GOOD, Bus, status
 
 OPTION = """<cib><configuration><crm_config><cluster_property_set id="o">
@@ -167,6 +168,23 @@ def test_one_that_boots_quickly_is_not_reset_without_end(
         for name in NAMES:
             bus.apply(name, bus.cores[name].members(NAMES, NAMES if name == "n3" else ["n3"], [], bus.at()))
     assert (len(bus.fencing_runs()), status(bus.result(client))) == (resets, outcome)
+
+
+def test_its_reset_is_told_before_it_can_be_given_services() -> None:
+    bus = cluster("n1", "n2", "n3")
+    bus.behaviour = lambda node, options: None
+    client = bus.client("n1")
+    bus.fence(client, "n3", "off")
+    bus.run(1)
+    bus.kill("n3")
+    bus.alive.append("n3")
+    bus.cores["n3"] = Fencer("n3", process=Process("next"))
+    controller = bus.client("n3")
+    for name in NAMES:
+        bus.apply(name, bus.cores[name].members(NAMES, NAMES if name == "n3" else ["n3"], [], bus.at()))
+    bus.run(0.1)
+    assert status(bus.result(client)) == ("0", "0")
+    assert any(element.get(CAME_SINCE) for event in bus.events[controller] for element in event.iter())
 
 
 def test_beside_pacemaker_a_node_without_watchdog_leaves() -> None:

@@ -84,7 +84,7 @@ class Controller(StateMachine):
         with which they may run since before the configuration named others."""
         self._turn(now)
         self.lrm.state.registered.update(registered or {})
-        self.fencing.began, self.ctx.mark = now, f"{self.ctx.epoch:.6f}"
+        self.fencing.began = now
         self.ctx.raise_input("STARTUP")
         return self._finish()
 

@@ -100,6 +100,7 @@ class StateMachine:
     def _turn(self, now: float) -> None:
         self.ctx.now = now
         self.ctx.epoch = self._epoch() if self._epoch else now
+        self.ctx.mark = self.ctx.mark or f"{self.ctx.epoch:.6f}"
         self.ctx.out = []
 
     def _finish(self) -> list[Effect]:

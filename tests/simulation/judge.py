@@ -5,7 +5,7 @@
 - Two nodes never speak for the same address.
 - Nobody is called silent who can be heard, by a node that may speak itself.
 - No two agents deal with the same resource of a node at once. None is started that runs already, nor while what it
-  needs still starts, nor after that has failed.
+  needs still starts or is put down as mute, nor after that has failed.
 - Nothing is stopped or fenced that need not be: as long as no trouble has touched a node, nobody fences it and what
   runs there goes on. Trouble that touches so many that the rest has no majority touches all.
 """
@@ -58,10 +58,12 @@ class Judge:
             self._world.violated(f"{resource} is started on {node.name}, where it runs")
         if node is self.spared:
             self._world.violated(f"{resource} is started on {node.name}, which is in standby")
-        if node.machine.changing.get(_NEEDS.get(resource, "")) == "start":
-            self._world.violated(f"{resource} is started on {node.name} during the start of {_NEEDS[resource]}")
-        if _NEEDS.get(resource) in node.machine.failed:
-            self._world.violated(f"{resource} is started on {node.name}, where {_NEEDS[resource]} has failed")
+        needed = _NEEDS.get(resource, "")
+        doing = node.machine.changing.get(needed)
+        if doing == "start" or (doing == "stop" and needed in node.machine.filter.stale):
+            self._world.violated(f"{resource} is started on {node.name} during the {doing} of {needed}")
+        if needed in node.machine.failed:
+            self._world.violated(f"{resource} is started on {node.name}, where {needed} has failed")
         holders = [other for other in self._world.nodes.values() if resource in other.machine.active]
         if resource in self.covered:
             # Nobody hears a mute one, also if it begins only now: its order had come before the node was left out.

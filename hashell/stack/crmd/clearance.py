@@ -8,6 +8,9 @@ a member itself.
 Everything else that runs here has waited for a device, and goes on; but an address of it is mute, too, and
 counts as failed, so that the cluster starts it anew.
 
+A node may be a member already when it hears that it is mute. The DC then learns of one stop after the other, and would
+start a service again on what is still being put down: the node refuses that.
+
 A controller that was started anew meanwhile remembers nothing. It joins, and finds out when the DC has it probe.
 """
 
@@ -56,6 +59,7 @@ class Clearance:
         self._answer: etree._Element | None = None  #: the DC's, which waits for our confirmation
         self.put_off = False  #: does the DC go on without us, as if nothing of that ran here any more?
         self._taken: frozenset[str] = frozenset()  #: what may have been taken from us during the last absence
+        self._chains: dict[str, str] = {}  #: what the lease covers of it, each with the address that leads to it
         self._clearing = False  #: that is known, and the node is still mute
         self._met: set[str] = set()  #: resources of which we know what became of them here
         self._found: dict[str, Operation] = {}  #: by resource the probe that waits until it is stopped
@@ -152,13 +156,18 @@ class Clearance:
 
     def _may_be_taken(self, cib: etree._Element | None) -> list[str]:
         """The use of leases may have ended while we were away: what the others run by now counts as well."""
-        return list(dict.fromkeys([*covered(cib), *taken_from(cib, self.ctx.node_id)])) if cib is not None else []
+        if cib is None:
+            return []
+        self._chains = covered(cib)
+        return list(dict.fromkeys([*self._chains, *taken_from(cib, self.ctx.node_id)]))
 
     def _next(self) -> None:
         while self._waiting and self._is_down(self._waiting[0]):
             self._waiting.pop(0)
         if self._waiting and not self.lrm.puts_down(first := self._waiting[0]):
             self.lrm.put_down(self.lrm.state.resources[first], self.lrm.state.starting(first))
+        going = {self._chains.get(id) for id in self._waiting}
+        self.lrm.groundless = frozenset(id for id, address in self._chains.items() if address in going)
         self._go_on()
 
     def _is_down(self, id: str) -> bool:

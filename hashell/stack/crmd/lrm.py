@@ -158,9 +158,10 @@ class NodeExecutor:
             self._awaited.setdefault(agent, [])
             self.ctx.emit(FetchMetadata(agent))
 
-    def _refuse(self, op: Operation, asker: Asker) -> None:
+    def _refuse(self, op: Operation, asker: Asker, why: str = "") -> None:
         too_late = self._too_late(op)
-        self.ctx.log("notice", f"refused {op.key} in {self.ctx.state}{', shutting down' if too_late else ''}")
+        why = why or f"in {self.ctx.state}{', shutting down' if too_late else ''}"
+        self.ctx.log("notice", f"refused {op.key} {why}")
         op.result = OperationResult(1, ExecStatus.INVALID)
         self.ack(op, asker)
         if too_late and not self.state.unprobed():

@@ -34,6 +34,7 @@ class LocalExecutor(NodeExecutor):
         super().__init__(context, context.name, str(context.node_id))
         self.unsure = UnsureResults()
         self.told_stopped: frozenset[str] = frozenset()  #: resources of which the DC will hear only that they are
+        self.groundless: frozenset[str] = frozenset()  #: not to be started: something of their chain is being put down
         self._connect = connect
         self._told_pending: set[str] = set()  #: keys of the starts that were under way when this node joined last
         self._taken_over: dict[int, str] = {}  #: running starts that the DC has ordered since, and its keys
@@ -70,6 +71,8 @@ class LocalExecutor(NodeExecutor):
         That would fail. It is refused when the stop has ended, since the DC would only order it again before."""
         if op.interval_ms and any(other.action == "stop" for _, other in self.state.operations_of(op.resource)):
             self._behind_stop.setdefault(op.resource, []).append((op, asker))
+        elif op.action == "start" and op.resource in self.groundless:
+            self._refuse(op, asker, "while what it belongs to is put down")
         else:
             super()._execute(target, op, asker)
 

@@ -566,6 +566,24 @@ def test_what_a_member_puts_down_is_started_again() -> None:
     assert len(world.holders("web")) == 1 and world.holders("web") == world.holders("ip")
 
 
+def test_a_member_starts_nothing_on_an_address_that_it_still_puts_down(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The DC has heard that the server is down, and takes its address for well. Other services do not wait for it."""
+    world = SlowDevice()
+    host = world.hosts[2]
+    complete = host._complete
+    monkeypatch.setattr(host, "_complete", lambda op: world.at(30 * (op.key == "ip_stop_0"), lambda: complete(op)))
+    world.tell(mute=2)
+    world.run_until(lambda: "ip_stop_0" in host.operations, 5)
+    address = '<primitive id="new" class="ocf" provider="heartbeat" type="IPaddr2"/>'
+    world.configure("constraints", '<constraints><rsc_location id="l3" rsc="new" node="n2" score="9"/></constraints>')
+    world.configure("resources", f"<resources>{address}</resources>")
+    world.run(20)
+    assert world.holders("ip") == [2] and not world.holders("web") and world.holders("new")
+    world.run(20)
+    assert world.settled() and len(world.holders("web")) == 1 and world.holders("web") == world.holders("ip")
+    assert not list(world.questions[-1].iterfind(".//nvpair[@name='fail-count-web#start_0']"))
+
+
 def test_what_was_being_started_before_an_absence_is_put_down_as_well(monkeypatch: pytest.MonkeyPatch) -> None:
     """Its address was there before the node was left out, so it is mute, though the start succeeds."""
     world = SlowDevice()

@@ -138,15 +138,19 @@ async def test_a_monitor_outlives_its_node(tmp_path: Path) -> None:
         app = Monitor([watched_source(LiveSource(cluster.node_settings("node1")))])
         async with app.run_test(size=(120, 34)) as pilot:
             await until(pilot, lambda: "quorum yes" in header(app) and "nodes 3/3" in header(app))
-            before = [event.text for event in app.view.events() if "node1" not in event.text]  # which comes anew
+            await until(pilot, lambda: any("fencing" in event.text for event in app.view.events()))
+            before = app.view.events()
             await cluster.kill_node("node1")
             await until(pilot, lambda: "as node node1 does not answer" in header(app) and "STALE" not in header(app))
             fencing = "fencing (reboot) of node1 succeeded"
             await until(pilot, lambda: any(fencing in event.text for event in app.view.events()))
             await cluster.start_node("node1")
             await until(pilot, lambda: "does not answer" not in header(app) and "nodes 3/3" in header(app))
-            told = [event.text for event in app.view.events()]
-            assert len([text for text in told if text in before]) == len(before), "nothing old is told anew"
+            # Words do not tell old from new: the device moves, and goes through the states of its first start again.
+            told = app.view.events()
+            assert [event for event in told if event in before] == before, "what was seen stays, once"
+            later = [event.text for event in told if event not in before]
+            assert not [text for text in later if " is new" in text or text.startswith("start of")], "told anew"
 
 
 #: Runs, and cannot be stopped.

@@ -26,11 +26,12 @@ from hashell.model.diagnostics import quoted
 from hashell.model.values import integer_of
 from hashell.ra.agent import AgentId, FenceResult
 from hashell.stack.effects import AckClient, Effect, LogLine, ReplyClient, SendPeer
-from hashell.stack.stonithd import historysync, owner
+from hashell.stack.stonithd import historysync, owner, resetting
 from hashell.stack.stonithd.calls import Call, Caller
 from hashell.stack.stonithd.cibdevices import FencingConfiguration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.devices import DeviceSpec
+from hashell.stack.stonithd.drive import end
 from hashell.stack.stonithd.marks import ANEW, Process
 from hashell.stack.stonithd.moment import Moment
 from hashell.stack.stonithd.needless import ALREADY
@@ -248,7 +249,7 @@ class Fencer(Operations):
         effects += self._telling.met(before, members, joined)
         for name in joined:
             for drive in self._drives_for(name):
-                effects += self._drive(drive, owner.target_back(drive, resumed=name in resumed))
+                effects += self._drive(drive, resetting.target_back(drive, resumed=name in resumed))
         for name in left:
             for drive in list(self._drives.values()):
                 effects += self._drive(drive, owner.peer_lost(drive, name))
@@ -283,7 +284,7 @@ class Fencer(Operations):
             self._needless.heard([sender], ())
         effects = self._selves.greeted(sender, element)
         for drive in self._drives_for(sender):
-            effects += owner.target_greeted(drive, self._marks.of(sender))
+            effects += resetting.target_greeted(drive, self._marks.of(sender))
         return effects
 
     def _peer_query(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
@@ -420,13 +421,13 @@ class Fencer(Operations):
             return self._drive(drive, owner.query_over(drive))
         timed_out = Outcome(ExecStatus.TIMEOUT, 1, f"Fencing did not complete within {what} timeout")
         if what == "reset":
-            return self._drive(drive, owner.reset_over(drive))
+            return self._drive(drive, resetting.reset_over(drive))
         if what == "again":
             has_watchdog, _ = self._selves.does(drive.op.target, member=True)
-            return self._drive(drive, owner.tell_again(drive, has_watchdog=has_watchdog))
+            return self._drive(drive, owner.pause_over(drive, has_watchdog=has_watchdog))
         if what == "peer":
             return self._drive(drive, owner.executed(drive, drive.peer, timed_out))
-        return self._drive(drive, owner.end(drive, timed_out))
+        return self._drive(drive, end(drive, timed_out))
 
     def check_invariants(self) -> None:
         """Raises AssertionError when the state contradicts the rules above."""

@@ -16,11 +16,11 @@ from hashell.stack.effects import CancelTimer, Effect, LogLine, ReplyClient, Sen
 from hashell.stack.stonithd import owner
 from hashell.stack.stonithd.calls import Call, Callers, timeout_events
 from hashell.stack.stonithd.devices import DeviceTable
+from hashell.stack.stonithd.drive import TIMERS, Drive, end
 from hashell.stack.stonithd.execution import DEFAULT_TIMEOUT, Execution
 from hashell.stack.stonithd.history import History
 from hashell.stack.stonithd.marks import Marks
 from hashell.stack.stonithd.needless import ALREADY, BACK, Needless
-from hashell.stack.stonithd.owner import Drive
 from hashell.stack.stonithd.queues import RunQueue
 from hashell.stack.stonithd.ring import Ring
 from hashell.stack.stonithd.selffencing import SelfFencing
@@ -111,7 +111,7 @@ class Operations:
         drive.reset_seconds, drive.mark = self._selves.seconds(op.target), self._marks.of(op.target).mark
         self._drives[op.id] = drive
         if not self._members:
-            return [LogLine("warning", "not connected to the cluster"), *owner.end(drive, NO_DEVICE)]
+            return [LogLine("warning", "not connected to the cluster"), *end(drive, NO_DEVICE)]
         return self._drive(drive, owner.begin(drive))
 
     def _drives_for(self, target: str) -> list[Drive]:
@@ -149,7 +149,7 @@ class Operations:
         drive = self._drives.pop(op.id, None)
         effects: list[Effect] = []
         if drive is not None:
-            effects += [CancelTimer(f"op:{kind}:{op.id}") for kind in owner.TIMERS]
+            effects += [CancelTimer(f"op:{kind}:{op.id}") for kind in TIMERS]
         outcome = op.outcome or NO_DEVICE
         if outcome in (ALREADY, BACK):  # nothing was done, so there is nothing to remember
             self.history.drop(op)

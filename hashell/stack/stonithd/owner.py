@@ -14,94 +14,25 @@ Rules (docs/reference/daemons.md 5.3):
   left out for a device whose reboot is configured as `off`, and for one that unfences: that gives a node its disks
   back, which is for the controller to ask when the node has joined.
 - `on` is complete when every device that unfences the node has done so: some can on the node itself only.
-- A node that nobody can fence may fence itself: its watchdog resets it. If its fencer is there it is told to do so at
-  once. Either way the operation has succeeded when the time is over that this takes at most. If the node is back
-  before, as the process that had left, it lives, and is told anew. One of ours that was told and comes as a new
-  process says whether only its fencer was restarted. Then it is told anew as well, but once: it may be wrong.
+- A node that nobody can fence may fence itself (`resetting.py`).
 - The requested delay holds for the first device of the first level only.
-
-State of one operation (Drive): asking (not `started`) -> executing (`peer` set) -> ended (dropped by the caller).
 """
 
 from __future__ import annotations
-
-from collections.abc import Callable
-from dataclasses import dataclass, field
 
 from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.xmltext import representable
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
-from hashell.stack.stonithd.marks import ANEW, Process
+from hashell.stack.stonithd import resetting
+from hashell.stack.stonithd.drive import TIMEOUT_SHARE, Drive, PeerAnswer, command_for, end
 from hashell.stack.stonithd.needless import ALREADY
 from hashell.stack.stonithd.offers import Offer, read_offers
 from hashell.stack.stonithd.ring import Ring
-from hashell.stack.stonithd.selffencing import AGENT, DEVICE
+from hashell.stack.stonithd.selffencing import AGENT
 from hashell.stack.wire.stonithd import messages
-from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, FenceOp, Outcome, State
-
-TIMEOUT_SHARE = 1.2
-#: Each is called `op:KIND:ID OF THE OPERATION`.
-TIMERS = ("query", "peer", "total", "reset", "again")
-#: How often a fencer of ours that lacks its watchdog is told to use it, a second apart: it may just have been started.
-_ORDERS = 5
-_PERHAPS_NOT_RESET = Outcome(ExecStatus.ERROR, 1, "The node is back, and perhaps was not reset")
-
-
-@dataclass
-class PeerAnswer:
-    """What a peer has answered. `tried` holds (phase, device) that failed or are done; device '' = peer's choice."""
-
-    host: str
-    offers: dict[str, Offer]
-    tried: list[tuple[str, str]] = field(default_factory=list)
-
-
-@dataclass
-class Drive:
-    """The owner's state for one operation. Times are seconds."""
-
-    op: FenceOp
-    call: dict[str, str]  #: attributes every message about it carries
-    base_timeout: int
-    delay: int
-    expected: list[str]
-    levels: dict[int, list[str]]
-    needless: Callable[[], Outcome | None]  #: how it ends if it need not be carried out any more
-    relay: str = ""
-    stay_off: frozenset[str] = frozenset()  #: devices whose reboot is configured as `off`
-    answers: dict[str, PeerAnswer] = field(default_factory=dict)
-    started: bool = False
-    all_in: bool = False
-    phase: str = ""  #: the action now: as requested, or off and on of a reboot in parts
-    level: int = 0
-    position: int = 0
-    peer: str = ""
-    device: str = ""
-    done: list[tuple[str, str]] = field(default_factory=list)  #: (phase, device) that worked
-    again: bool = False  #: all levels have failed once
-    last: Outcome | None = None
-    limited: bool = False  #: the time for all levels runs
-    tell: int | None = None  #: a timeout that the client is to be told; the caller takes it
-    fences_itself: bool = False  #: the target is known to
-    reset_seconds: float = 0.0  #: after which a target that does has certainly been reset; 0 = nobody is to
-    resetting: bool = False  #: that time runs
-    refusals: int = 0  #: how often it has said that it has no such device
-    mark: str = ""  #: of the target's fencer when this was asked for
-    returns: int = 0  #: how often it has come as a new process after it was told to reset itself
-    life: tuple[int, int] = (0, 0)  #: that of the target when the last order was given; set by the caller
-
-    @property
-    def steps(self) -> list[str]:
-        """The devices to use in this phase, in order; '' is the peer's choice. New answers may add some at the end."""
-        steps = self.levels.get(self.level, [""])
-        unfencing = [o.id for answer in self.answers.values() for o in answer.offers.values() if o.unfences]
-        if self.op.action == "on":
-            return list(dict.fromkeys([*steps, *unfencing]))
-        if self.phase == "on":
-            return [device for device in steps if device not in self.stay_off and device not in unfencing]
-        return steps
+from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, Outcome, State
 
 
 def begin(drive: Drive) -> list[Effect]:
@@ -148,9 +79,7 @@ def query_over(drive: Drive) -> list[Effect]:
 def executed(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
     """The peer that was told to do it has ended."""
     if drive.resetting and _is_target(drive, host):
-        if outcome == ANEW:
-            return _started_anew(drive)
-        return [] if outcome.ok else _not_reset(drive, host, outcome)
+        return resetting.answered(drive, host, outcome) + _advance(drive)
     if host != drive.peer:
         return []
     effects: list[Effect] = [CancelTimer(f"op:peer:{drive.op.id}")]
@@ -169,6 +98,13 @@ def executed(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
     if drive.levels and not _is_epilogue(drive):
         _change_level(drive)
     return effects + _advance(drive)
+
+
+def pause_over(drive: Drive, *, has_watchdog: bool) -> list[Effect]:
+    """A target that is to reset itself has had its moment to say what it is."""
+    if not drive.resetting or drive.op.outcome is not None:
+        return []
+    return resetting.tell_again(drive, has_watchdog=has_watchdog) + _advance(drive)
 
 
 def peer_lost(drive: Drive, host: str) -> list[Effect]:
@@ -197,109 +133,6 @@ def lost_by(drive: Drive, ring: Ring) -> bool:
         return True
     absent = drive.op.target not in ring and drive.life == ring.life(drive.op)
     return absent and (bool(drive.peer) or drive.resetting) and not drive.levels
-
-
-def end(drive: Drive, outcome: Outcome) -> list[Effect]:
-    """Tell all fencers how it ended; each, ourselves too, then closes its record."""
-    op = drive.op
-    if op.outcome is not None:
-        return []
-    op.outcome = outcome
-    op.state = State.DONE if outcome.ok else State.FAILED
-    timers: list[Effect] = [CancelTimer(f"op:{kind}:{op.id}") for kind in TIMERS]
-    return [*timers, SendPeer(messages.fence_broadcast(op))]
-
-
-def target_back(drive: Drive, *, resumed: bool) -> list[Effect]:
-    """The fencer of a target that was to be reset is there again."""
-    if not drive.resetting:
-        return []
-    if resumed:
-        log = LogLine("notice", f"{drive.op.target} is back: unless it was started anew, it is to reset itself")
-        return [log, *_reset(drive)]
-    if drive.peer and drive.mark:
-        drive.returns += 1
-        return _pause(drive)
-    return _started_anew(drive)
-
-
-def target_greeted(drive: Drive, fencer: Process) -> list[Effect]:
-    """The end is told at once if that is all that was waited for: the node is about to be given services."""
-    anew = not fencer.mark or fencer.came_after(drive.mark)
-    return _started_anew(drive) if drive.resetting and drive.returns and anew else []
-
-
-def _started_anew(drive: Drive) -> list[Effect]:
-    if drive.peer:
-        drive.op.delegate = drive.op.target
-        return end(drive, SUCCESS)  # it has done as it was told
-    return end(drive, _PERHAPS_NOT_RESET)
-
-
-def _pause(drive: Drive) -> list[Effect]:
-    """Give the target's fencer a moment to say what it is, and to find its watchdog."""
-    return [CancelTimer(f"op:reset:{drive.op.id}"), SetTimer(f"op:again:{drive.op.id}", 1.0)]
-
-
-def tell_again(drive: Drive, *, has_watchdog: bool) -> list[Effect]:
-    """The target has had its moment. Its silence proves nothing unless it has told of a watchdog."""
-    if not drive.resetting or drive.op.outcome is not None:
-        return []
-    if drive.returns > 1:
-        return end(drive, _PERHAPS_NOT_RESET)
-    return _reset(drive) if has_watchdog else _not_reset(drive, drive.op.target, NO_DEVICE)
-
-
-def reset_over(drive: Drive) -> list[Effect]:
-    """The watchdog of the target has had its time."""
-    drive.op.delegate = drive.op.target
-    return end(drive, SUCCESS)
-
-
-def _reset(drive: Drive) -> list[Effect]:
-    """Tell the target to reset itself, and wait for as long as its watchdog takes if it does not hear that."""
-    op, seconds = drive.op, drive.reset_seconds
-    drive.resetting, drive.tell = True, round(TIMEOUT_SHARE * seconds)
-    order = _command(drive, drive.phase, round(seconds), 0, DEVICE)
-    if drive.mark:
-        order.set(messages.MARK, drive.mark)
-    return [
-        LogLine("notice", f"nobody else can fence {op.target}: its watchdog resets it within {seconds:g} s"),
-        SendPeer(order, op.target),
-        SetTimer(f"op:reset:{op.id}", seconds),
-    ]
-
-
-def _not_reset(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
-    """The target says that it cannot."""
-    if drive.mark and outcome == NO_DEVICE and drive.refusals < _ORDERS:
-        drive.refusals += 1
-        return _pause(drive)
-    drive.resetting = drive.fences_itself = False
-    drive.peer, drive.last = "", outcome
-    if host in drive.answers:
-        drive.answers[host].offers.clear()
-    log = LogLine("warning", f"{host} does not reset itself: {outcome.why}")
-    return [log, CancelTimer(f"op:reset:{drive.op.id}"), *_advance(drive)]
-
-
-def _command(drive: Drive, action: str, timeout: int, delay: int, device: str) -> etree._Element:
-    """The order to a peer."""
-    op = drive.op
-    command = etree.Element("stonith_command", t=messages.TYPE, st_op="st_fence")
-    for name in ("st_callid", "st_callopt"):
-        command.set(name, drive.call[name])
-    command.set("st_remote_op", op.id)
-    command.set("st_target", op.target)
-    command.set("st_device_action", action)
-    command.set("st_origin", op.origin)
-    command.set("st_clientid", op.client_id)
-    command.set("st_clientname", representable(op.client_name))
-    command.set("st_timeout", str(timeout))
-    command.set("st_delay", str(delay))
-    if device:
-        command.set("st_device_id", device)
-    return command
 
 
 def _what(drive: Drive) -> str:
@@ -393,7 +226,7 @@ def _advance(drive: Drive) -> list[Effect]:
             drive.position += 1  # the node is off already: an `on` that nobody can do does not count
         elif not _change_level(drive):
             if drive.fences_itself and drive.phase != "on":
-                return _reset(drive)
+                return resetting.begin(drive)
             return end(drive, drive.last or NO_DEVICE)
     return []
 
@@ -424,12 +257,12 @@ def _order(drive: Drive, chosen: PeerAnswer, device: str) -> list[Effect]:
     op = drive.op
     drive.peer, drive.device = chosen.host, device
     if drive.reset_seconds and _is_target(drive, chosen.host) and _has_watchdog_only(chosen):
-        return _reset(drive)
+        return resetting.begin(drive)
     first = drive.position == 0 and drive.phase == _first_phase(drive) and drive.level == min(drive.levels, default=0)
     offers = [chosen.offers[drive.device]] if drive.device else list(chosen.offers.values())
     work, pause = _time_of(drive, offers)
     delay = drive.delay if first and not drive.again else -1
-    command = _command(drive, drive.phase, work, delay, drive.device)
+    command = command_for(drive, drive.phase, work, delay, drive.device)
     limit = TIMEOUT_SHARE * (max(delay, 0) + work + pause)
     effects: list[Effect] = [LogLine("notice", f"{_what(drive)} is asked of {chosen.host}")]
     if not drive.levels:

@@ -1,0 +1,101 @@
+"""How the owner of a fencing operation waits for a target that its own watchdog resets. Pure.
+
+Rules (docs/reference/daemons.md 5.3): if its fencer is there, it is told to reset itself at once. Either way the
+operation has succeeded when the time is over that this takes at most. If the node is back before, as the process that
+had left, it lives, and is told anew. One of ours that was told and comes as a new process says whether only its fencer
+was restarted. Then it is told anew as well, but once: it may be wrong.
+
+When the target turns out to be unable, `Drive.resetting` ends without an outcome: the owner then looks for another way.
+"""
+
+from __future__ import annotations
+
+from hashell.model.agentcodes import ExecStatus
+from hashell.stack.effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
+from hashell.stack.stonithd.drive import TIMEOUT_SHARE, Drive, command_for, end
+from hashell.stack.stonithd.marks import ANEW, Process
+from hashell.stack.stonithd.selffencing import DEVICE
+from hashell.stack.wire.stonithd import messages
+from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, Outcome
+
+#: How often a fencer of ours that lacks its watchdog is told to use it, a second apart: it may just have been started.
+_ORDERS = 5
+_PERHAPS_NOT_RESET = Outcome(ExecStatus.ERROR, 1, "The node is back, and perhaps was not reset")
+
+
+def begin(drive: Drive) -> list[Effect]:
+    """Tell the target to reset itself, and wait for as long as its watchdog takes if it does not hear that."""
+    op, seconds = drive.op, drive.reset_seconds
+    drive.resetting, drive.tell = True, round(TIMEOUT_SHARE * seconds)
+    order = command_for(drive, drive.phase, round(seconds), 0, DEVICE)
+    if drive.mark:
+        order.set(messages.MARK, drive.mark)
+    return [
+        LogLine("notice", f"nobody else can fence {op.target}: its watchdog resets it within {seconds:g} s"),
+        SendPeer(order, op.target),
+        SetTimer(f"op:reset:{op.id}", seconds),
+    ]
+
+
+def answered(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
+    """The target, by the name `host`, has answered the order."""
+    if outcome == ANEW:
+        return _started_anew(drive)
+    return [] if outcome.ok else _not_reset(drive, host, outcome)
+
+
+def target_back(drive: Drive, *, resumed: bool) -> list[Effect]:
+    """The fencer of a target that was to be reset is there again."""
+    if not drive.resetting:
+        return []
+    if resumed:
+        log = LogLine("notice", f"{drive.op.target} is back: unless it was started anew, it is to reset itself")
+        return [log, *begin(drive)]
+    if drive.peer and drive.mark:
+        drive.returns += 1
+        return _pause(drive)
+    return _started_anew(drive)
+
+
+def target_greeted(drive: Drive, fencer: Process) -> list[Effect]:
+    """The end is told at once if that is all that was waited for: the node is about to be given services."""
+    anew = not fencer.mark or fencer.came_after(drive.mark)
+    return _started_anew(drive) if drive.resetting and drive.returns and anew else []
+
+
+def tell_again(drive: Drive, *, has_watchdog: bool) -> list[Effect]:
+    """The target has had its moment. Its silence proves nothing unless it has told of a watchdog."""
+    if drive.returns > 1:
+        return end(drive, _PERHAPS_NOT_RESET)
+    return begin(drive) if has_watchdog else _not_reset(drive, drive.op.target, NO_DEVICE)
+
+
+def reset_over(drive: Drive) -> list[Effect]:
+    """The watchdog of the target has had its time."""
+    drive.op.delegate = drive.op.target
+    return end(drive, SUCCESS)
+
+
+def _started_anew(drive: Drive) -> list[Effect]:
+    if drive.peer:
+        drive.op.delegate = drive.op.target
+        return end(drive, SUCCESS)  # it has done as it was told
+    return end(drive, _PERHAPS_NOT_RESET)
+
+
+def _pause(drive: Drive) -> list[Effect]:
+    """Give the target's fencer a moment to say what it is, and to find its watchdog."""
+    return [CancelTimer(f"op:reset:{drive.op.id}"), SetTimer(f"op:again:{drive.op.id}", 1.0)]
+
+
+def _not_reset(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
+    """The target says that it cannot."""
+    if drive.mark and outcome == NO_DEVICE and drive.refusals < _ORDERS:
+        drive.refusals += 1
+        return _pause(drive)
+    drive.resetting = drive.fences_itself = False
+    drive.peer, drive.last = "", outcome
+    if host in drive.answers:
+        drive.answers[host].offers.clear()
+    log = LogLine("warning", f"{host} does not reset itself: {outcome.why}")
+    return [log, CancelTimer(f"op:reset:{drive.op.id}")]

@@ -6,7 +6,6 @@ its fencing is reported, and must then not be taken for the one that was fenced.
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Collection
 from functools import partial
 
@@ -114,7 +113,7 @@ class Fencing:
         if action is None:
             return
         if action.removes_node and action.node.lower() == self.ctx.name.lower():
-            self._fenced_ourselves(action.fencing, self.ctx.name, action.asked_at)
+            self._fenced_ourselves(action.fencing, self.ctx.name, younger=self.began >= action.asked_at)
             return
         if action.removes_node and self._lost_again(action.node, action.asked_at):
             self.ctx.log(
@@ -183,10 +182,12 @@ class Fencing:
 
     def notice(self, target: str, action: str, origin: str, late: LateNews) -> None:
         """`target` was fenced at the request of `origin`."""
-        # Nobody connects to a remote node before its fencing was told; a member may have come by itself meanwhile.
+        # A member may have come by itself at any time since the request. A remote node that was connected to again
+        # before the answer does not get here (`LateNews.is_outdated`), so only the way of the news counts for it.
         since = self.ctx.now - (NEWS if self.ctx.remote(target) else self.ctx.options.stonith_timeout)
         if target.lower() == self.ctx.name.lower():
-            self._fenced_ourselves(action, origin, math.inf if late.asked_since else since, came_since=late.came_since)
+            younger = self.began >= since and not late.asked_since
+            self._fenced_ourselves(action, origin, younger=younger, came_since=late.came_since)
             return
         back = self._is_back(target, since)
         if not back:
@@ -220,14 +221,14 @@ class Fencing:
             else:
                 write()
 
-    def _fenced_ourselves(self, action: str, origin: str, since: float, *, came_since: bool = False) -> None:
+    def _fenced_ourselves(self, action: str, origin: str, *, younger: bool, came_since: bool = False) -> None:
         """Who has services ends, unless all others take him for back; to end then would have him fenced without end.
 
-        A controller of Pacemaker's never does.
+        A controller of Pacemaker's never does. younger: this one may have begun after the request.
         """
         others = (peer for peer in self.ctx.peers.active() if peer.name != self.ctx.name)
         taken_back = came_since and all(peer.make == OURS for peer in others)
-        if taken_back or (self.began >= since and not self._active()):
+        if taken_back or (younger and not self._active()):
             self.ctx.log("info", f"fencing ({action}) by {origin} was that of our former life")
             return
         self.ctx.log("critical", f"we were fenced ({action}) by {origin}")

@@ -18,8 +18,9 @@ from hashell.model.release import OUR_MARK
 MAKE, OURS, THEIRS = "make", OUR_MARK, "pacemaker"
 #: By this one they tell a process from the one before it, whose id it may have after a boot.
 MARK = "mark"
-#: What only controllers say, and say of themselves.
+#: The messages that have it.
 MARKED = frozenset({"hello", "join_announce", "join_offer", "join_request", "join_confirm"})
+#: What only controllers say, and say of themselves.
 _OF_THEMSELVES = MARKED | {"noop"}
 
 

@@ -75,7 +75,7 @@ class Needless:
         anew = names.difference(node.lower() for node in resumed)
         for op in self._open():
             if op.target.lower() in anew:
-                op.outlived, op.rejoins = True, op.rejoins + 1
+                op.rejoins += 1
 
     def _open(self) -> Iterator[FenceOp]:
         """Also those whose end their owner knows, and has not heard from the group yet."""
@@ -87,7 +87,7 @@ class Needless:
         if not quorate:
             self._fenced.clear()
             for op in self._open():
-                op.outlived = op.outvoted = True
+                op.outvoted = True
 
     def outcome(self, op: FenceOp) -> Outcome | None:
         """How an operation ends that need not be carried out, None for all others."""

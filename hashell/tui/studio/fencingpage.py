@@ -72,6 +72,7 @@ class FencingPage(Vertical):
         self._found: list[NodeFencing] = []
         self._stopped: set[str] = set()
         self._lacks: dict[str, Lack] = {}
+        self._listed: list[NodeFencing] = []  #: also with the devices that are stopped
         self._tests: dict[tuple[str, str], FenceTest | None] = {}  #: None while one waits for the answer
 
     def compose(self) -> ComposeResult:
@@ -90,13 +91,14 @@ class FencingPage(Vertical):
     def show(self, cib: etree._Element) -> None:
         """The configuration has changed."""
         self._cib, self._found, self._lacks = cib, fencing_of_nodes(cib), lacks(cib)
+        self._listed = fencing_of_nodes(cib, switched_off=True)
         self._stopped = {device.id for device in configured_devices(Cib(cib)) if device.stopped}
         self._draw()
 
     # -- drawing ------------------------------------------------------------------------------------------------
 
     def _draw(self) -> None:
-        self.grid.show([row for node in fencing_of_nodes(self._cib, switched_off=True) for row in self._rows(node)])
+        self.grid.show([row for node in self._listed for row in self._rows(node)])
         said = summary(self._cib, self._found, self._lacks)
         if not is_fencing_on(Cib(self._cib)):
             said += f" {_way_to_fencing(self._found)}"

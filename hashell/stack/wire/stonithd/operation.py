@@ -91,7 +91,6 @@ class FenceOp:
     arrival: int | None = None  #: the last one of the target in the ring by then; None where nobody has counted
     lost: bool = False  #: the target was away from the ring by then
     heard_at: float = 0.0  #: by the clock that nobody sets, when we heard of it
-    outlived: bool = False  #: the target may have been started anew since, whatever the ring says
     outvoted: bool = False  #: we were without quorum since
     rejoins: int = 0  #: how often a new fencer of the target has joined since
 
@@ -104,6 +103,11 @@ class FenceOp:
     @property
     def pending(self) -> bool:
         return self.state in (State.QUERY, State.EXECUTING, State.DUPLICATE)
+
+    @property
+    def outlived(self) -> bool:
+        """Whether the target may have been started anew since, whatever the ring says."""
+        return self.outvoted or self.rejoins > 0
 
     @property
     def given_up(self) -> bool:

@@ -186,7 +186,7 @@ class Interference(Mishaps):
         power.hanging = 0.0
         node.boot()
         self._net.run(90.0)
-        if self._cluster.judge.fencings[node.name]:
+        if self._cluster.judge.fencings[node.name] > 0:
             self._cluster.violated(f"{node.name} is fenced, which was back for long")
 
     def loss_of_the_fencing_node(self) -> None:

@@ -51,6 +51,7 @@ class DcJoin:
         self.bad_sources: list[str] = []  #: nodes whose CIB could not be had, until they are started anew
         self.syncing = False
         self.finalize_due = False
+        self._spreads = ""  #: another node that was asked to spread its CIB, also before the round was interrupted
         self._storing = 0
         self._failed_round = 0
         self._sync_call = 0
@@ -59,6 +60,7 @@ class DcJoin:
     def offer_all(self) -> None:
         """A new round: offers to every active node, the local one included."""
         self.join_id += 1
+        self._spreads = ""
         self._forget_best()
         for peer in self.ctx.peers.all():
             peer.phase = JoinPhase.NONE
@@ -148,6 +150,7 @@ class DcJoin:
         source = self.best_node or self.ctx.name
         host = None if source.lower() == self.ctx.name.lower() else source
         if host:
+            self._spreads = host
             self.ctx.log("notice", f"join {self.join_id}: taking the CIB of {source} {self.best}")
         round_number = self.join_id
         self._sync_call = self.ctx.cib(
@@ -166,9 +169,10 @@ class DcJoin:
         self._forget_best()
         if self.ctx.state is not State.FIN:
             return
-        if source.lower() != self.ctx.name.lower() and self.ctx.peers.count(JoinPhase.CONFIRMED):
+        spread_by, self._spreads = self._spreads, ""
+        if spread_by and self.ctx.peers.count(JoinPhase.CONFIRMED):
             # Only those who join in this round tell it what they have done, and the others' histories are gone.
-            self.ctx.log("notice", f"join {self.join_id}: {source} need not know what runs elsewhere: joining anew")
+            self.ctx.log("notice", f"join {self.join_id}: {spread_by} need not know what runs elsewhere: joining anew")
             self.ctx.raise_input("ELECTION_DC")
             return
         self.ctx.cib("cib_query", "status", None, 0, self._learn_nodes)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from lxml import etree
 
 from hashell.model import patchset
@@ -29,6 +30,17 @@ class PoorWorld(PerfectWorld):
         super().cib_request(node_id, request)
 
 
+class InterruptedWorld(PoorWorld):
+    """The newcomer announces itself once more while its CIB is spread. After that the DC's own is as new."""
+
+    def cib_request(self, node_id: int, request: AskCib) -> None:
+        if request.op == "cib_sync" and request.host:
+            self.cib.set("num_updates", "9999")
+            announcement = self.hosts[NEWCOMER].core.ctx.request("join_announce", "crmd", "dc", origin="test")
+            self.send_peer(NEWCOMER, announcement, None)
+        super().cib_request(node_id, request)
+
+
 def running(world: PerfectWorld) -> list[tuple[int, str]]:
     """What runs where when all is well, some of it not on the DC, which tells what it runs in each round."""
     world.start(1, 2)
@@ -48,8 +60,9 @@ def assert_known(world: PerfectWorld, services: list[tuple[int, str]]) -> None:
         assert "start" in {entry.get("operation") for entry in world.cib.iterfind(path)}, name
 
 
-def test_what_members_run_is_known_after_a_newcomer_has_spread_its_cib() -> None:
-    world = PoorWorld(3, listed=True, scheduler=decide)
+@pytest.mark.parametrize("kind", [PoorWorld, InterruptedWorld])
+def test_what_members_run_is_known_after_a_newcomer_has_spread_its_cib(kind: type[PoorWorld]) -> None:
+    world = kind(3, listed=True, scheduler=decide)
     services = running(world)
     world.start(NEWCOMER)
     assert_known(world, services)

@@ -566,22 +566,39 @@ def test_what_a_member_puts_down_is_started_again() -> None:
     assert len(world.holders("web")) == 1 and world.holders("web") == world.holders("ip")
 
 
-def test_a_member_starts_nothing_on_an_address_that_it_still_puts_down(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The DC has heard that the server is down, and takes its address for well. Other services do not wait for it."""
+def slow_to_put_down(monkeypatch: pytest.MonkeyPatch) -> SlowDevice:
+    """n2 is a member and mute. Its server is down, and the stop of its address takes half a minute."""
     world = SlowDevice()
     host = world.hosts[2]
     complete = host._complete
     monkeypatch.setattr(host, "_complete", lambda op: world.at(30 * (op.key == "ip_stop_0"), lambda: complete(op)))
     world.tell(mute=2)
     world.run_until(lambda: "ip_stop_0" in host.operations, 5)
-    address = '<primitive id="new" class="ocf" provider="heartbeat" type="IPaddr2"/>'
-    world.configure("constraints", '<constraints><rsc_location id="l3" rsc="new" node="n2" score="9"/></constraints>')
-    world.configure("resources", f"<resources>{address}</resources>")
+    return world
+
+
+@pytest.mark.parametrize("cleaned_up", [False, True])
+def test_a_member_starts_nothing_on_an_address_that_it_still_puts_down(
+    monkeypatch: pytest.MonkeyPatch, cleaned_up: bool
+) -> None:
+    """After a cleanup the DC knows that the server is down, and takes its address for well."""
+    world = slow_to_put_down(monkeypatch)
+    if cleaned_up:
+        world.clean_up(2, "web")
     world.run(20)
-    assert world.holders("ip") == [2] and not world.holders("web") and world.holders("new")
+    assert world.holders("ip") == [2] and not world.holders("web")
     world.run(20)
     assert world.settled() and len(world.holders("web")) == 1 and world.holders("web") == world.holders("ip")
-    assert not list(world.questions[-1].iterfind(".//nvpair[@name='fail-count-web#start_0']"))
+    assert not list(world.cib.iterfind(".//nvpair[@name='fail-count-web#start_0']"))
+
+
+def test_other_services_do_not_wait_for_what_a_member_puts_down(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each refusal of a start would break off the transition, and the next one comes a second later."""
+    world = slow_to_put_down(monkeypatch)
+    world.run(2)
+    members = "".join(f'<primitive id="p{n}" class="ocf" provider="heartbeat" type="Dummy"/>' for n in range(6))
+    world.configure("resources", f'<resources><group id="other">{members}</group></resources>')
+    world.run_until(lambda: bool(world.holders("p5")), 1)
 
 
 def test_what_was_being_started_before_an_absence_is_put_down_as_well(monkeypatch: pytest.MonkeyPatch) -> None:

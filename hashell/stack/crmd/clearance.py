@@ -8,8 +8,8 @@ a member itself.
 Everything else that runs here has waited for a device, and goes on; but an address of it is mute, too, and
 counts as failed, so that the cluster starts it anew.
 
-A node may be a member already when it hears that it is mute. If the DC learnt of one stop after the other, it would
-start a service again on what is still being put down. So it is told of those of one chain together.
+A node may be a member already when it hears that it is mute. The DC then learns of one stop after the other, and would
+start a service again on what is still being put down: the node refuses that, and the DC goes on with the rest.
 
 A controller that was started anew meanwhile remembers nothing. It joins, and finds out when the DC has it probe.
 """
@@ -167,7 +167,7 @@ class Clearance:
         if self._waiting and not self.lrm.puts_down(first := self._waiting[0]):
             self.lrm.put_down(self.lrm.state.resources[first], self.lrm.state.starting(first))
         going = {self._chains.get(id) for id in self._waiting}
-        self.lrm.keep_back(frozenset(id for id, address in self._chains.items() if address in going))
+        self.lrm.groundless = frozenset(id for id, address in self._chains.items() if address in going)
         self._go_on()
 
     def _is_down(self, id: str) -> bool:

@@ -36,6 +36,8 @@ from hashell.stack.wire.pacemaker.envelope import Envelope, payload
 
 #: The origin of an answer that is not recorded.
 DIRECT = "controld_ack_event_directly"
+#: The reason of a refusal that concerns only this start, and only for a while: the DC goes on with all else.
+NOT_YET = "what it belongs to is being put down"
 _CONNECTION_TRAITS = AgentTraits(reload="reload-agent", fixed=("port", "server"))
 _WORKING_STATES = frozenset({State.NDC, State.PE, State.TE})
 
@@ -158,11 +160,11 @@ class NodeExecutor:
             self._awaited.setdefault(agent, [])
             self.ctx.emit(FetchMetadata(agent))
 
-    def _refuse(self, op: Operation, asker: Asker, why: str = "") -> None:
+    def _refuse(self, op: Operation, asker: Asker, reason: str = "") -> None:
         too_late = self._too_late(op)
-        why = why or f"in {self.ctx.state}{', shutting down' if too_late else ''}"
+        why = f"as {reason}" if reason else f"in {self.ctx.state}{', shutting down' if too_late else ''}"
         self.ctx.log("notice", f"refused {op.key} {why}")
-        op.result = OperationResult(1, ExecStatus.INVALID)
+        op.result = OperationResult(1, ExecStatus.INVALID, reason)
         self.ack(op, asker)
         if too_late and not self.state.unprobed():
             # Whoever starts something here has not heard that we are leaving, or it was lost on the way to the CIB.

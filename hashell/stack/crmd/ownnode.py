@@ -19,9 +19,9 @@ from hashell.model.operation.history import NO_UUID, by_standing_order
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, ExecuteOperation, ExecutorEffect
-from hashell.stack.crmd.lrm import Asker, NodeExecutor, requested
+from hashell.stack.crmd.lrm import NOT_YET, Asker, NodeExecutor, requested
 from hashell.stack.crmd.lrmstate import CONNECTION, Resource
-from hashell.stack.crmd.unsure import UnsureResults, Written
+from hashell.stack.crmd.unsure import UnsureResults
 
 #: Of what no transition has ordered.
 _OWN_KEY = str(TransitionKey(0, -1, 0, NO_UUID))
@@ -34,9 +34,8 @@ class LocalExecutor(NodeExecutor):
         super().__init__(context, context.name, str(context.node_id))
         self.unsure = UnsureResults()
         self.told_stopped: frozenset[str] = frozenset()  #: resources of which the DC will hear only that they are
+        self.groundless: frozenset[str] = frozenset()  #: not to be started: something of their chain is being put down
         self._connect = connect
-        self._groundless: frozenset[str] = frozenset()  #: resources of chains of which something is being put down
-        self._untold: dict[str, Written] = {}  #: their stops that are not recorded yet, in order
         self._told_pending: set[str] = set()  #: keys of the starts that were under way when this node joined last
         self._taken_over: dict[int, str] = {}  #: running starts that the DC has ordered since, and its keys
         self._behind_stop: dict[str, list[tuple[Operation, Asker]]] = {}  #: monitors, by resource
@@ -72,16 +71,10 @@ class LocalExecutor(NodeExecutor):
         That would fail. It is refused when the stop has ended, since the DC would only order it again before."""
         if op.interval_ms and any(other.action == "stop" for _, other in self.state.operations_of(op.resource)):
             self._behind_stop.setdefault(op.resource, []).append((op, asker))
-        elif self._comes_too_early(op):
-            self._refuse(op, asker, "while what it belongs to is put down")
+        elif op.action == "start" and op.resource in self.groundless:
+            self._refuse(op, asker, NOT_YET)
         else:
             super()._execute(target, op, asker)
-
-    def _comes_too_early(self, op: Operation) -> bool:
-        """A monitor of what is down unknown to the DC would fail; a start would stand on what is about to go."""
-        if op.interval_ms:
-            return op.resource in self._untold
-        return op.action == "start" and op.resource in self._groundless
 
     def _take_over(self, op: Operation) -> bool:
         """The DC orders a start that is under way here, was done by standing order, or has just ended for a
@@ -129,23 +122,6 @@ class LocalExecutor(NodeExecutor):
         self.state.running[token] = op
         self.order(ExecuteOperation(token, op), resource.agent)
 
-    def keep_back(self, ids: frozenset[str]) -> None:
-        """Record the stops of these resources only when they are not named any more, and do not start them until then.
-
-        A DC that knew of one would order its start again and again, and each refusal breaks off all that it has begun.
-        What was stopped last is recorded first: the DC never sees a service down on an address that seems well.
-        """
-        self._groundless = ids
-        for id in reversed(list(self._untold)):
-            if id not in ids:
-                self._tell_stop(id)
-
-    def _tell_stop(self, id: str) -> None:
-        """Unless its history was cleaned up since."""
-        resource, op, origin = self._untold.pop(id)
-        if self.state.resources.get(id) is resource and resource.last is not None:
-            self._record(resource, op, origin)
-
     def puts_down(self, id: str) -> bool:
         """Whether a stop that nobody has asked for is under way, or its result is still to be recorded."""
         unrecorded = (done for results in self._awaited.values() for done, _ in results)
@@ -177,14 +153,6 @@ class LocalExecutor(NodeExecutor):
     def _write(self, resource: Resource, op: Operation, origin: str) -> None:
         if resource.id in self.told_stopped and op.action != "stop":
             return
-        if resource.id in self._untold:
-            self._tell_stop(resource.id)
-        if resource.id in self._groundless and (op.action, op.transition_key) == ("stop", _OWN_KEY) and not op.failed:
-            self._untold[resource.id] = resource, op, origin
-        else:
-            self._record(resource, op, origin)
-
-    def _record(self, resource: Resource, op: Operation, origin: str) -> None:
         self.unsure.note(resource, op, origin)
         super()._write(resource, op, origin)
 

@@ -15,7 +15,7 @@ from hashell.stack.crmd.aborts import Finding, Reason, Removed, Result
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.graph import Action, Completion
-from hashell.stack.crmd.lrm import DIRECT
+from hashell.stack.crmd.lrm import DIRECT, NOT_YET
 from hashell.stack.crmd.transitioner import Transitioner
 from hashell.stack.wire.pacemaker.envelope import payload
 
@@ -72,6 +72,9 @@ class Results:
         self.te.confirm(action)
         if integer(element.get("op-status"), ExecStatus.UNKNOWN) == ExecStatus.INVALID:
             self.te.graph.refused = True
+            if element.get("exit-reason") == NOT_YET:
+                self._put_off(action)
+                return
         ignored = action.attributes.get("CRM_meta_on_fail") == "ignore"
         if action.task != "monitor" or action.interval_ms:  # a probe that finds something has not failed
             self._note_result(action, effective_rc(rc) == key.target_rc)
@@ -84,6 +87,12 @@ class Results:
             self.te.graph.abort(synapse.priority + 1, Completion.RESTART, "Event failed")
             self.ctx.log("notice", f"{action.key} on {action.node} failed: rc={rc}, expected {key.target_rc}")
         self._count_failure(node_id, element, key, ignored=ignored)
+        self.te.advance()
+
+    def _put_off(self, action: Action) -> None:
+        """Only what stands on it waits. If each refusal broke the transition off, nothing long would get to its end."""
+        self.te.graph.fail(action)
+        self.te.graph.abort(0, Completion.RESTART, "Start put off")
         self.te.advance()
 
     def _note_result(self, action: Action, good: bool) -> None:

@@ -166,7 +166,7 @@ class Transitioner:
         self._drop_timers()
         graph.complete = True
         incomplete = len(graph.incomplete())
-        if incomplete and graph.abort_priority <= 0 and not self.latecomers.among(graph):
+        if incomplete and graph.abort_priority <= 0 and not (graph.refused or self.latecomers.among(graph)):
             self.ctx.log("warning", f"transition {graph.id} terminated with {incomplete} actions that cannot start")
             if graph.has_changed_something():  # Perhaps they waited for each other, and need not any more.
                 graph.setback = True

@@ -581,7 +581,7 @@ def slow_to_put_down(monkeypatch: pytest.MonkeyPatch) -> SlowDevice:
 def test_a_member_starts_nothing_on_an_address_that_it_still_puts_down(
     monkeypatch: pytest.MonkeyPatch, cleaned_up: bool
 ) -> None:
-    """After a cleanup the DC knows that the server is down, and takes its address for well."""
+    """The DC has heard that the server is down, or has it probed, and takes its address for well."""
     world = slow_to_put_down(monkeypatch)
     if cleaned_up:
         world.clean_up(2, "web")
@@ -593,7 +593,7 @@ def test_a_member_starts_nothing_on_an_address_that_it_still_puts_down(
 
 
 def test_other_services_do_not_wait_for_what_a_member_puts_down(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each refusal of a start would break off the transition, and the next one comes a second later."""
+    """Each transition has the start that is refused, and the next one comes a second later."""
     world = slow_to_put_down(monkeypatch)
     world.run(2)
     members = "".join(f'<primitive id="p{n}" class="ocf" provider="heartbeat" type="Dummy"/>' for n in range(6))

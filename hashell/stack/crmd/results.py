@@ -71,10 +71,10 @@ class Results:
     def _matched(self, action: Action, node_id: str, element: etree._Element, key: TransitionKey, rc: int) -> None:
         self.te.confirm(action)
         if integer(element.get("op-status"), ExecStatus.UNKNOWN) == ExecStatus.INVALID:
-            self.te.graph.refused = True
             if element.get("exit-reason") == NOT_YET:
                 self._put_off(action)
                 return
+            self.te.graph.refused = True
         ignored = action.attributes.get("CRM_meta_on_fail") == "ignore"
         if action.task != "monitor" or action.interval_ms:  # a probe that finds something has not failed
             self._note_result(action, effective_rc(rc) == key.target_rc)
@@ -91,6 +91,7 @@ class Results:
 
     def _put_off(self, action: Action) -> None:
         """Only what stands on it waits. If each refusal broke the transition off, nothing long would get to its end."""
+        self.te.graph.put_off = True
         self.te.graph.fail(action)
         self.te.graph.abort(0, Completion.RESTART, "Start put off")
         self.te.advance()

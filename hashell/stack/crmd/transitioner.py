@@ -166,7 +166,7 @@ class Transitioner:
         self._drop_timers()
         graph.complete = True
         incomplete = len(graph.incomplete())
-        if incomplete and graph.abort_priority <= 0 and not (graph.refused or self.latecomers.among(graph)):
+        if incomplete and graph.abort_priority <= 0 and not (graph.put_off or self.latecomers.among(graph)):
             self.ctx.log("warning", f"transition {graph.id} terminated with {incomplete} actions that cannot start")
             if graph.has_changed_something():  # Perhaps they waited for each other, and need not any more.
                 graph.setback = True
@@ -179,7 +179,8 @@ class Transitioner:
         elif self.ctx.state is State.FIN:
             self.ctx.raise_input("RESTART")
         elif graph.completion is Completion.RESTART or self.ctx.state is State.PE:
-            delay = max(self.ctx.options.transition_delay, _REFUSED_PAUSE if graph.refused else 0.0)
+            nothing_new = graph.refused or (graph.put_off and graph.abort_priority < INFINITY)
+            delay = max(self.ctx.options.transition_delay, _REFUSED_PAUSE if nothing_new else 0.0)
             if delay > 0:
                 self.ctx.emit(SetTimer("transition-delay", delay))
             else:

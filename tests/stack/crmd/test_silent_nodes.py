@@ -601,6 +601,19 @@ def test_other_services_do_not_wait_for_what_a_member_puts_down(monkeypatch: pyt
     world.run_until(lambda: bool(world.holders("p5")), 1)
 
 
+def test_a_loss_does_not_wait_for_the_next_try_of_a_start_that_was_put_off(monkeypatch: pytest.MonkeyPatch) -> None:
+    world = slow_to_put_down(monkeypatch)
+    world.run(2)
+    monkeypatch.setattr(world, "operation_time", lambda: 0.2)
+    service = '<primitive id="p" class="ocf" provider="heartbeat" type="Dummy"/>'
+    world.configure("resources", f"<resources>{service}</resources>")
+    world.configure("constraints", '<constraints><rsc_location id="l3" rsc="p" node="n1" score="9"/></constraints>')
+    world.run_until(lambda: "p_start_0" in world.hosts[1].operations, 5)
+    world.run(0.05)
+    world.crash(3)
+    world.run_until(lambda: bool(world.asked), 0.5)
+
+
 def test_what_was_being_started_before_an_absence_is_put_down_as_well(monkeypatch: pytest.MonkeyPatch) -> None:
     """Its address was there before the node was left out, so it is mute, though the start succeeds."""
     world = SlowDevice()

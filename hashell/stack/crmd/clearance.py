@@ -8,8 +8,7 @@ a member itself.
 Everything else that runs here has waited for a device, and goes on; but an address of it is mute, too, and
 counts as failed, so that the cluster starts it anew.
 
-A node may be a member already when it hears that it is mute. The DC then learns of one stop after the other, and would
-start a service again on what is still being put down: the node refuses that, and the DC goes on with the rest.
+A node may be a member already when it hears that it is mute. Then it refuses some starts meanwhile (`groundless.py`).
 
 A controller that was started anew meanwhile remembers nothing. It joins, and finds out when the DC has it probe.
 """
@@ -25,11 +24,14 @@ from hashell.model.agentcodes import OcfCode
 from hashell.model.coverage import covered
 from hashell.model.coverage.agents import NAMESPACE, Trait, trait_named
 from hashell.model.coverage.takeover import taken_from
-from hashell.model.operation import Operation
+from hashell.model.dates import from_epoch
+from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation
+from hashell.model.operation.timeouts import stop_timeouts
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.join import Joiner
+from hashell.stack.crmd.lrmstate import Resource
 from hashell.stack.crmd.ownnode import LocalExecutor
 from hashell.stack.effects import SetTimer
 
@@ -60,6 +62,7 @@ class Clearance:
         self.put_off = False  #: does the DC go on without us, as if nothing of that ran here any more?
         self._taken: frozenset[str] = frozenset()  #: what may have been taken from us during the last absence
         self._chains: dict[str, str] = {}  #: what the lease covers of it, each with the address that leads to it
+        self._timeouts: dict[str, int] = {}  #: of their stops, in ms
         self._clearing = False  #: that is known, and the node is still mute
         self._met: set[str] = set()  #: resources of which we know what became of them here
         self._found: dict[str, Operation] = {}  #: by resource the probe that waits until it is stopped
@@ -115,7 +118,7 @@ class Clearance:
                 if done.resource in self._taken:
                     self.ctx.log("notice", f"{done.resource} runs here since before an absence: putting it down")
                     self._found[done.resource] = done
-                    self.lrm.put_down(resource, self.lrm.state.running[token])
+                    self._put_down(resource, self.lrm.state.running[token])
                     return
                 if _is_address(resource.agent, self.lrm.state.running[token].parameters):
                     done.result = replace(done.result, rc=OcfCode.UNKNOWN_ERROR, reason=_SILENT)
@@ -128,7 +131,7 @@ class Clearance:
     def _chosen(self, rc: int, cib: etree._Element | None) -> None:
         self._reading = False
         active, begun = set(self.lrm.state.active()), set(self.lrm.state.begun())
-        taken = self._may_be_taken(cib)
+        taken = self._read(cib)
         self._taken, self._clearing = frozenset(taken), True
         self._met = {resource.id for resource in self.lrm.state.resources.values() if resource.last is not None}
         mute = [id for id in reversed(taken) if id in begun]
@@ -147,28 +150,36 @@ class Clearance:
         """What the lease has come to cover while this node was away."""
         self._reading = False
         if self._clearing:
-            more = [id for id in reversed(self._may_be_taken(cib)) if id not in self._taken]
+            more = [id for id in reversed(self._read(cib)) if id not in self._taken]
             self._taken, begun = self._taken.union(more), set(self.lrm.state.begun())
             if mute := [id for id in more if id in begun and id not in self._waiting]:
                 self.ctx.log("notice", f"taken over during an absence: putting down {', '.join(mute)}")
                 self._waiting += mute
         self._next()
 
-    def _may_be_taken(self, cib: etree._Element | None) -> list[str]:
-        """The use of leases may have ended while we were away: what the others run by now counts as well."""
+    def _read(self, cib: etree._Element | None) -> list[str]:
+        """What may have been taken from us; notes what is needed to put that down.
+
+        The use of leases may have ended while we were away: what the others run by now counts as well.
+        """
         if cib is None:
             return []
         self._chains = covered(cib)
-        return list(dict.fromkeys([*self._chains, *taken_from(cib, self.ctx.node_id)]))
+        taken = dict.fromkeys([*self._chains, *taken_from(cib, self.ctx.node_id)])
+        self._timeouts |= stop_timeouts(cib, {*taken, *self._taken}, from_epoch(int(self.ctx.epoch)))
+        return list(taken)
 
     def _next(self) -> None:
         while self._waiting and self._is_down(self._waiting[0]):
             self._waiting.pop(0)
         if self._waiting and not self.lrm.puts_down(first := self._waiting[0]):
-            self.lrm.put_down(self.lrm.state.resources[first], self.lrm.state.starting(first))
-        going = {self._chains.get(id) for id in self._waiting}
-        self.lrm.groundless = frozenset(id for id, address in self._chains.items() if address in going)
+            self._put_down(self.lrm.state.resources[first], self.lrm.state.starting(first))
+        self.lrm.groundless.follow(self._waiting, self._chains)
         self._go_on()
+
+    def _put_down(self, resource: Resource, known: Operation | None) -> None:
+        """A stop that runs out of time has the node fenced, so it gets as much as a DC would give it."""
+        self.lrm.put_down(resource, known, self._timeouts.get(resource.id, DEFAULT_TIMEOUT_MS))
 
     def _is_down(self, id: str) -> bool:
         """Whether it was stopped, or at least tried: the cluster deals with what cannot be stopped."""

@@ -40,6 +40,7 @@ from hashell.stack.crmd.dcrole import QUORUM_TIMER
 from hashell.stack.crmd.effects import AttrdRefresh
 from hashell.stack.crmd.fencing import RECORD_TIMER
 from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.groundless import REFUSAL_TIMER
 from hashell.stack.crmd.hosting.connection import TIMER as REMOTE_TIMER
 from hashell.stack.crmd.hosting.connection import Connection
 from hashell.stack.crmd.inheritance import INHERITANCE_TIMER
@@ -373,6 +374,7 @@ class Controller(StateMachine):
             RECORD_TIMER: self.fencing.write_again,
             RETRY_TIMER: self.scheduling.retry,
             CLEARANCE_TIMER: self.clearance.no_doubt,
+            REFUSAL_TIMER: self.lrm.groundless.answer,
             WISH_TIMER: self._look_for_wish,
             INHERITANCE_TIMER: lambda: self._request_shutdown(None) if self.router.inheritance.look() else None,
             BELATED_TIMER: self.belated.due,

@@ -13,12 +13,13 @@ from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.document import CallOption
-from hashell.model.operation import Operation, OperationResult, TransitionKey
+from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation, OperationResult, TransitionKey
 from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import NO_UUID, by_standing_order
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, ExecuteOperation, ExecutorEffect
+from hashell.stack.crmd.groundless import Groundless
 from hashell.stack.crmd.lrm import NOT_YET, Asker, NodeExecutor, requested
 from hashell.stack.crmd.lrmstate import CONNECTION, Resource
 from hashell.stack.crmd.unsure import UnsureResults
@@ -34,7 +35,7 @@ class LocalExecutor(NodeExecutor):
         super().__init__(context, context.name, str(context.node_id))
         self.unsure = UnsureResults()
         self.told_stopped: frozenset[str] = frozenset()  #: resources of which the DC will hear only that they are
-        self.groundless: frozenset[str] = frozenset()  #: not to be started: something of their chain is being put down
+        self.groundless = Groundless(context, lambda op, asker: self._refuse(op, asker, NOT_YET))
         self._connect = connect
         self._told_pending: set[str] = set()  #: keys of the starts that were under way when this node joined last
         self._taken_over: dict[int, str] = {}  #: running starts that the DC has ordered since, and its keys
@@ -71,9 +72,7 @@ class LocalExecutor(NodeExecutor):
         That would fail. It is refused when the stop has ended, since the DC would only order it again before."""
         if op.interval_ms and any(other.action == "stop" for _, other in self.state.operations_of(op.resource)):
             self._behind_stop.setdefault(op.resource, []).append((op, asker))
-        elif op.action == "start" and op.resource in self.groundless:
-            self._refuse(op, asker, NOT_YET)
-        else:
+        elif not (op.action == "start" and self.groundless.take(op, asker)):
             super()._execute(target, op, asker)
 
     def _take_over(self, op: Operation) -> bool:
@@ -110,13 +109,16 @@ class LocalExecutor(NodeExecutor):
         self._write(resource, resource.last, "controld_update_resource_history")
         return True
 
-    def put_down(self, resource: Resource, known: Operation | None = None) -> None:
+    def put_down(
+        self, resource: Resource, known: Operation | None = None, timeout_ms: int = DEFAULT_TIMEOUT_MS
+    ) -> None:
         """Stop a resource without being asked to; the result is recorded as ever.
 
-        The agent is given what an operation had that is `known`, else what the last one had.
+        The agent is given what an operation had that is `known`, else what the last one had; but not its timeout.
         """
         given = known or resource.last or Operation(resource.id, "start")
-        op = Operation(resource.id, "stop", 0, _OWN_KEY, parameters=given.parameters, timeout_ms=given.timeout_ms)
+        parameters = {**given.parameters, "CRM_meta_name": "stop", "CRM_meta_timeout": str(timeout_ms)}
+        op = Operation(resource.id, "stop", 0, _OWN_KEY, parameters=parameters, timeout_ms=timeout_ms)
         self._cancel_recurring(resource)
         token = self.ctx.next_token()
         self.state.running[token] = op

@@ -8,13 +8,11 @@ from typing import TYPE_CHECKING
 from hashell.lightclass import dataclass, field
 from hashell.model.agentmeta import agent_name
 from hashell.model.durations import interval_ms, readable_interval
+from hashell.model.operation import DEFAULT_TIMEOUT_MS
 from hashell.model.values import integer
 
 if TYPE_CHECKING:
     from lxml import etree
-
-#: What counts when nothing is configured, in ms (docs/reference/scheduler-model.md, operations).
-DEFAULT_TIMEOUT_MS = 20_000
 
 
 @dataclass(frozen=True)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from hashell.model.dates import parse_date
 from hashell.model.durations import interval_ms, milliseconds, ms_to_s
 from hashell.model.nvpairs import apply_blocks
+from hashell.model.operation import DEFAULT_TIMEOUT_MS
 from hashell.model.rules import Context
 from hashell.model.values import INT_MAX, boolean
 from hashell.stack.pengine.kinds import Needs, OnFail, Role, parse_role
@@ -21,8 +22,6 @@ if TYPE_CHECKING:
 
     from hashell.stack.pengine.state import Action, Node, Resource
     from hashell.stack.pengine.workingset import WorkingSet
-
-DEFAULT_TIMEOUT_MS = 20000
 
 
 def op_enabled(op: _Element) -> bool:

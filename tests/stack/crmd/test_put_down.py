@@ -1,0 +1,90 @@
+"""What a mute node stops by itself: with which time, and which starts it refuses until the DC knows."""
+
+from __future__ import annotations
+
+import pytest
+from lxml import etree
+
+from hashell.model.operation import Operation
+from hashell.stack.crmd.peers import THEIRS
+from hashell.stack.effects import AskCib
+from tests.stack.crmd.test_silent_nodes import SlowDevice, slow_to_put_down
+
+TIMES = """<resources><group id="site"><primitive id="web"><operations>
+  <op id="start" name="start" interval="0" timeout="4s"/><op id="stop" name="stop" interval="0" timeout="60s"/>
+  </operations></primitive></group></resources>"""
+
+
+def begun(world: SlowDevice) -> list[str]:
+    """The starts and stops of the site on n2 since it was put down."""
+    keys = [key for key in world.hosts[2].operations if key.startswith(("ip_st", "web_st"))]
+    return keys[keys.index("web_stop_0") :]
+
+
+@pytest.mark.parametrize("forgot_all", [False, True])
+def test_a_stop_has_the_time_that_is_configured_for_it(monkeypatch: pytest.MonkeyPatch, forgot_all: bool) -> None:
+    """With that of its start, or of a probe, it would fail, and a healthy node be fenced."""
+    world = SlowDevice()
+    world.configure("resources", TIMES)
+    world.run(5)
+    if forgot_all:
+        world.crash(2, machine=False)
+        world.start(2)
+    host, stops = world.hosts[2], list[Operation]()
+    execute = host._execute
+    monkeypatch.setattr(host, "_execute", lambda asked: (stops.append(asked.operation), execute(asked)))
+    world.tell(mute=2)
+    world.run(30)
+    (stop,) = (op for op in stops if op.key == "web_stop_0")
+    assert ":-1:" in stop.transition_key, "no transition has ordered it"
+    assert (stop.timeout_ms, stop.parameters["CRM_meta_timeout"]) == (60_000, "60000")
+
+
+@pytest.mark.parametrize("late", [0.0, 0.5, 2.5, 12.0])
+def test_nothing_is_started_before_the_dc_has_heard_of_the_last_stop(
+    monkeypatch: pytest.MonkeyPatch, late: float
+) -> None:
+    """`late`: the seconds that the CIB takes for it."""
+    world = slow_to_put_down(monkeypatch)
+    request = world.cib_request
+
+    def slowly(node_id: int, asked: AskCib) -> None:
+        told = asked.element is not None and asked.element.find(".//*[@operation_key='ip_stop_0']") is not None
+        world.at(late * told, lambda: request(node_id, asked))
+
+    monkeypatch.setattr(world, "cib_request", slowly)
+    world.run_until(lambda: not world.holders("ip"), 40)
+    world.run_until(lambda: world.holders("web") == [2], late + 1.2)
+    assert begun(world) == ["web_stop_0", "ip_stop_0", "ip_start_0", "web_start_0"]
+
+
+def test_nor_by_an_order_that_was_on_its_way(monkeypatch: pytest.MonkeyPatch) -> None:
+    world = slow_to_put_down(monkeypatch)
+    send, kept = world.send_peer, []
+
+    def keep(node_id: int, element: etree._Element, to: str | None) -> None:
+        if not kept and element.find(".//rsc_op[@operation_key='web_start_0']") is not None:
+            kept.append((node_id, element, to))
+        else:
+            send(node_id, element, to)
+
+    world.run(25)
+    monkeypatch.setattr(world, "send_peer", keep)
+    world.run_until(lambda: not world.holders("ip"), 10)
+    world.run(0.5)
+    send(*kept[0])
+    world.run_until(lambda: world.holders("web") == [2], 1.5)
+    assert begun(world) == ["web_stop_0", "ip_stop_0", "ip_start_0", "web_start_0"]
+
+
+def test_a_dc_of_the_original_waits_a_second_for_each_refusal(monkeypatch: pytest.MonkeyPatch) -> None:
+    """It would ask sixty times a second."""
+    world = slow_to_put_down(monkeypatch)
+    world.run(2)
+    host = world.hosts[2]
+    host.core.ctx.led_by = THEIRS
+    monkeypatch.setattr("hashell.stack.crmd.transitioner._REFUSED_PAUSE", 0.0)
+    world.run(20)
+    assert 15 < sum("refused web_start_0" in line for line in host.log) < 25
+    world.run(20)
+    assert begun(world) == ["web_stop_0", "ip_stop_0", "ip_start_0", "web_start_0"] and world.settled()

@@ -31,10 +31,10 @@ class Chains:
         for top in configuration.iterfind("resources/*"):
             self._read(top, None)
         for tag in configuration.iterfind("tags/tag"):
-            named = [part for ref in tag.iterchildren("obj_ref") for part in self._named(ref.get("id"))]
+            named = [part for ref in tag.iterchildren("obj_ref") for part in self.named(ref.get("id"))]
             self._parts.setdefault(tag.get("id", ""), named)
         for constraint in configuration.iterfind("constraints/*"):
-            if constraint.tag in ("rsc_order", "rsc_colocation") and _mandatory(constraint):
+            if constraint.tag in ("rsc_order", "rsc_colocation") and is_mandatory(constraint):
                 self._constrain(constraint)
 
     def all(self) -> Iterator[tuple[list[str], list[str]]]:
@@ -67,7 +67,8 @@ class Chains:
         self._parts[id] = parts
         return parts
 
-    def _named(self, id: str | None) -> list[str]:
+    def named(self, id: str | None) -> list[str]:
+        """The primitives that a constraint means by this id."""
         return self._parts.get(id or "", [])
 
     def _constrain(self, constraint: _Element) -> None:
@@ -76,7 +77,7 @@ class Chains:
         for group in constraint.iterchildren("resource_set"):
             resolved = resolve(group)
             ids += [ref.get("id") for ref in resolved.iterchildren("resource_ref")] if resolved is not None else []
-        self._tie([part for id in ids for part in self._named(id)])
+        self._tie([part for id in ids for part in self.named(id)])
 
     def _tie(self, parts: list[str]) -> None:
         """Make one chain of the parts; those that are cloned are what the others stand on."""
@@ -107,7 +108,7 @@ class Chains:
         return [id for id in self.cloned if id in found]
 
 
-def _mandatory(constraint: _Element) -> bool:
+def is_mandatory(constraint: _Element) -> bool:
     """Whether it holds always, and wants its resources together rather than apart."""
     if (constraint.get("kind") or "").lower() in _OPTIONAL:
         return False

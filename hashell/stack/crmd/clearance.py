@@ -23,6 +23,7 @@ from lxml import etree
 from hashell.model.agentcodes import OcfCode
 from hashell.model.coverage import covered
 from hashell.model.coverage.agents import NAMESPACE, Trait, trait_named
+from hashell.model.coverage.sequence import in_start_order, predecessors
 from hashell.model.coverage.takeover import taken_from
 from hashell.model.dates import from_epoch
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation
@@ -61,8 +62,7 @@ class Clearance:
         self._answer: etree._Element | None = None  #: the DC's, which waits for our confirmation
         self.put_off = False  #: does the DC go on without us, as if nothing of that ran here any more?
         self._taken: frozenset[str] = frozenset()  #: what may have been taken from us during the last absence
-        self._chains: dict[str, str] = {}  #: what the lease covers of it, each with the address that leads to it
-        self._timeouts: dict[str, int] = {}  #: of their stops, in ms
+        self._timeouts: dict[str, int] = {}  #: of the stops of that, in ms
         self._clearing = False  #: that is known, and the node is still mute
         self._met: set[str] = set()  #: resources of which we know what became of them here
         self._found: dict[str, Operation] = {}  #: by resource the probe that waits until it is stopped
@@ -158,23 +158,24 @@ class Clearance:
         self._next()
 
     def _read(self, cib: etree._Element | None) -> list[str]:
-        """What may have been taken from us; notes what is needed to put that down.
+        """What may have been taken from us, in the order of its starts; notes what is needed to put that down.
 
         The use of leases may have ended while we were away: what the others run by now counts as well.
         """
         if cib is None:
             return []
-        self._chains = covered(cib)
-        taken = dict.fromkeys([*self._chains, *taken_from(cib, self.ctx.node_id)])
+        chains, before = covered(cib), predecessors(cib)
+        self.lrm.groundless.chains, self.lrm.groundless.before = chains, before
+        taken = list(dict.fromkeys([*chains, *taken_from(cib, self.ctx.node_id)]))
         self._timeouts |= stop_timeouts(cib, {*taken, *self._taken}, from_epoch(int(self.ctx.epoch)))
-        return list(taken)
+        return in_start_order(taken, before)
 
     def _next(self) -> None:
         while self._waiting and self._is_down(self._waiting[0]):
             self._waiting.pop(0)
         if self._waiting and not self.lrm.puts_down(first := self._waiting[0]):
             self._put_down(self.lrm.state.resources[first], self.lrm.state.starting(first))
-        self.lrm.groundless.follow(self._waiting, self._chains)
+        self.lrm.groundless.follow(self._waiting)
         self._go_on()
 
     def _put_down(self, resource: Resource, known: Operation | None) -> None:

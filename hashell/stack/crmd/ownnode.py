@@ -35,7 +35,7 @@ class LocalExecutor(NodeExecutor):
         super().__init__(context, context.name, str(context.node_id))
         self.unsure = UnsureResults()
         self.told_stopped: frozenset[str] = frozenset()  #: resources of which the DC will hear only that they are
-        self.groundless = Groundless(context, lambda op, asker: self._refuse(op, asker, NOT_YET))
+        self.groundless = Groundless(context, self.state, lambda op, asker: self._refuse(op, asker, NOT_YET))
         self._connect = connect
         self._told_pending: set[str] = set()  #: keys of the starts that were under way when this node joined last
         self._taken_over: dict[int, str] = {}  #: running starts that the DC has ordered since, and its keys
@@ -44,6 +44,7 @@ class LocalExecutor(NodeExecutor):
     def confirm(self) -> None:
         """The node tells its history to a DC."""
         self.unsure.begin()
+        self.groundless.joined()
         self._told_pending = {op.transition_key for op in self.state.running.values() if op.action == "start"}
 
     def invoke(self, message: etree._Element) -> None:

@@ -88,3 +88,44 @@ def test_a_dc_of_the_original_waits_a_second_for_each_refusal(monkeypatch: pytes
     assert 15 < sum("refused web_start_0" in line for line in host.log) < 25
     world.run(20)
     assert begun(world) == ["web_stop_0", "ip_stop_0", "ip_start_0", "web_start_0"] and world.settled()
+
+
+#: The document has the server before its address.
+SECOND = """<resources><primitive id="server" class="ocf" provider="heartbeat" type="nginx"/>
+  <primitive id="address" class="ocf" provider="heartbeat" type="IPaddr2"/></resources>"""
+TIES = """<constraints><rsc_location id="here" rsc="address" node="n2" score="100"/>
+  <rsc_colocation id="beside" rsc="server" with-rsc="address" score="INFINITY"/>%s</constraints>"""
+
+
+def with_second_site(order: str) -> SlowDevice:
+    world = SlowDevice()
+    world.configure("resources", SECOND)
+    world.configure("constraints", TIES % order)
+    world.run(5)
+    assert world.holders("server") == world.holders("address") == [2]
+    world.hosts[2].operations.clear()
+    return world
+
+
+def test_the_constraints_say_what_is_stopped_first() -> None:
+    world = with_second_site('<rsc_order id="after" first="address" then="server"/>')
+    world.tell(mute=2)
+    world.run(5)
+    keys = [key for key in world.hosts[2].operations if key.startswith(("address_st", "server_st"))]
+    assert keys == ["server_stop_0", "address_stop_0", "address_start_0", "server_start_0"]
+
+
+@pytest.mark.parametrize("order", ["", '<rsc_order id="after" first="address" then="server"/>'])
+def test_nothing_is_refused_that_comes_in_its_order(monkeypatch: pytest.MonkeyPatch, order: str) -> None:
+    """It would wait for the slowest start of its transition. The DC hears of all stops at once here."""
+    world = with_second_site(order)
+    request, due = world.cib_request, world.now + 0.5
+
+    def together(node_id: int, asked: AskCib) -> None:
+        world.at(max(0.0, due - world.now) * (asked.op == "cib_modify"), lambda: request(node_id, asked))
+
+    monkeypatch.setattr(world, "cib_request", together)
+    world.tell(mute=2)
+    world.run(5)
+    assert world.holders("server") == world.holders("address") == [2]
+    assert not [line for line in world.hosts[2].log if "refused" in line]

@@ -1,0 +1,57 @@
+"""What starts before what, as a node has to know when it stops a service by itself."""
+
+from __future__ import annotations
+
+import pytest
+from lxml import etree
+
+from hashell.model.coverage.sequence import in_start_order, predecessors
+
+UNORDERED = '<meta_attributes id="m"><nvpair id="m1" name="ordered" value="false"/></meta_attributes>'
+
+
+def cib(constraints: str, meta: str = "") -> etree._Element:
+    group = f'<group id="g">{meta}<primitive id="c"/><primitive id="d"/></group>'
+    resources = f'<resources><primitive id="a"/><primitive id="b"/>{group}</resources>'
+    return etree.fromstring(
+        f"<cib><configuration>{resources}<constraints>{constraints}</constraints></configuration></cib>"
+    )
+
+
+def sets(*given: tuple[str, str]) -> str:
+    def one(ids: str, more: str) -> str:
+        return f"<resource_set {more}>" + "".join(f'<resource_ref id="{id}"/>' for id in ids) + "</resource_set>"
+
+    return f"<rsc_order>{''.join(one(*each) for each in given)}</rsc_order>"
+
+
+@pytest.mark.parametrize(
+    ("constraints", "pairs", "order"),
+    [
+        ("", "cd", "abcd"),
+        ('<rsc_order first="b" then="a"/>', "ba cd", "bacd"),
+        ('<rsc_order first="g" then="a"/>', "ca cd da", "cdab"),
+        ('<rsc_order first="b" then="a" kind="Optional"/>', "cd", "abcd"),
+        ('<rsc_order first="b" then="a" first-action="stop" then-action="start"/>', "cd", "abcd"),
+        ('<rsc_order first="b" then="a" first-action="stop"/>', "cd", "abcd"),
+        ('<rsc_colocation rsc="a" with-rsc="b" score="INFINITY"/>', "cd", "abcd"),
+        (sets(("dba", "")), "ba cd db", "cdba"),
+        (sets(("cb", 'sequential="false"'), ("a", "")), "ba ca cd", "bcad"),
+        (sets(("cb", 'sequential="false" require-all="false"'), ("a", "")), "cd", "abcd"),
+        (sets(("ba", 'action="stop"')), "cd", "abcd"),
+        ('<rsc_order first="b" then="a"/><rsc_order first="a" then="b"/>', "ab ba cd", "bacd"),
+    ],
+)
+def test_groups_and_orders(constraints: str, pairs: str, order: str) -> None:
+    before = predecessors(cib(constraints))
+    assert sorted(first + then for then, firsts in before.items() for first in firsts) == pairs.split()
+    assert "".join(in_start_order("abcd", before)) == order
+
+
+def test_a_group_may_have_no_order() -> None:
+    assert predecessors(cib("", UNORDERED)) == {}
+
+
+def test_a_long_chain_is_no_trouble() -> None:
+    ids = [str(number) for number in range(5000)]
+    assert in_start_order(ids, {str(number): [str(number + 1)] for number in range(5000)}) == ids[::-1]

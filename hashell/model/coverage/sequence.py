@@ -1,9 +1,9 @@
-"""What has to be started before what, by groups and mandatory orders, for a node that acts without a transition."""
+"""What has to be started before what, by groups and symmetrical mandatory orders, for a node without a transition."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from itertools import pairwise
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from itertools import pairwise, product
 from typing import TYPE_CHECKING
 
 from hashell.model.coverage.chains import Chains, is_mandatory
@@ -14,16 +14,19 @@ from hashell.model.values import boolean
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
+_Pair = tuple[str | None, str | None]  #: ids as constraints name them: what starts first, and what then
 
-def predecessors(cib: _Element) -> dict[str, set[str]]:
-    """For each primitive that waits for the start of others, those next before it."""
+
+def predecessors(cib: _Element, *, beside: bool = False) -> dict[str, set[str]]:
+    """For each primitive those that start next before it; `beside`: only those that have to be on its node."""
     configuration = cib.find("configuration")
     if configuration is None:
         return {}
-    chains, found = Chains(configuration), dict[str, set[str]]()
-    for first, then in (*_of_groups(configuration), *_of_orders(configuration)):
-        for id in chains.named(then):
-            found.setdefault(id, set()).update(other for other in chains.named(first) if other != id)
+    together, found = Chains(configuration, ("rsc_colocation",)), dict[str, set[str]]()
+    for firsts, thens in (*_of_groups(configuration), *_of_orders(configuration)):
+        for first, then in product(together.named(firsts), together.named(thens)):
+            if first != then and (not beside or together.are_one(first, then)):
+                found.setdefault(then, set()).add(first)
     return found
 
 
@@ -43,27 +46,40 @@ def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) ->
     return ordered
 
 
-def _of_groups(configuration: _Element) -> Iterator[tuple[str | None, str | None]]:
+def _of_groups(configuration: _Element) -> Iterator[_Pair]:
     metas = Metas(configuration)
     for group in configuration.iterfind("resources/group"):
         if all(boolean(value) is not False for value in metas.values(group, "ordered")):
             yield from pairwise(member.get("id") for member in group.iterchildren("primitive"))
 
 
-def _of_orders(configuration: _Element) -> Iterator[tuple[str | None, str | None]]:
+def _of_orders(configuration: _Element) -> Iterator[_Pair]:
+    """An order that is not symmetrical says nothing of the other way."""
     for order in filter(is_mandatory, configuration.iterfind("constraints/rsc_order")):
-        if order.get("first-action", "start") == order.get("then-action", "start") == "start":
-            yield order.get("first"), order.get("then")
-        sets = [found for each in order.iterchildren("resource_set") if (found := resolve(each)) is not None]
-        for one in sets:
-            if boolean(one.get("sequential")) is not False:
-                yield from pairwise(_started(one))
-        for one, later in pairwise(sets):
-            if boolean(one.get("require-all", order.get("require-all"))) is not False:
-                yield from ((first, then) for first in _started(one) for then in _started(later))
+        if boolean(order.get("symmetrical")) is False:
+            continue
+        action = order.get("first-action", "start")
+        if order.get("then-action", action) == action:
+            yield from _as_starts(action, [(order.get("first"), order.get("then"))])
+        yield from _of_sets(order)
 
 
-def _started(resource_set: _Element) -> list[str | None]:
-    """The members of a set, if it is their start that is ordered."""
-    refs = resource_set.iterchildren("resource_ref") if resource_set.get("action", "start") == "start" else ()
-    return [ref.get("id") for ref in refs]
+def _of_sets(order: _Element) -> Iterator[_Pair]:
+    sets = [found for each in order.iterchildren("resource_set") if (found := resolve(each)) is not None]
+    for one in sets:
+        if boolean(one.get("sequential")) is not False:
+            yield from _as_starts(one.get("action", "start"), pairwise(_members(one)))
+    for one, later in pairwise(sets):
+        action, all_needed = one.get("action", "start"), boolean(one.get("require-all", order.get("require-all")))
+        if later.get("action", "start") == action and all_needed is not False:
+            yield from _as_starts(action, product(_members(one), _members(later)))
+
+
+def _as_starts(action: str, pairs: Iterable[_Pair]) -> Iterable[_Pair]:
+    if action == "stop":
+        return ((then, first) for first, then in pairs)
+    return pairs if action == "start" else ()
+
+
+def _members(resource_set: _Element) -> list[str | None]:
+    return [ref.get("id") for ref in resource_set.iterchildren("resource_ref")]

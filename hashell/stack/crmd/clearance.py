@@ -164,11 +164,11 @@ class Clearance:
         """
         if cib is None:
             return []
-        chains, before = covered(cib), predecessors(cib)
-        self.lrm.groundless.chains, self.lrm.groundless.before = chains, before
+        chains = covered(cib)
+        self.lrm.groundless.chains, self.lrm.groundless.before = chains, predecessors(cib, beside=True)
         taken = list(dict.fromkeys([*chains, *taken_from(cib, self.ctx.node_id)]))
         self._timeouts |= stop_timeouts(cib, {*taken, *self._taken}, from_epoch(int(self.ctx.epoch)))
-        return in_start_order(taken, before)
+        return in_start_order(taken, predecessors(cib))
 
     def _next(self) -> None:
         while self._waiting and self._is_down(self._waiting[0]):

@@ -39,7 +39,7 @@ class Groundless:
     def __init__(self, context: Context, executor: ExecutorState, refuse: Callable[[Operation, Asker], None]) -> None:
         self.ctx = context
         self.chains: Mapping[str, str] = {}  #: for each resource the address of its chain
-        self.before: Mapping[str, Collection[str]] = {}  #: for each resource what has to be started before it
+        self.before: Mapping[str, Collection[str]] = {}  #: for each resource what is started before it on its node
         self._executor = executor
         self._refuse = refuse
         self._going: dict[str, set[str]] = {}  #: by the address of each chain, what is or was put down of it
@@ -81,7 +81,7 @@ class Groundless:
     def _may_be_old(self, address: str, start: Operation) -> bool:
         """Whether it comes before the start of something that it waits for, and that we have stopped.
 
-        That may run elsewhere by now. A transition that follows a refusal knows all that our CIB knew then.
+        The constraints may be others by now. A transition that follows a refusal knows all that our CIB knew then.
         """
         end, key = self._ended.get(address), TransitionKey.parse(start.transition_key)
         if end is None or key is None:

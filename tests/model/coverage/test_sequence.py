@@ -33,12 +33,13 @@ def sets(*given: tuple[str, str]) -> str:
         ('<rsc_order first="g" then="a"/>', "ca cd da", "cdab"),
         ('<rsc_order first="b" then="a" kind="Optional"/>', "cd", "abcd"),
         ('<rsc_order first="b" then="a" first-action="stop" then-action="start"/>', "cd", "abcd"),
-        ('<rsc_order first="b" then="a" first-action="stop"/>', "cd", "abcd"),
+        ('<rsc_order first="b" then="a" first-action="stop"/>', "ab cd", "abcd"),
+        ('<rsc_order first="b" then="a" symmetrical="false"/>', "cd", "abcd"),
         ('<rsc_colocation rsc="a" with-rsc="b" score="INFINITY"/>', "cd", "abcd"),
         (sets(("dba", "")), "ba cd db", "cdba"),
         (sets(("cb", 'sequential="false"'), ("a", "")), "ba ca cd", "bcad"),
         (sets(("cb", 'sequential="false" require-all="false"'), ("a", "")), "cd", "abcd"),
-        (sets(("ba", 'action="stop"')), "cd", "abcd"),
+        (sets(("ab", 'action="stop"')), "ba cd", "bacd"),
         ('<rsc_order first="b" then="a"/><rsc_order first="a" then="b"/>', "ab ba cd", "bacd"),
     ],
 )
@@ -46,6 +47,12 @@ def test_groups_and_orders(constraints: str, pairs: str, order: str) -> None:
     before = predecessors(cib(constraints))
     assert sorted(first + then for then, firsts in before.items() for first in firsts) == pairs.split()
     assert "".join(in_start_order("abcd", before)) == order
+
+
+def test_what_is_only_ordered_may_start_on_another_node() -> None:
+    orders = '<rsc_order first="g" then="a"/><rsc_order first="c" then="b"/>'
+    beside = '<rsc_colocation rsc="b" with-rsc="d" score="INFINITY"/>'
+    assert predecessors(cib(orders + beside), beside=True) == {"d": {"c"}, "b": {"c"}}
 
 
 def test_a_group_may_have_no_order() -> None:

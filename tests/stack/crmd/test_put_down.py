@@ -129,3 +129,15 @@ def test_nothing_is_refused_that_comes_in_its_order(monkeypatch: pytest.MonkeyPa
     world.run(5)
     assert world.holders("server") == world.holders("address") == [2]
     assert not [line for line in world.hosts[2].log if "refused" in line]
+
+
+def test_nor_what_follows_an_address_that_has_gone_to_another_node(monkeypatch: pytest.MonkeyPatch) -> None:
+    world = with_second_site('<rsc_order id="after" first="address" then="server"/>')
+    apart = '<rsc_colocation id="beside" score="0"/><rsc_location id="stays" rsc="server" node="n2" score="100"/>'
+    world.configure("constraints", f'<constraints>{apart}<rsc_location id="here" score="0"/></constraints>')
+    world.run(5)
+    assert world.holders("address") == [2]
+    monkeypatch.setattr(world, "operation_time", lambda: 0.3)
+    world.tell(mute=2)
+    world.run_until(lambda: world.holders("address") not in ([], [2]), 5)
+    world.run_until(lambda: world.holders("server") == [2], 0.5)

@@ -4,10 +4,12 @@ Three hosts, the same ring, configuration and fence agent for both stacks. The s
 everywhere, its address moves) or cold (both are started one after the other). Each second loss takes the DC as well.
 Times are what the visitor was without an answer; the load of the machine stands beside them, since all hosts share it.
 
-Two things seem to make one loss longer than another, by the logs; neither was removed to prove it. Without the DC, the
-election and the join of both survivors compete with the start for the same processors: 0.02 s on two. And the last node
-of the ring dies while the first one holds the token, so that the second has it once more, and has to wait for the lease
-from then on: up to one hold, 0.02 s.
+Two things make one loss longer than another. Without the DC, the election and the join of both survivors compete with
+the start for the same processors. From the new ring to the address took 48 ms for a member, 96 ms for the DC, and 56 ms
+for the DC when the votes were kept back on trial (medians of 22 losses each, on two cores). They are not kept back for
+good, as the fencing and all that needs a DC would wait. And where the last node of the ring is lost, the new ring is
+ready 20 ms later. That fits one hold of the token, which the second node has once more and then waits for the lease;
+nothing was removed to prove it.
 """
 
 from __future__ import annotations

@@ -20,9 +20,9 @@ _OPTIONAL = ("optional", "serialize")
 
 
 class Chains:
-    """The chains of a CIB's configuration, by the constraints `ties`. Bundles stand for what is in them."""
+    """The chains of a CIB's configuration. Bundles stand for what is in them."""
 
-    def __init__(self, configuration: _Element, ties: tuple[str, ...] = ("rsc_order", "rsc_colocation")) -> None:
+    def __init__(self, configuration: _Element) -> None:
         self.primitives: dict[str, _Element] = {}  #: also those in clones; bundles beside them
         self.cloned: dict[str, _Element] = {}  #: those in clones, with the clone
         self._parts: dict[str, list[str]] = {}  #: by the ids that a constraint may name
@@ -34,7 +34,7 @@ class Chains:
             named = [part for ref in tag.iterchildren("obj_ref") for part in self.named(ref.get("id"))]
             self._parts.setdefault(tag.get("id", ""), named)
         for constraint in configuration.iterfind("constraints/*"):
-            if constraint.tag in ties and is_mandatory(constraint):
+            if constraint.tag in ("rsc_order", "rsc_colocation") and is_mandatory(constraint):
                 self._constrain(constraint)
 
     def all(self) -> Iterator[tuple[list[str], list[str]]]:
@@ -45,10 +45,6 @@ class Chains:
                 chains.setdefault(self._root(id), []).append(id)
         for members in chains.values():
             yield members, self._below(members)
-
-    def are_one(self, one: str, other: str) -> bool:
-        """Whether two primitives are of the same chain."""
-        return self._root(one) == self._root(other)
 
     def _read(self, element: _Element, clone: _Element | None) -> list[str]:
         id = element.get("id", "")

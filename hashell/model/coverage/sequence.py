@@ -1,8 +1,9 @@
-"""What has to be started before what, by groups and symmetrical mandatory orders, for a node without a transition."""
+"""What has to be started before what, by groups and mandatory constraints, for a node without a transition."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 from itertools import pairwise, product
 from typing import TYPE_CHECKING
 
@@ -17,17 +18,35 @@ if TYPE_CHECKING:
 _Pair = tuple[str | None, str | None]  #: ids as constraints name them: what starts first, and what then
 
 
-def predecessors(cib: _Element, *, beside: bool = False) -> dict[str, set[str]]:
-    """For each primitive those that start next before it; `beside`: only those that have to be on its node."""
-    configuration = cib.find("configuration")
-    if configuration is None:
-        return {}
-    together, found = Chains(configuration, ("rsc_colocation",)), dict[str, set[str]]()
-    for firsts, thens in (*_of_groups(configuration), *_of_orders(configuration)):
-        for first, then in product(together.named(firsts), together.named(thens)):
-            if first != then and (not beside or together.are_one(first, then)):
-                found.setdefault(then, set()).add(first)
-    return found
+@dataclass
+class Sequences:
+    """Both are by the ids of primitives."""
+
+    #: What is stopped next after it. An order that is not symmetrical says nothing of that.
+    below: dict[str, set[str]] = field(default_factory=dict)
+    #: What has to run on its node before it starts. Only where that is certain: by its group, or by a plain colocation
+    #: of the two.
+    grounds: dict[str, set[str]] = field(default_factory=dict)
+
+    @classmethod
+    def of(cls, cib: _Element) -> Sequences:
+        """Empty without a configuration."""
+        found, configuration = cls(), cib.find("configuration")
+        if configuration is None:
+            return found
+        chains, metas = Chains(configuration), Metas(configuration)
+
+        def primitives(pairs: Iterable[_Pair]) -> set[tuple[str, str]]:
+            return {pair for one, other in pairs for pair in product(chains.named(one), chains.named(other))}
+
+        together = primitives((*_of_groups(configuration, metas, "colocated"), *_of_colocations(configuration)))
+        both_ways = primitives((*_of_groups(configuration, metas, "ordered"), *_of_orders(configuration)))
+        for first, then in both_ways | primitives(_of_start_orders(configuration)):
+            if first != then and (first, then) in both_ways:
+                found.below.setdefault(then, set()).add(first)
+            if first != then and ((first, then) in together or (then, first) in together):
+                found.grounds.setdefault(then, set()).add(first)
+        return found
 
 
 def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) -> list[str]:
@@ -46,15 +65,27 @@ def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) ->
     return ordered
 
 
-def _of_groups(configuration: _Element) -> Iterator[_Pair]:
-    metas = Metas(configuration)
+def _of_groups(configuration: _Element, metas: Metas, meta: str) -> Iterator[_Pair]:
+    """Neighbours in the groups that do not deny this meta attribute."""
     for group in configuration.iterfind("resources/group"):
-        if all(boolean(value) is not False for value in metas.values(group, "ordered")):
+        if all(boolean(value) is not False for value in metas.values(group, meta)):
             yield from pairwise(member.get("id") for member in group.iterchildren("primitive"))
 
 
+def _of_colocations(configuration: _Element) -> Iterator[_Pair]:
+    for colocation in filter(is_mandatory, configuration.iterfind("constraints/rsc_colocation")):
+        if colocation.get("node-attribute", "#uname") == "#uname":
+            yield colocation.get("with-rsc"), colocation.get("rsc")
+
+
+def _of_start_orders(configuration: _Element) -> Iterator[_Pair]:
+    for order in filter(is_mandatory, configuration.iterfind("constraints/rsc_order")):
+        if order.get("first-action", "start") == order.get("then-action", "start") == "start":
+            yield order.get("first"), order.get("then")
+
+
 def _of_orders(configuration: _Element) -> Iterator[_Pair]:
-    """An order that is not symmetrical says nothing of the other way."""
+    """Those that are symmetrical."""
     for order in filter(is_mandatory, configuration.iterfind("constraints/rsc_order")):
         if boolean(order.get("symmetrical")) is False:
             continue

@@ -23,7 +23,7 @@ from lxml import etree
 from hashell.model.agentcodes import OcfCode
 from hashell.model.coverage import covered
 from hashell.model.coverage.agents import NAMESPACE, Trait, trait_named
-from hashell.model.coverage.sequence import in_start_order, predecessors
+from hashell.model.coverage.sequence import Sequences, in_start_order
 from hashell.model.coverage.takeover import taken_from
 from hashell.model.dates import from_epoch
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation
@@ -164,11 +164,11 @@ class Clearance:
         """
         if cib is None:
             return []
-        chains = covered(cib)
-        self.lrm.groundless.chains, self.lrm.groundless.before = chains, predecessors(cib, beside=True)
+        chains, sequences = covered(cib), Sequences.of(cib)
+        self.lrm.groundless.chains, self.lrm.groundless.grounds = chains, sequences.grounds
         taken = list(dict.fromkeys([*chains, *taken_from(cib, self.ctx.node_id)]))
         self._timeouts |= stop_timeouts(cib, {*taken, *self._taken}, from_epoch(int(self.ctx.epoch)))
-        return in_start_order(taken, predecessors(cib))
+        return in_start_order(taken, sequences.below)
 
     def _next(self) -> None:
         while self._waiting and self._is_down(self._waiting[0]):

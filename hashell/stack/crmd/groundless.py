@@ -39,7 +39,7 @@ class Groundless:
     def __init__(self, context: Context, executor: ExecutorState, refuse: Callable[[Operation, Asker], None]) -> None:
         self.ctx = context
         self.chains: Mapping[str, str] = {}  #: for each resource the address of its chain
-        self.before: Mapping[str, Collection[str]] = {}  #: for each resource what is started before it on its node
+        self.grounds: Mapping[str, Collection[str]] = {}  #: for each resource what is started before it on its node
         self._executor = executor
         self._refuse = refuse
         self._going: dict[str, set[str]] = {}  #: by the address of each chain, what is or was put down of it
@@ -86,7 +86,7 @@ class Groundless:
         end, key = self._ended.get(address), TransitionKey.parse(start.transition_key)
         if end is None or key is None:
             return False
-        if end.stopped.intersection(self.before.get(start.resource, ())).issubset(self._executor.active()):
+        if end.stopped.intersection(self.grounds.get(start.resource, ())).issubset(self._executor.active()):
             return False
         if any(call <= end.call for call in self.ctx.pending_cib):
             end.at = self.ctx.now

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.model.coverage.sequence import in_start_order, predecessors
+from hashell.model.coverage.sequence import Sequences, in_start_order
 
 UNORDERED = '<meta_attributes id="m"><nvpair id="m1" name="ordered" value="false"/></meta_attributes>'
 
@@ -44,19 +44,35 @@ def sets(*given: tuple[str, str]) -> str:
     ],
 )
 def test_groups_and_orders(constraints: str, pairs: str, order: str) -> None:
-    before = predecessors(cib(constraints))
+    before = Sequences.of(cib(constraints)).below
     assert sorted(first + then for then, firsts in before.items() for first in firsts) == pairs.split()
     assert "".join(in_start_order("abcd", before)) == order
 
 
-def test_what_is_only_ordered_may_start_on_another_node() -> None:
-    orders = '<rsc_order first="g" then="a"/><rsc_order first="c" then="b"/>'
-    beside = '<rsc_colocation rsc="b" with-rsc="d" score="INFINITY"/>'
-    assert predecessors(cib(orders + beside), beside=True) == {"d": {"c"}, "b": {"c"}}
+def beside(one: str, other: str, more: str = "", score: str = "INFINITY") -> str:
+    return f'<rsc_colocation rsc="{one}" with-rsc="{other}" score="{score}" {more}/>'
+
+
+@pytest.mark.parametrize("symmetrical", ["true", "false"])
+@pytest.mark.parametrize(
+    ("colocations", "certain"),
+    [
+        (beside("b", "a"), True),
+        (beside("a", "b"), True),
+        ("", False),
+        (beside("b", "a", score="1000"), False),
+        (beside("b", "a", 'node-attribute="site"'), False),
+        (beside("c", "a") + beside("c", "b"), False),
+        (sets(("ab", 'sequential="false"')).replace("rsc_order", "rsc_colocation"), False),
+    ],
+)
+def test_what_may_start_on_another_node_is_no_ground(symmetrical: str, colocations: str, certain: bool) -> None:
+    order = f'<rsc_order first="a" then="b" symmetrical="{symmetrical}"/>'
+    assert Sequences.of(cib(order + colocations)).grounds == {"d": {"c"}} | ({"b": {"a"}} if certain else {})
 
 
 def test_a_group_may_have_no_order() -> None:
-    assert predecessors(cib("", UNORDERED)) == {}
+    assert Sequences.of(cib("", UNORDERED)) == Sequences()
 
 
 def test_a_long_chain_is_no_trouble() -> None:

@@ -20,7 +20,11 @@ _UNITS = {"Y": "years", "m": "months", "w": "weeks", "d": "days", "H": "hours", 
 
 def host_now() -> DateTime:
     """The present on this machine, as rules of a CIB want it."""
-    seconds = int(time.time())
+    return host_moment(int(time.time()))
+
+
+def host_moment(seconds: int) -> DateTime:
+    """The same for any time, in epoch seconds."""
     return local_now(seconds, time.localtime(seconds).tm_gmtoff)
 
 

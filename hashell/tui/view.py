@@ -65,7 +65,7 @@ class ClusterView:
         if shot.cib is None:
             return
         self._chronicle.take(shot, anew=bool(self.trouble))
-        self.operations.add(shot.cib, shot.changed)
+        self.operations.add(shot.cib, shot.when, shot.changed)
         events = list(self._chronicle)
         self._problems = dated(problems_of(shot.board), events, self._problems)
         now = 0 if self.trouble else int(shot.when)
@@ -81,7 +81,7 @@ class ClusterView:
         if self.other is None or self.other.cib is None:
             return self.operations
         log = OperationLog()
-        log.add(self.other.cib)
+        log.add(self.other.cib, self.other.when)
         return log
 
     def problems(self) -> list[Problem]:

@@ -27,7 +27,7 @@ from hashell.model.coverage.sequence import Sequences, in_start_order
 from hashell.model.coverage.takeover import taken_from
 from hashell.model.dates import from_epoch
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation
-from hashell.model.operation.timeouts import stop_timeouts
+from hashell.model.operation.timeouts import Timeouts
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fsa import State
@@ -167,7 +167,8 @@ class Clearance:
         chains, sequences = covered(cib), Sequences.of(cib)
         self.lrm.groundless.chains, self.lrm.groundless.grounds = chains, sequences.grounds
         taken = list(dict.fromkeys([*chains, *taken_from(cib, self.ctx.node_id)]))
-        self._timeouts |= stop_timeouts(cib, {*taken, *self._taken}, from_epoch(int(self.ctx.epoch)))
+        timeouts = Timeouts(cib, from_epoch(int(self.ctx.epoch)))
+        self._timeouts |= {id: timeouts.of(id, "stop") for id in (*taken, *self._taken) if id in timeouts}
         return in_start_order(taken, sequences.below)
 
     def _next(self) -> None:

@@ -7,9 +7,11 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass, field
 from hashell.model.agentmeta import agent_name
-from hashell.model.durations import interval_ms, readable_interval
-from hashell.model.operation import DEFAULT_TIMEOUT_MS
+from hashell.model.durations import readable_interval
+from hashell.model.ids import base_name
+from hashell.model.operation.timeouts import Timeouts
 from hashell.model.values import integer
+from hashell.status.times import host_moment
 
 if TYPE_CHECKING:
     from lxml import etree
@@ -61,12 +63,15 @@ class OperationLog:
     def __init__(self, most: int = 20_000) -> None:
         self._runs: dict[tuple[str, str, str, int, int, int], Run] = {}
         self._most = most
-        self._timeouts: dict[tuple[str, str, int], int] = {}
+        self._timeouts: Timeouts | None = None
 
-    def add(self, cib: etree._Element, changed: frozenset[tuple[str, str]] | None = None) -> None:
-        """Remember what a CIB tells. changed: node ids and names of the histories to look at; None is all."""
-        if changed is None or not self._timeouts:
-            self._timeouts = configured_timeouts(cib)
+    def add(self, cib: etree._Element, when: float, changed: frozenset[tuple[str, str]] | None = None) -> None:
+        """Remember what a CIB tells at a time (epoch seconds).
+
+        changed: node ids and names of the histories to look at; None is all.
+        """
+        if changed is None or self._timeouts is None:
+            self._timeouts = Timeouts(cib, host_moment(int(when)))
         for run in runs_of(cib, self._timeouts, changed):
             self._runs.setdefault((run.resource, run.node, run.task, run.interval, run.call, run.when), run)
         while len(self._runs) > self._most:
@@ -90,29 +95,7 @@ class OperationLog:
         return sorted(table.values(), key=lambda times: -times.share)
 
 
-def configured_timeouts(cib: etree._Element) -> dict[tuple[str, str, int], int]:
-    """Timeouts in ms by resource, operation and interval in ms; a general one stands under ('', '', 0)."""
-    found = {("", "", 0): DEFAULT_TIMEOUT_MS}
-    for pair in cib.iterfind("configuration/op_defaults/meta_attributes/nvpair"):
-        if pair.get("name") == "timeout":
-            found["", "", 0] = interval_ms(pair.get("value")) or DEFAULT_TIMEOUT_MS
-    templates = {t.get("id"): t for t in cib.iterfind("configuration/resources/template")}
-    for primitive in cib.iterfind("configuration/resources//primitive"):
-        template = templates.get(primitive.get("template"))
-        for place in (template, primitive):
-            for op in place.iter("op") if place is not None else ():
-                timeout = op.get("timeout") or next(
-                    (pair.get("value") for pair in op.iter("nvpair") if pair.get("name") == "timeout"), None
-                )
-                if timeout:
-                    key = (primitive.get("id") or "", op.get("name") or "", interval_ms(op.get("interval")))
-                    found[key] = interval_ms(timeout)
-    return found
-
-
-def runs_of(
-    cib: etree._Element, timeouts: dict[tuple[str, str, int], int], only: frozenset[tuple[str, str]] | None = None
-) -> Iterator[Run]:
+def runs_of(cib: etree._Element, timeouts: Timeouts, only: frozenset[tuple[str, str]] | None = None) -> Iterator[Run]:
     """Every finished operation in the histories, or in those of these node ids and names."""
     for state in cib.iterfind("status/node_state"):
         node = state.get("uname") or ""
@@ -125,8 +108,6 @@ def runs_of(
                 if op.get("exec-time") is None or op.get("op-status") == "-1":
                     continue
                 task, interval = op.get("operation") or "", integer(op.get("interval"))
-                base = name.partition(":")[0]
-                timeout = timeouts.get((base, task, interval)) or timeouts["", "", 0]
                 yield Run(
                     name,
                     node,
@@ -138,6 +119,6 @@ def runs_of(
                     integer(op.get("last-rc-change")),
                     integer(op.get("exec-time")),
                     integer(op.get("queue-time")),
-                    timeout,
+                    timeouts.of(base_name(name), task, interval),
                     integer(op.get("op-status")),
                 )

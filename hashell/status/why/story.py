@@ -13,11 +13,13 @@ from hashell.lightclass import dataclass, field
 from hashell.model.agentcodes import outcome_words
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
+from hashell.model.operation.timeouts import Timeouts
 from hashell.model.secrets import without_secrets
 from hashell.model.values import integer_of
 from hashell.model.xmltext import literal
-from hashell.status.history.operations import configured_timeouts, operation_name, runs_of
+from hashell.status.history.operations import operation_name, runs_of
 from hashell.status.simulation.forgiven import members
+from hashell.status.times import host_moment
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.fenced import headline, story_of
 from hashell.status.why.proposals import by_hand, proposals
@@ -90,7 +92,7 @@ def resource_story(
         ]
         + [f"its log there: {log}" for log in dict.fromkeys(f.log for f in failures) if log],
     )
-    story.add("Last operations", _operations(shot.cib, name, node))
+    story.add("Last operations", _operations(shot.cib, shot.when, name, node))
     if any(f.parameter for f in failures):
         story.commands.insert(0, f"configure edit {name}")
         story.commands[:] = dict.fromkeys(story.commands)
@@ -225,11 +227,11 @@ def text_story(title: str, lines: list[str], logs: LogReader, words: tuple[str, 
     return story
 
 
-def _operations(cib: etree._Element, name: str, node: str) -> list[str]:
+def _operations(cib: etree._Element, when: float, name: str, node: str) -> list[str]:
     base = name.partition(":")[0]
     runs = [
         run
-        for run in runs_of(cib, configured_timeouts(cib))
+        for run in runs_of(cib, Timeouts(cib, host_moment(int(when))))
         if run.resource.partition(":")[0] == base and (not node or run.node == node)
     ]
     runs.sort(key=lambda run: (run.when, run.call))

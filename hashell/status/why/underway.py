@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.ids import base_name
+from hashell.model.operation.timeouts import Timeouts
 from hashell.model.values import integer_of
-from hashell.status.history.operations import configured_timeouts
 from hashell.status.times import clock
 
 if TYPE_CHECKING:
@@ -31,8 +31,7 @@ def begun(case: Case, rsc: Resource) -> str:
     since = integer_of(operation, "last-rc-change") if operation is not None else 0
     if not since:
         return said
-    timeouts = configured_timeouts(case.ws.cib)
-    most = timeouts.get((base_name(rsc.xml_id()), task, 0)) or timeouts["", "", 0]
+    most = Timeouts(case.ws.cib, case.ws.now).of(base_name(rsc.xml_id()), task)
     return f"{said} since {clock(since, case.ws.now.epoch())}, which may take {most // 1000} s"
 
 

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import random
+
 import pytest
 from lxml import etree
 
 from hashell.model.coverage.sequence import Sequences, in_start_order
+from tests.stack.pengine import cibs
 
+BOTH = ("true", "false")
 UNORDERED = '<meta_attributes id="m"><nvpair id="m1" name="ordered" value="false"/></meta_attributes>'
 
 
@@ -49,11 +53,59 @@ def test_groups_and_orders(constraints: str, pairs: str, order: str) -> None:
     assert "".join(in_start_order("abcd", before)) == order
 
 
+def random_orders(chance: random.Random) -> str:
+    """Some that make no circle: they all go one way through a, b, the group and e."""
+    names, orders = chance.sample("abge", 4), []
+    for _ in range(chance.randint(1, 3)):
+        chosen = [names[place] for place in sorted(chance.sample(range(4), chance.randint(2, 4)))]
+        action = chance.choice(("start", "stop"))
+        chosen = chosen if action == "start" else chosen[::-1]
+        if len(chosen) == 2:
+            kind = chance.choice(("", 'kind="Mandatory"', 'score="INFINITY"'))
+            orders.append(f'<rsc_order first="{chosen[0]}" then="{chosen[1]}" first-action="{action}" {kind}/>')
+        else:
+            cut = chance.randint(1, len(chosen))
+            parts = ["".join(part) for part in (chosen[:cut], chosen[cut:]) if part]
+            orders.append(sets(*((part, f'action="{action}" sequential="{chance.choice(BOTH)}"') for part in parts)))
+    return "".join(orders)
+
+
+def closure(pairs: set[tuple[str, str]]) -> set[tuple[str, str]]:
+    while more := {(one, last) for one, middle in pairs for same, last in pairs if middle == same} - pairs:
+        pairs = pairs | more
+    return pairs
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_stops_wait_for_each_other_as_in_a_transition(seed: int) -> None:
+    a, b, c, d, e = map(cibs.primitive, "abcde")
+    text = cibs.cib(
+        a + b + cibs.group("g", c, d) + e,
+        random_orders(random.Random(seed)),
+        nodes=1,
+        states=cibs.state(1, *map(cibs.ran, "abcde")),
+        config=cibs.options(stop_all_resources="true"),
+    )
+    root = etree.fromstring(text)
+    for number, element in enumerate(root.iter("rsc_order", "resource_set")):
+        element.set("id", f"order{number}")
+    graph = cibs.decide(etree.tostring(root, encoding="unicode")).graph
+    assert graph is not None
+    waits = {
+        (synapse[0][0].attrib["operation_key"], trigger.attrib["operation_key"])
+        for synapse in graph
+        for trigger in synapse.iterfind("inputs/trigger/*")
+    }
+    stops = {f"{id}_stop_0": id for id in "abcde"}
+    theirs = {(stops[first], stops[then]) for first, then in closure(waits) if first in stops and then in stops}
+    assert closure({(first, then) for then, firsts in Sequences.of(root).below.items() for first in firsts}) == theirs
+
+
 def beside(one: str, other: str, more: str = "", score: str = "INFINITY") -> str:
     return f'<rsc_colocation rsc="{one}" with-rsc="{other}" score="{score}" {more}/>'
 
 
-@pytest.mark.parametrize("symmetrical", ["true", "false"])
+@pytest.mark.parametrize("symmetrical", BOTH)
 @pytest.mark.parametrize(
     ("colocations", "certain"),
     [

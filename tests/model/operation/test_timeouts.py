@@ -1,4 +1,4 @@
-"""A node that stops something by itself gives it the time that the policy engine would."""
+"""Who has no transition finds the timeout that the policy engine would give."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import pytest
 from lxml import etree
 
 from hashell.model.dates import from_epoch
-from hashell.model.operation.timeouts import stop_timeouts
+from hashell.model.operation.timeouts import Timeouts
 from tests.simulation.policy import decide
 
 CIB = """<cib validate-with="pacemaker-4.0" have-quorum="1" dc-uuid="1" admin_epoch="0" epoch="1" num_updates="0">
@@ -42,10 +42,54 @@ def op(id: str, name: str, more: str = "", inner: str = "") -> str:
         ("", "", block("d", "9s", '<op_expression id="e" name="start"/>'), 20),
         ("", "", block("c", "5s") + block("d", "90s", '<op_expression id="e" name="stop"/>'), 90),
         ("", "", block("d", "90s", '<rsc_expression id="e" type="nginx"/>'), 90),
+        (op("a", "stop").replace("0s", "5s"), op("b", "stop", 'timeout="70"'), block("d", "9s"), 9),
     ],
 )
 def test_it_is_what_a_transition_would_have(own: str, template: str, defaults: str, seconds: int) -> None:
     cib = etree.fromstring(CIB.format(own=own, template=template, defaults=defaults))
     (ordered,) = decide(cib, 1).iterfind(".//action_set/rsc_op[@operation='stop']/attributes")
     assert ordered.get("CRM_meta_timeout") == str(1000 * seconds)
-    assert stop_timeouts(cib, {"web", "deleted"}, from_epoch(0)) == {"web": 1000 * seconds}
+    assert Timeouts(cib, from_epoch(0)).of("web", "stop") == 1000 * seconds
+
+
+def monitors(*given: str) -> str:
+    ops = "".join(f'<op id="m{n}" name="monitor" {each}/>' for n, each in enumerate(given))
+    return f"<operations>{ops}</operations>"
+
+
+@pytest.mark.parametrize(
+    ("own", "template", "seconds"),
+    [
+        (monitors('interval="30s" timeout="31s"', 'interval="10s" timeout="11s"'), "", 11),
+        (monitors('interval="30s" timeout="31s"', 'interval="10s" timeout="11s" enabled="false"'), "", 31),
+        (monitors('interval="30s" timeout="31s"', 'interval="10s"'), "", 9),
+        (monitors('interval="10s" timeout="11s"', 'interval="0" timeout="50s"'), "", 50),
+        (monitors('interval="30s" timeout="31s"'), op("b", "monitor", 'timeout="7"'), 31),
+        (op("a", "start"), monitors('interval="30s" timeout="31s"'), 31),
+    ],
+)
+def test_a_probe_borrows_from_the_most_frequent_monitor(own: str, template: str, seconds: int) -> None:
+    cib = etree.fromstring(CIB.format(own=own, template=template, defaults=block("d", "9s")))
+    etree.strip_elements(cib, "lrm_resource")
+    (ordered,) = decide(cib, 1).iterfind(".//action_set/rsc_op[@operation='monitor']/attributes")
+    assert ordered.get("CRM_meta_timeout") == str(1000 * seconds)
+    assert Timeouts(cib, from_epoch(0)).of("web", "monitor") == 1000 * seconds
+
+
+def test_a_fence_device_is_started_and_probed_within_the_time_of_its_monitor() -> None:
+    parameter = '<instance_attributes id="i"><nvpair id="i1" name="pcmk_monitor_timeout" value="70"/>'
+    text = CIB.format(own=op("a", "start", 'timeout="4s"'), template=f"{parameter}</instance_attributes>", defaults="")
+    cib = etree.fromstring(
+        text.replace('class="ocf" provider="heartbeat"', 'class="stonith"').replace("Stopped", "Started")
+    )
+    etree.strip_elements(cib, "lrm_resource")
+    ordered = decide(cib, 1).iterfind(".//action_set/rsc_op/attributes")
+    assert [each.get("CRM_meta_timeout") for each in ordered] == ["70000", "70000"]
+    timeouts = Timeouts(cib, from_epoch(0))
+    assert [timeouts.of("web", name) for name in ("monitor", "start", "stop")] == [70_000, 70_000, 20_000]
+
+
+def test_what_was_deleted_has_the_defaults() -> None:
+    cib = etree.fromstring(CIB.format(own="", template="", defaults=block("d", "9s")))
+    timeouts = Timeouts(cib, from_epoch(0))
+    assert "web" in timeouts and "deleted" not in timeouts and timeouts.of("deleted", "stop") == 9_000

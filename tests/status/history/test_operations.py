@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from lxml import etree
+
 from hashell.status.history.operations import OperationLog
 from tests.status.clusters import cluster
 
 
 def test_durations_are_sorted_by_how_near_the_timeout_is() -> None:
     log = OperationLog()
-    log.add(cluster())
-    log.add(cluster())
+    log.add(cluster(), 0.0)
+    log.add(cluster(), 0.0)
     first = log.by_agent()[0]
     assert (first.agent, first.task, first.timeout, first.took) == (
         "ocf:heartbeat:IPaddr2",
@@ -20,3 +22,13 @@ def test_durations_are_sorted_by_how_near_the_timeout_is() -> None:
     assert abs(first.share - 0.775) < 1e-9
     www = next(t for t in log.by_agent() if t.agent == "ocf:heartbeat:apache")
     assert www.timeout == 40_000 and www.slowest is not None and www.slowest.took == 4_000
+
+
+def test_a_default_for_stops_is_not_taken_for_that_of_a_monitor() -> None:
+    cib = cluster()
+    etree.strip_elements(cib, "op_defaults", "op")
+    rule = '<rule id="r"><op_expression id="e" name="stop"/></rule><nvpair id="t" name="timeout" value="10min"/>'
+    cib[0].append(etree.fromstring(f'<op_defaults><meta_attributes id="d">{rule}</meta_attributes></op_defaults>'))
+    log = OperationLog()
+    log.add(cib, 0.0)
+    assert {run.timeout for run in log.runs() if run.task == "monitor"} == {20_000}

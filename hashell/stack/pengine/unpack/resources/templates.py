@@ -5,6 +5,7 @@ from __future__ import annotations
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
+from hashell.model.operation.inherited import inherited_operations
 from hashell.stack.pengine.messages import config_error
 from hashell.stack.pengine.unpack.sections import only
 
@@ -12,8 +13,6 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.stack.pengine.workingset import WorkingSet
-
-_PLAIN_ROLES = frozenset({"", "started", "unpromoted", "slave"})
 
 
 def expand_template(ws: WorkingSet, element: _Element) -> _Element | None:
@@ -43,18 +42,6 @@ def expand_template(ws: WorkingSet, element: _Element) -> _Element | None:
         if child.tag == "operations" and own is None:
             own = copy
     if inherited is not None and own is not None:
-        _merge_operations(own, inherited)
+        own.extend(deepcopy(op) for op in inherited_operations(own, inherited))
         merged.remove(inherited)
     return merged
-
-
-def _merge_operations(own: _Element, inherited: _Element) -> None:
-    known = {_operation_key(op) for op in own.iterchildren("op")}
-    for op in inherited.iterchildren("op"):
-        if _operation_key(op) not in known:
-            own.append(deepcopy(op))
-
-
-def _operation_key(op: _Element) -> tuple[str | None, str]:
-    role = (op.get("role") or "").lower()
-    return op.get("name"), "unknown" if role in _PLAIN_ROLES else role

@@ -55,6 +55,7 @@ from hashell.stack.crmd.scheduling import RETRY_TIMER
 from hashell.stack.crmd.standing.belated import BELATED_TIMER
 from hashell.stack.crmd.standing.preparing import QUIET_TIMER
 from hashell.stack.crmd.statemachine import WISH_TIMER, StateMachine
+from hashell.stack.crmd.throttle import Mode, NodeLoad
 from hashell.stack.crmd.transitioner import ACTION_TIMER
 from hashell.stack.effects import Effect, Exit
 from hashell.stack.election.core import TIMER as ELECTION_TIMER
@@ -77,8 +78,6 @@ _TIMEOUTS = {
 
 class Controller(StateMachine):
     """One node's controller as its daemon sees it. `now` of all inputs is seconds of a clock that nobody sets."""
-
-    _load_mode = -1  #: as the peers know it
 
     def start(self, now: float, registered: Mapping[str, AgentId] | None = None) -> list[Effect]:
         """CIB manager, cluster and executor are connected: begin. `registered`: the agents of the executor's resources,
@@ -316,12 +315,10 @@ class Controller(StateMachine):
         return self._finish()
 
     def load(self, mode: int, limit: int, now: float) -> list[Effect]:
-        """This node's load was measured; peers are told when the mode changed."""
+        """This node's load was measured; `limit` is its maximum of parallel jobs."""
         self._turn(now)
-        if mode != self._load_mode and self.startup.started:
-            self._load_mode = mode
-            extra = {"crm-limit-mode": str(mode), "crm-limit-max": str(limit)}
-            self.ctx.send(self.ctx.request("throttle", "crmd", "crmd", origin="throttle_send_command", extra=extra))
+        if self.startup.started:
+            self.own_load.measured(NodeLoad(Mode(mode), limit))
         return self._finish()
 
     def watchdog(self, guarded: bool, now: float) -> list[Effect]:

@@ -30,6 +30,7 @@ from hashell.stack.crmd.standing.belated import BelatedOrders
 from hashell.stack.crmd.standing.core import StandingOrdersOfNode
 from hashell.stack.crmd.standing.preparing import Preparation
 from hashell.stack.crmd.startup import Startup
+from hashell.stack.crmd.throttle import OwnLoad
 from hashell.stack.crmd.transitioner import Transitioner
 from hashell.stack.crmd.unguarded import Unguarded
 from hashell.stack.effects import CancelTimer, Effect, Exit, SetTimer
@@ -69,6 +70,7 @@ class StateMachine:
             self.ctx, lambda message: self.router.local(message), lambda action: self.fencing.request(action)
         )
         self.te.throttle.local_limit = job_limit
+        self.own_load = OwnLoad(self.ctx)
         self.hosting = Hosting(self.ctx, self.lrm, self.te.remote_came)
         self.join = DcJoin(self.ctx, lambda: not self.te.graph.complete)
         self.joiner = Joiner(self.ctx, self.lrm.state)
@@ -265,6 +267,7 @@ class StateMachine:
         self.lrm.confirm()
         self.joiner.result(message)
         self.startup.joined()
+        self.own_load.joined()
 
     def _join_confirm(self, message: Any) -> None:
         if message.get("crm_task") == "join_confirm":

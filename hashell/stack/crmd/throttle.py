@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from enum import IntEnum
 
 from hashell.model.values import integer
+from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.graph import Action
 
 #: How many connections to remote nodes may begin in the place of one other operation.
@@ -47,6 +48,47 @@ class NodeLoad:
     mode: Mode = Mode.LOW
     limit: int = 0
 
+    def jobs(self, otherwise: int = 1) -> int:
+        """How many operations it is given at once. `otherwise` is the maximum of a node that has named none."""
+        limit = self.limit or otherwise
+        if self.mode is Mode.NONE:
+            return max(1, limit)
+        if self.mode is Mode.LOW:
+            return max(1, limit // 2)
+        return max(1, limit // 4) if self.mode is Mode.MEDIUM else 1
+
+    def in_words(self) -> str:
+        """For the node's own log: a start that waits for its turn looks like one that was forgotten."""
+        if self.mode is Mode.NONE:
+            return f"operations that this node is given at once: {self.limit}"
+        return (
+            f"operations that this node is given at once: {self.jobs()} of {self.limit}, as it is busy; "
+            "for more, lower its load or raise the property load-threshold"
+        )
+
+
+class OwnLoad:
+    """What this node says of itself."""
+
+    def __init__(self, context: Context) -> None:
+        self.ctx = context
+        self._load: NodeLoad | None = None
+        self._told = False
+
+    def joined(self) -> None:
+        """The DC may have started after we last said it. There is no hurry: the next measurement tells it."""
+        self._told = False
+
+    def measured(self, load: NodeLoad) -> None:
+        """Tell the peers, unless they know."""
+        if load != self._load:
+            self.ctx.log("info" if load.jobs() == load.limit else "notice", load.in_words())
+        elif self._told:
+            return
+        self._load, self._told = load, True
+        extra = {"crm-limit-mode": str(load.mode.value), "crm-limit-max": str(load.limit)}
+        self.ctx.send(self.ctx.request("throttle", "crmd", "crmd", origin="throttle_send_command", extra=extra))
+
 
 @dataclass(slots=True)
 class Throttle:
@@ -66,13 +108,7 @@ class Throttle:
 
     def job_limit(self, node: str) -> int:
         """How many operations may run on a node at once."""
-        load = self.nodes.get(node.lower(), NodeLoad())
-        limit = load.limit or self.local_limit
-        if load.mode is Mode.NONE:
-            return max(1, limit)
-        if load.mode is Mode.LOW:
-            return max(1, limit // 2)
-        return max(1, limit // 4) if load.mode is Mode.MEDIUM else 1
+        return self.nodes.get(node.lower(), NodeLoad()).jobs(self.local_limit)
 
     def batch_limit(self, wanted: int, active: int) -> int:
         """The cluster-wide limit: the graph's own (0 none) lowered while nodes are overloaded."""

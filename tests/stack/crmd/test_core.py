@@ -545,6 +545,32 @@ def test_load_is_told_once_per_mode() -> None:
         host.do(partial(Controller.load, mode=mode, limit=8, now=world.now))
     modes = [m.get("crm-limit-mode") for _, m in host.sent if m.get("crm_task") == "throttle"]
     assert modes == ["0", "256"]
+    (busy,) = (line for line in host.log if "busy" in line)
+    assert "notice" in busy and "1 of 8" in busy and "load-threshold" in busy
+
+
+def test_another_limit_of_a_node_holds_though_its_load_is_the_same() -> None:
+    world = cluster(2)
+    for limit in (8, 2):
+        world.hosts[2].do(partial(Controller.load, mode=0, limit=limit, now=world.now))
+        world.run(0.1)
+        assert [host.core.te.throttle.job_limit("n2") for host in world.hosts.values()] == [limit, limit]
+
+
+def test_a_dc_that_came_later_learns_the_limit_too() -> None:
+    world = PerfectWorld(3)
+    world.start(1, 2)
+    world.run_until(world.settled)
+    member = next(host for host in world.hosts.values() if not host.core.ctx.is_dc)
+    member.do(partial(Controller.load, mode=0, limit=1, now=world.now))
+    world.run(0.1)
+    world.start(3)
+    world.run_until(world.settled)
+    world.crash(3 - member.core.ctx.node_id)
+    world.run_until(world.settled)
+    member.do(partial(Controller.load, mode=0, limit=1, now=world.now))
+    world.run(0.1)
+    assert world.hosts[3].core.te.throttle.job_limit(member.core.ctx.name) == 1
 
 
 def test_shutdown_at_the_start_is_quick() -> None:

@@ -71,17 +71,18 @@ def substitute(text: str, match: patterns.Match | None) -> str:
     return re.sub(r"%([0-9])", group, text)
 
 
-def evaluate(rule: _Element, context: Context) -> bool:
-    """Whether a `rule` element is satisfied."""
+def evaluate(rule: _Element, context: Context, within: tuple[_Element, ...] = ()) -> bool:
+    """Whether a `rule` element is satisfied. A reference to one of the rules that it stands `within` is not."""
     resolved = resolve(rule)
-    if resolved is None or not resolved.get("id"):
+    if resolved is None or not resolved.get("id") or resolved in within:
         return False
     mode = (resolved.get("boolean-op") or "and").lower()
     if mode not in ("and", "or"):
         return False
     passed = True
     for condition in resolved.iterchildren("*"):
-        passed = _condition(condition, context)
+        is_rule = condition.tag == "rule"
+        passed = evaluate(condition, context, (*within, resolved)) if is_rule else _condition(condition, context)
         if passed == (mode == "or"):
             return passed
     return passed
@@ -89,8 +90,6 @@ def evaluate(rule: _Element, context: Context) -> bool:
 
 def _condition(element: _Element, context: Context) -> bool:
     kind = element.tag
-    if kind == "rule":
-        return evaluate(element, context)
     if kind == "expression":
         return _expression(element, context)
     if kind == "date_expression":

@@ -164,3 +164,15 @@ def test_default_removes_and_references_resolve() -> None:
 def test_a_block_whose_rule_fails_is_left_out() -> None:
     text = '<m id="1"><rule id="r"><expression id="e" attribute="a" operation="defined"/></rule>'
     assert blocks(text + '<nvpair id="a" name="x" value="1"/></m>') == {}
+
+
+@pytest.mark.parametrize(("mode", "holds"), [("and", False), ("or", True)])
+def test_a_rule_that_refers_to_itself_does_not_hold_by_that(mode: str, holds: bool) -> None:
+    true = '<expression id="e" attribute="a" operation="not_defined"/>'
+    rule = etree.fromstring(f'<rule id="x" boolean-op="{mode}"><rule id="y"><rule id-ref="x"/></rule>{true}</rule>')
+    assert evaluate(rule, Context(NOW)) is holds
+
+
+def test_a_rule_may_be_referred_to_twice() -> None:
+    rule = etree.fromstring('<rule id="x"><rule id="y"/><rule id-ref="y"/><rule id-ref="y"/></rule>')
+    assert evaluate(rule, Context(NOW))

@@ -86,11 +86,15 @@ class PlainMonitor:
         feeds = [asyncio.ensure_future(feed.run()) for feed in self.feeds]
         try:
             async with self._changes:
+                watch = self._changes.create_task(_fail_with(feeds))
                 while (line := await self._typed()) is not None and line.strip() != "quit":
                     await self._begun.wait()
                     await self._obey(line.split())
+                watch.cancel()
                 self._is_left = True
                 self.say(f"{name} is still under way: the monitor ends after it." for name in self._under_way)
+        except ExceptionGroup as group:
+            raise group.exceptions[0] from None  # a closed pipe, for one, is no fault, and has to be known for that
         finally:
             for task in feeds:
                 task.cancel()
@@ -360,6 +364,12 @@ def watch_plainly(watched: list[Watched], *, read_only: bool) -> None:
         await monitor.run()
 
     asyncio.run(run())
+
+
+async def _fail_with(feeds: list[asyncio.Task[None]]) -> None:
+    """Raise what a feed ends of: a monitor that goes on without it would say that nothing happens."""
+    ended, _ = await asyncio.wait(feeds, return_when=asyncio.FIRST_COMPLETED)
+    ended.pop().result()
 
 
 def _read(take: Callable[[str | None], object]) -> None:

@@ -79,6 +79,14 @@ async def test_changes_are_told_as_lines_and_nothing_twice() -> None:
         await ear.until("STALE: the node is gone")
 
 
+async def test_a_monitor_that_cannot_tell_any_more_ends() -> None:
+    def closed(_line: str) -> None:
+        raise BrokenPipeError
+
+    with pytest.raises(BrokenPipeError):
+        await asyncio.wait_for(PlainMonitor([Stage().watched], closed).run(), 30)
+
+
 async def test_who_listens_is_told_by_which_node_the_cluster_is_looked_at(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ways, "RETURN_SECONDS", 0.01)
     stage, other = Stage(cluster(lost=3), name="node1"), Stage(name="node2")

@@ -25,7 +25,8 @@ _PROBE = ("monitor", 0)
 class Timeouts:
     """Those of one configuration at one moment.
 
-    Rules on the attributes of a node do not apply, and what the engine makes for guests and bundles is not known.
+    Rules see no attributes of a node. What the engine makes for guests and bundles is not known, nor what it reads
+    otherwise in a CIB of an old schema.
     """
 
     def __init__(self, cib: _Element, now: DateTime) -> None:
@@ -68,7 +69,7 @@ class Timeouts:
 
     def _of_device(self, primitive: _Element, template: _Element) -> str | None:
         parameters: dict[str, str] = {}
-        for owner in (primitive, template):
+        for owner in (primitive, template, *primitive.iterancestors("group", "clone")):
             expand(owner, "instance_attributes", Context(self._now), parameters)
         return parameters.get("pcmk_monitor_timeout")
 

@@ -59,7 +59,7 @@ class NodeLoad:
 
     def in_words(self) -> str:
         """For the node's own log: a start that waits for its turn looks like one that was forgotten."""
-        if self.mode is Mode.NONE:
+        if self.jobs() == self.limit:
             return f"operations that this node is given at once: {self.limit}"
         return (
             f"operations that this node is given at once: {self.jobs()} of {self.limit}, as it is busy; "

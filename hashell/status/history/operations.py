@@ -63,16 +63,15 @@ class OperationLog:
     def __init__(self, most: int = 20_000) -> None:
         self._runs: dict[tuple[str, str, str, int, int, int], Run] = {}
         self._most = most
-        self._timeouts: Timeouts | None = None
 
     def add(self, cib: etree._Element, when: float, changed: frozenset[tuple[str, str]] | None = None) -> None:
         """Remember what a CIB tells at a time (epoch seconds).
 
         changed: node ids and names of the histories to look at; None is all.
         """
-        if changed is None or self._timeouts is None:
-            self._timeouts = Timeouts(cib, host_moment(int(when)))
-        for run in runs_of(cib, self._timeouts, changed):
+        if changed is not None and not changed:
+            return
+        for run in runs_of(cib, Timeouts(cib, host_moment(int(when))), changed):
             self._runs.setdefault((run.resource, run.node, run.task, run.interval, run.call, run.when), run)
         while len(self._runs) > self._most:
             del self._runs[next(iter(self._runs))]

@@ -549,6 +549,12 @@ def test_load_is_told_once_per_mode() -> None:
     assert "notice" in busy and "1 of 8" in busy and "load-threshold" in busy
 
 
+def test_load_is_not_blamed_for_a_limit_of_one() -> None:
+    world = cluster(1)
+    world.hosts[1].do(partial(Controller.load, mode=256, limit=1, now=world.now))
+    assert world.hosts[1].log[-1].endswith("info operations that this node is given at once: 1")
+
+
 def test_another_limit_of_a_node_holds_though_its_load_is_the_same() -> None:
     world = cluster(2)
     for limit in (8, 2):

@@ -32,3 +32,16 @@ def test_a_default_for_stops_is_not_taken_for_that_of_a_monitor() -> None:
     log = OperationLog()
     log.add(cib, 0.0)
     assert {run.timeout for run in log.runs() if run.task == "monitor"} == {20_000}
+
+
+def test_a_run_that_comes_later_has_the_timeout_of_then() -> None:
+    cib, log = cluster(), OperationLog()
+    etree.strip_elements(cib, "op_defaults", "op")
+    early = etree.fromstring(etree.tostring(cib))
+    etree.strip_elements(early, "lrm")
+    log.add(early, 0.0)
+    pair = '<nvpair id="t" name="timeout" value="10min"/>'
+    cib[0].append(etree.fromstring(f'<op_defaults><meta_attributes id="d">{pair}</meta_attributes></op_defaults>'))
+    states = cib.iterfind("status/node_state")
+    log.add(cib, 9.0, frozenset((s.attrib["id"], r.attrib["id"]) for s in states for r in s.iter("lrm_resource")))
+    assert {run.timeout for run in log.runs()} == {600_000}

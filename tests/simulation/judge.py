@@ -32,6 +32,7 @@ class Judge:
 
     def __init__(self, world: Cluster, covered: frozenset[str] = frozenset()) -> None:
         self._world, self.covered = world, covered
+        self.copied: frozenset[str] = frozenset()  #: what is in a clone
         self.touched: set[int] = set(world.nodes)
         self.spared: Node | None = None  #: on which nothing may be started, as everybody knows
         self.leaving: Node | None = None  #: which stops in order, so that nobody has to fence it
@@ -68,7 +69,7 @@ class Judge:
         if resource in self.covered:
             # Nobody hears a mute one, also if it begins only now: its order had come before the node was left out.
             holders = [other for other in holders if not other.machine.filter.mute]
-        if len(holders) > 1:
+        if len(holders) > 1 and resource not in self.copied:
             self._world.violated(f"{resource} is active on {[holder.name for holder in holders]}")
 
     def listen(self) -> None:

@@ -31,6 +31,7 @@ class Machine:
         self.active: dict[str, None] = {}
         self.filter = Filter(node)
         self.broken: dict[tuple[str, str], int] = {}  #: (resource, action) to how often it still fails
+        self.takes: dict[tuple[str, str], float] = {}  #: (resource, action) to seconds, if not by chance
         self.failed: set[str] = set()  #: the resources whose last start was in vain
         self._agents = 0  #: counts up when all that run are ended
         self.changing: dict[str, str] = {}  #: what is being done to a resource
@@ -38,6 +39,7 @@ class Machine:
     def run(self, job: AgentJob, done: Done) -> None:
         """Run an agent. One that takes longer than its timeout is ended by then."""
         seconds = self._world.operation_time(job.action, recurring=bool(job.interval))
+        seconds = self.takes.get((job.resource, job.action), seconds)
         late = job.timeout and seconds > job.timeout
         if job.action == "start":
             again = job.resource in self.active

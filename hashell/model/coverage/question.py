@@ -12,6 +12,7 @@ from hashell.model.coverage.nodes import any_failure_fences, doubtful_nodes, is_
 from hashell.model.coverage.rule import coverage_of
 from hashell.model.coverage.takeover import begun, call_stopped, movable
 from hashell.model.coverage.use import has_fencing
+from hashell.model.operation.unfinished import build_on_none
 from hashell.model.values import is_true
 
 if TYPE_CHECKING:
@@ -41,6 +42,7 @@ class Questions:
         named = [(next(each.iterancestors("node_state")).get("id", ""), each.get("id", "")) for each in found]
         for history in found:
             call_stopped(history)
+        build_on_none(cib)
         return named
 
     def ease(self, cib: _Element, silent: Collection[int]) -> bool:

@@ -37,6 +37,7 @@ from hashell.stack.crmd.clearance import HELD, MUTED
 from hashell.stack.crmd.clearance import TIMER as CLEARANCE_TIMER
 from hashell.stack.crmd.context import CIB_TIMER, CibCallback
 from hashell.stack.crmd.dcrole import QUORUM_TIMER
+from hashell.stack.crmd.earlierstops import EARLIER_STOPS_TIMER
 from hashell.stack.crmd.effects import AttrdRefresh
 from hashell.stack.crmd.fencing import RECORD_TIMER
 from hashell.stack.crmd.fsa import State
@@ -377,6 +378,7 @@ class Controller(StateMachine):
             BELATED_TIMER: self.belated.due,
             QUIET_TIMER: self.preparation.quiet,
             QUORUM_TIMER: lambda: self.te.restart("Quorum gained"),
+            EARLIER_STOPS_TIMER: lambda: self.te.restart("No result of an earlier stop"),
             NEWCOMERS_TIMER: self.te.look_for_newcomers,
             LATECOMERS_TIMER: self.te.look_for_latecomers,
         }

@@ -196,6 +196,7 @@ class Transition:
     complete: bool = False
     setback: bool = False  #: something that was tried has failed
     refused: bool = False  #: a node would not carry out one of the actions in its present state
+    unawaited: set[int] = field(default_factory=set)  #: actions that their nodes go on with, and that we end without
     put_off: bool = False  #: a node would not start something yet, which holds up only what comes after that
     actions: dict[int, Action] = field(init=False)
     charges: dict[str, dict[int, Action]] = field(init=False)  #: the operations that burden each node now

@@ -14,6 +14,7 @@ from hashell.model.agentcodes import ExecStatus
 from hashell.model.document import copy_tree
 from hashell.model.operation import PENDING, Operation
 from hashell.model.operation.history import AgentTraits, record
+from hashell.model.operation.unfinished import AT_JOIN, TASKS, mark
 from hashell.ra.agent import AgentId
 
 #: What the controller does itself: connections to remote nodes.
@@ -78,7 +79,7 @@ class Resource:
         of now, and have a remote node fenced whose connection has moved.
         """
         element = self.element()
-        origin = "build_active_RAs"
+        origin = AT_JOIN
         if self.failed:
             element.extend(record(self.failed, node, origin, self.traits, with_id=f"{self.id}_last_failure_0"))
         last = self.last
@@ -180,8 +181,11 @@ class ExecutorState:
         resources = etree.SubElement(lrm, "lrm_resources")
         for rsc_id in sorted(self.resources):
             resource = replace(self.resources[rsc_id])
+            going = "stop" if rsc_id in without else ""
             for _, op in self.operations_of(rsc_id):
-                if op.action == "start":
+                if op.action in TASKS and not op.removed:
+                    going = going or op.action
+                elif op.action == "start":
                     resource.last = replace(op, result=PENDING)  # whoever decides next must not start it elsewhere
             if rsc_id in without and resource.last:
                 stopped = replace(
@@ -190,6 +194,8 @@ class ExecutorState:
                 resource = Resource(rsc_id, resource.agent, stopped)
             if resource.last or resource.failed or resource.recurring:
                 resources.append(resource.history(node))
+                if going:
+                    mark(resources[-1], going)
         told = {element.get("id"): element for element in resources}
         for rsc_id in self.untouched():
             if rsc_id not in told:

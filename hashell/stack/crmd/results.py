@@ -10,6 +10,7 @@ from lxml import etree
 from hashell.model.agentcodes import ExecStatus, OcfCode
 from hashell.model.operation import TransitionKey, effective_rc
 from hashell.model.operation.history import STANDING
+from hashell.model.operation.unfinished import AT_JOIN
 from hashell.model.values import integer
 from hashell.stack.crmd.aborts import Finding, Reason, Removed, Result
 from hashell.stack.crmd.context import Context
@@ -51,6 +52,8 @@ class Results:
                 self.te.restart("Foreign event")
             return
         action = self.te.graph.actions.get(key.action) if key.transition == self.te.graph.id else None
+        if action is not None and action.id in self.te.graph.unawaited:
+            action = None
         if action is None or action.confirmed or self.te.graph.complete:
             self._late(node_id, element, key, status, known=action)
             return
@@ -149,7 +152,7 @@ class Results:
     ) -> None:
         rc = effective_rc(integer(element.get("rc-code"), -1))
         node = self.ctx.identity("", node_id)
-        if rc == key.target_rc or element.get("crm-debug-origin") == "build_active_RAs" or node is None:
+        if rc == key.target_rc or element.get("crm-debug-origin") == AT_JOIN or node is None:
             return
         status = integer(element.get("op-status"), 0)
         # A node that would not try it has not failed. What its executor has called invalid is recorded, and counts.

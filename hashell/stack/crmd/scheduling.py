@@ -102,6 +102,7 @@ class Scheduling:
         self._suspects = Suspects() if self.ctx.have_quorum else Suspects.of(cib)
         self.te.counts.decided(cib)
         self.standing.mark(cib)
+        self.te.earlier_stops.read(cib)
         if self.ctx.had_quorum and not self.ctx.have_quorum:
             cib.set("no-quorum-panic", "1")
         self._tell_successors(self.ctx.questions.prepare(cib, self.ctx.counted_silent, self.ctx.peers.returning()))

@@ -237,10 +237,12 @@ class StateMachine:
     def _offer_all(self) -> None:
         self.te.restart("Node join")
         self.join.offer_all()
+        self.te.offered()
 
     def _offer_one(self, message: Any) -> None:
         self.te.restart("Node join")
         self.join.offer_one(message if isinstance(message, etree._Element) else None)
+        self.te.offered()
 
     def _join_request(self, message: Any) -> None:
         if isinstance(message, etree._Element):

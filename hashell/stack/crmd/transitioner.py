@@ -18,6 +18,7 @@ from hashell.model.xmltext import literal
 from hashell.stack.crmd.awaited import AwaitedCounts
 from hashell.stack.crmd.backoff import Backoff
 from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.earlierstops import EarlierStops
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.graph import Action, Completion, Transition
 from hashell.stack.crmd.latecomers import Latecomers
@@ -55,6 +56,7 @@ class Transitioner:
         self._dismissed: dict[str, None] = {}
         self._newcomers = Newcomers(context)
         self.latecomers = Latecomers(context)
+        self.earlier_stops = EarlierStops(context)
         self._unstarted: frozenset[str] = frozenset()
         self._advancing = False
         self._limit = 0
@@ -73,10 +75,24 @@ class Transitioner:
         for action in self.latecomers.among(graph):
             graph.confirm(action)
             graph.fail(action)
+        self._end_without(self.earlier_stops.spare(graph))
         self._limit = graph.batch_limit
         self._newcomers.expect(graph)
         self.ctx.log("notice", f"transition {graph.id} with {len(graph.actions)} actions ({graph.source or 'unsaved'})")
         self.advance()
+
+    def offered(self) -> None:
+        """Nodes were asked to join."""
+        if not self.graph.complete:
+            self._end_without(self.earlier_stops.told_anew(self.graph))
+            self.advance()
+
+    def _end_without(self, actions: list[Action]) -> None:
+        for action in actions:
+            self.ctx.log("notice", f"{action.key} is still under way on {action.node}: only what depends on it waits")
+            self.graph.unawaited.add(action.id)
+            self.confirm(action)
+            self.graph.fail(action)
 
     def stop(self) -> None:
         """Leave the DC's office: what runs goes on, nobody waits for it here."""
@@ -166,7 +182,8 @@ class Transitioner:
         self._drop_timers()
         graph.complete = True
         incomplete = len(graph.incomplete())
-        if incomplete and graph.abort_priority <= 0 and not (graph.put_off or self.latecomers.among(graph)):
+        foreseen = graph.put_off or graph.unawaited or self.latecomers.among(graph)
+        if incomplete and graph.abort_priority <= 0 and not foreseen:
             self.ctx.log("warning", f"transition {graph.id} terminated with {incomplete} actions that cannot start")
             if graph.has_changed_something():  # Perhaps they waited for each other, and need not any more.
                 graph.setback = True

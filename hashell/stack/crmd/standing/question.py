@@ -13,6 +13,7 @@ from hashell.model.document import copy_tree
 from hashell.model.ids import base_name
 from hashell.model.operation import PENDING
 from hashell.model.operation.history import AgentTraits, node_history, record, was_active
+from hashell.model.operation.unfinished import build_on_none
 from hashell.model.values import integer_of
 from hashell.stack.crmd.graph import Action
 from hashell.stack.crmd.lrm import requested
@@ -41,6 +42,7 @@ def after_loss(cib: etree._Element, lost: int, dc: int) -> etree._Element:
             state.set(name, value)
         for attributes in state.findall("transient_attributes"):
             state.remove(attributes)
+    build_on_none(question)
     return question
 
 

@@ -1,0 +1,101 @@
+"""Stops and demotions that were under way when their node joined, and that no transition of the present DC has ordered.
+
+A node without quorum stops its services, and may be back before a slow one is down. By its history that one runs, so
+the policy engine would put an address on it. The node marks it therefore, in the last record that it tells. The mark is
+void as soon as anything else is written into that record. See docs/reference/daemons.md 3.4.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final, NamedTuple, cast
+
+from lxml import etree
+
+from hashell.model.agentcodes import ExecStatus
+from hashell.model.ids import base_name
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+TASKS: Final = ("stop", "demote")
+#: The origin of the records that a node tells when it joins.
+AT_JOIN: Final = "build_active_RAs"
+_MARK: Final = "under-way"
+_BAN: Final = "going-down-"
+_MARKED = etree.XPath(
+    "status/node_state[@in_ccm!='0' and @in_ccm!='false' and @crmd!='0' and @crmd!='offline']"
+    f"/lrm/lrm_resources/lrm_resource/lrm_rsc_op[@{_MARK}][@crm-debug-origin='{AT_JOIN}']"
+)
+
+
+class Unfinished(NamedTuple):
+    """`resource` is its name in the history, `record` the last one there."""
+
+    node: str
+    resource: str
+    task: str
+    record: _Element
+
+    @property
+    def counts_as_down(self) -> bool:
+        """It is mute, and may run elsewhere by now: nobody waits for it but its own node."""
+        return (self.record.get("operation"), self.record.get("rc-code")) == ("stop", "0")
+
+
+def mark(history: _Element, task: str) -> None:
+    """Have an `<lrm_resource>` that is told at a join say that this is being done with it."""
+    for record in history:
+        if record.get("id") == f"{history.get('id')}_last_0":
+            record.set(_MARK, task)
+
+
+def unfinished(cib: _Element) -> list[Unfinished]:
+    """Those of the nodes whose controllers are there: of any other no result will come."""
+    found = []
+    for record in cast("list[_Element]", _MARKED(cib)):
+        history, state = record.iterancestors("lrm_resource", "node_state")
+        if (task := record.get(_MARK, "")) in TASKS:
+            found.append(Unfinished(state.get("uname", ""), history.get("id", ""), task, record))
+    return found
+
+
+def put_down_on(cib: _Element, node: str) -> tuple[str, ...]:
+    """The mute services that keep a node from joining."""
+    return tuple(one.resource for one in unfinished(cib) if one.node == node and one.counts_as_down)
+
+
+def show_as_pending(cib: _Element) -> list[Unfinished]:
+    """Give a copy of the CIB the records that an ordered stop has while it lasts; returns for which."""
+    found = [one for one in unfinished(cib) if not one.counts_as_down]
+    for one in found:
+        key = f"{one.resource}_{one.task}_0"
+        pending = etree.Element("lrm_rsc_op", id=key, operation_key=key, operation=one.task, interval="0")
+        pending.attrib.update({"call-id": "-1", "rc-code": "193", "op-status": str(int(ExecStatus.PENDING))})
+        pending.set("transition-key", one.record.get("transition-key", ""))
+        one.record.addnext(pending)
+    return found
+
+
+def build_on_none(cib: _Element) -> None:
+    """Have the policy engine plan each of them in a copy of the CIB, so that what needs the resource waits for it.
+
+    A clone is kept off the node, and what needs an instance takes another. Anything else seems to have other parameters
+    and is restarted: a ban would also drive away what it stands on.
+    """
+    found, constraints = show_as_pending(cib), cib.find("configuration/constraints")
+    if not found or constraints is None:
+        return
+    tops = (top for top in cib.iterfind("configuration/resources/*") if top.tag in ("clone", "master"))
+    clones = {each.get("id"): top.get("id", "") for top in tops for each in top.iter("primitive")}
+    for number, one in enumerate(found):
+        if clone := clones.get(base_name(one.resource)):
+            place = {"rsc": clone, "node": one.node, "score": "-INFINITY"}
+            etree.SubElement(constraints, "rsc_location", place, id=f"{_BAN}{number}")
+        else:
+            digests = [name for name in one.record.keys() if str(name).endswith("-digest")]  # noqa: SIM118
+            one.record.attrib.update(dict.fromkeys(map(str, digests), "0"))
+
+
+def is_ban(constraint: str) -> bool:
+    """Whether this is the id of a constraint that `build_on_none` has made."""
+    return constraint.startswith(_BAN) and constraint.removeprefix(_BAN).isdecimal()

@@ -1,0 +1,121 @@
+"""A node that was cut off is back while it still stops something for want of quorum: whole clusters in virtual time."""
+
+from __future__ import annotations
+
+import pytest
+from lxml import etree
+
+from hashell.model.document import copy_tree
+from hashell.stack.crmd.ownnode import LocalExecutor
+from tests.simulation.cluster_scenario import ClusterScenario
+from tests.simulation.node import Node
+
+SLOW = 15.0
+MONITOR = '<operations><op id="{0}-m" name="monitor" interval="10s"/></operations>'
+PRIMITIVE = '<primitive id="{0}" class="ocf" provider="heartbeat" type="{1}">' + MONITOR + "</primitive>"
+
+
+class WarmScenario(ClusterScenario):
+    """The address `ip` goes with a clone of web servers, and `app` follows `db`."""
+
+    def configuration(self) -> tuple[tuple[str, str], ...]:
+        clone = f'<clone id="servers">{PRIMITIVE.format("server", "nginx")}</clone>'
+        group = f'<group id="shop">{PRIMITIVE.format("db", "Dummy")}{PRIMITIVE.format("app", "Dummy")}</group>'
+        beside = '<rsc_colocation id="beside" rsc="ip" with-rsc="servers" score="INFINITY"/>'
+        after = '<rsc_order id="after" first="servers" then="ip"/>'
+        return (
+            *super().configuration(),
+            ("resources", f"<resources>{PRIMITIVE.format('ip', 'IPaddr2')}{clone}{group}</resources>"),
+            ("constraints", f"<constraints>{beside}{after}</constraints>"),
+        )
+
+
+class Stage:
+    """`home` prefers the address and the shop, and cannot be fenced. The DC wins each election that it is in."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, *, is_dc: bool) -> None:
+        self.scenario = WarmScenario(6, rounds=0, verbose=True)
+        self.cluster, self.net = self.scenario.cluster, self.scenario.net
+        self.cluster.judge.covered |= {"ip"}
+        self.cluster.judge.copied = frozenset({"server"})
+        monkeypatch.setattr(Node, "cpu_time", lambda node, _process: (100 - node.id, 0))
+        self.scenario.run()
+        self.cluster.slow = 0.0
+        self.cluster.judge.touch(*self.net.members)
+        self.home = self.cluster.nodes[1 if is_dc else 2]
+        for name in ("ip", "shop"):
+            rule = f'<rsc_location id="at-{name}" rsc="{name}" node="{self.home.name}" score="9000"/>'
+            self.cluster.configure(1, "constraints", rule)
+        self.net.run(8.0)
+        assert self.serving() == [self.home]
+
+    def pull_cable(self, slow: str) -> None:
+        self.home.machine.takes[slow, "stop"] = SLOW
+        self.cluster.power.failing = 1.0
+        self.net.partition(tuple(n for n in self.net.members if n != self.home.id))
+        self.net.run(4.0)
+        assert self.home.machine.changing.get(slow) == "stop"
+        del self.home.machine.takes[slow, "stop"]
+        self.net.heal()
+
+    def serving(self) -> list[Node]:
+        speakers = [node for node in self.cluster.nodes.values() if node.machine.filter.speaks("ip")]
+        return [n for n in speakers if "server" in n.machine.active and n.machine.changing.get("server") != "stop"]
+
+    def down(self, seconds: float) -> float:
+        """For how long nobody serves in the next seconds."""
+        return sum(0.05 for _ in range(round(seconds * 20)) if self.net.run(0.05) or not self.serving())
+
+    def cib(self) -> etree._Element:
+        return copy_tree(self.home.processes["cib"].core.document)
+
+
+@pytest.mark.parametrize("is_dc", [False, True])
+def test_the_address_goes_home_when_its_server_is_up_again(monkeypatch, is_dc: bool) -> None:
+    stage = Stage(monkeypatch, is_dc=is_dc)
+    stage.pull_cable("server")
+    assert stage.down(5.0) == 0
+    assert stage.cluster.holders("app") == [stage.home.name], "what has nothing to do with the slow stop waits for it"
+    assert stage.down(SLOW) < 0.5
+    assert stage.serving() == [stage.home]
+
+
+@pytest.mark.parametrize("is_dc", [False, True])
+def test_the_next_loss_does_not_wait_for_the_stop(monkeypatch, is_dc: bool) -> None:
+    stage = Stage(monkeypatch, is_dc=is_dc)
+    stage.pull_cable("server")
+    stage.net.run(4.0)
+    stage.cluster.power.mend()
+    (second,) = stage.serving()
+    second.power_off()
+    assert stage.down(4.0) < 1.0
+    assert stage.cluster.judge.fencings[second.name] == 1
+
+
+@pytest.mark.parametrize("is_dc", [False, True])
+def test_nothing_is_started_on_what_is_still_stopping(monkeypatch, is_dc: bool) -> None:
+    stage = Stage(monkeypatch, is_dc=is_dc)
+    stage.pull_cable("db")
+    assert stage.net.run_until(lambda: bool(stage.cluster.holders("app")), SLOW)
+    assert "db" in stage.home.machine.active and "db" not in stage.home.machine.changing
+
+
+@pytest.mark.parametrize("is_dc", [False, True])
+def test_a_stop_that_fails_in_the_end_has_its_node_fenced(monkeypatch, is_dc: bool) -> None:
+    stage = Stage(monkeypatch, is_dc=is_dc)
+    stage.pull_cable("db")
+    stage.home.machine.broken["db", "stop"] = 1
+    stage.net.run(5.0)
+    stage.cluster.power.mend()
+    assert stage.home.up and stage.net.run_until(lambda: not stage.home.up, SLOW)
+
+
+def test_a_stop_whose_result_gets_lost_is_ordered_again(monkeypatch) -> None:
+    stage = Stage(monkeypatch, is_dc=False)
+    stage.pull_cable("db")
+    stage.net.run(5.0)
+    with monkeypatch.context() as lost:
+        lost.setattr(LocalExecutor, "_write", lambda *_: None)
+        stage.net.run(10.0)
+    assert not stage.cluster.holders("db")
+    assert stage.net.run_until(lambda: bool(stage.cluster.holders("app")), 10.0)

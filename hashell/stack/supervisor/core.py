@@ -242,10 +242,12 @@ class Supervisor:
             code = ExitCode.OK
         self.abandoned |= name == CONTROLLER and (code != ExitCode.OK or self.phase is Phase.RUNNING)
         effects: list[Effect] = [self._log_exit(name, code, words)]
+        if code == ExitCode.PANIC:
+            effects.append(Panic(f"{name} asks for it"))
         if self.phase is Phase.STOPPING:
             return effects + self._exited_in_stop(child, code, now)
         if code == ExitCode.PANIC:
-            return [*effects, Panic(f"{name} asks for it")]
+            return effects
         if name == MEMBERSHIP and code == ExitCode.OK:
             # Somebody shut the ring down in order (corosync-cfgtool -H); a failure would have another code.
             return [*effects, LogLine("notice", "membership was shut down: the node stops")] + self.stop()

@@ -216,6 +216,12 @@ def test_panic_is_asked_for():
     assert Node().exit("crmd", 101) == ["panic"]
 
 
+def test_a_node_that_is_stopping_panics_all_the_same():
+    node = Node()
+    node.core.stop()
+    assert node.exit("crmd", 101)[0] == "panic"
+
+
 def test_losing_membership_restarts_the_ring_daemons_and_spares_the_executor():
     node = Node()
     before = {name: node.core.children[name].pid for name in NAMES}

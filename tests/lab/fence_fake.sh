@@ -1,6 +1,7 @@
 #!/bin/sh
 # A fence agent that switches nothing. It notes what it is asked in /tmp/fence.log, and fails where /tmp/fail.DEV.ACTION
 # is. Its name says what its metadata is like: fence_scsi unfences on the target itself, fence_fabric from anywhere.
+# It does not answer while /tmp/hold.DEV.ACTION is there.
 name=$(basename "$0")
 while read -r line; do
     case $line in action=*) action=${line#action=} ;; dev=*) dev=${line#dev=} ;; nodename=*) node=${line#nodename=} ;; esac
@@ -21,4 +22,5 @@ M
     exit
 fi
 echo "${node:--} $dev $action" >>/tmp/fence.log
+while [ -e "/tmp/hold.$dev.$action" ]; do sleep 0.1; done
 [ ! -e "/tmp/fail.$dev.$action" ] || { echo "$dev is broken" >&2; exit 1; }

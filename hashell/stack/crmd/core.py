@@ -51,6 +51,7 @@ from hashell.stack.crmd.latenews import LateNews
 from hashell.stack.crmd.members import Member
 from hashell.stack.crmd.newcomers import TIMER as NEWCOMERS_TIMER
 from hashell.stack.crmd.peers import JoinPhase
+from hashell.stack.crmd.rejoining import REJOIN_TIMER
 from hashell.stack.crmd.routing import HOLD_TIMER
 from hashell.stack.crmd.scheduling import RETRY_TIMER
 from hashell.stack.crmd.standing.belated import BELATED_TIMER
@@ -273,6 +274,8 @@ class Controller(StateMachine):
             else:
                 self.hosting.fenced(target)
                 self.fencing.notice(target, action, origin, late)
+            if target.lower() == self.ctx.name.lower():
+                self.rejoining.outlived_fencing()
         return self._finish()
 
     def remote_result(self, node: str, done: Operation, now: float) -> list[Effect]:
@@ -373,6 +376,7 @@ class Controller(StateMachine):
             RETRY_TIMER: self.scheduling.retry,
             CLEARANCE_TIMER: self.clearance.no_doubt,
             REFUSAL_TIMER: self.lrm.groundless.answer,
+            REJOIN_TIMER: self.rejoining.look,
             WISH_TIMER: self._look_for_wish,
             INHERITANCE_TIMER: lambda: self._request_shutdown(None) if self.router.inheritance.look() else None,
             BELATED_TIMER: self.belated.due,

@@ -17,6 +17,7 @@ from hashell.model.values import integer
 from hashell.model.xmltext import literal
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdPurge, AttrdUpdate, FallSilent, RequestFencing
+from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.graph import Action, Completion
 from hashell.stack.crmd.latenews import LateNews
 from hashell.stack.crmd.nodestates import node_state
@@ -224,16 +225,20 @@ class Fencing:
     def _fenced_ourselves(self, action: str, origin: str, *, younger: bool, came_since: bool = False) -> None:
         """Who has services ends, unless all others take him for back; to end then would have him fenced without end.
 
-        A controller of Pacemaker's never does. younger: this one may have begun after the request.
+        A controller of Pacemaker's never does. But as DC it starts nothing while a node is pending, so a member joins
+        anew (`rejoining.py`): one that ended would leave its services running, and they would be started elsewhere.
+        younger: this one may have begun after the request.
         """
         others = (peer for peer in self.ctx.peers.active() if peer.name != self.ctx.name)
-        taken_back = came_since and all(peer.make == OURS for peer in others)
+        panics = self.ctx.options.fence_reaction == "panic"
+        rejoins = self.ctx.state is State.NDC and not panics
+        taken_back = came_since and (rejoins or all(peer.make == OURS for peer in others))
         if taken_back or (younger and not self._active()):
             self.ctx.log("info", f"fencing ({action}) by {origin} was that of our former life")
             return
         self.ctx.log("critical", f"we were fenced ({action}) by {origin}")
         self.ctx.emit(FallSilent())
-        self.ctx.emit(Exit(101 if self.ctx.options.fence_reaction == "panic" else 100))
+        self.ctx.emit(Exit(101 if panics else 100))
 
     def _is_back(self, target: str, since: float) -> bool:
         """True when the node is there and came after the fencing was asked for."""

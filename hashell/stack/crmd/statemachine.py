@@ -23,6 +23,7 @@ from hashell.stack.crmd.members import Member, Membership
 from hashell.stack.crmd.nodestates import NodeStates
 from hashell.stack.crmd.ownnode import LocalExecutor
 from hashell.stack.crmd.peers import JoinPhase
+from hashell.stack.crmd.rejoining import Rejoining
 from hashell.stack.crmd.results import Results
 from hashell.stack.crmd.routing import Router
 from hashell.stack.crmd.scheduling import Scheduling
@@ -75,6 +76,7 @@ class StateMachine:
         self.join = DcJoin(self.ctx, lambda: not self.te.graph.complete)
         self.joiner = Joiner(self.ctx, self.lrm.state)
         self.clearance = Clearance(self.ctx, self.lrm, self.joiner, self._confirm)
+        self.rejoining = Rejoining(self.ctx, self.joiner)
         self.results = Results(self.ctx, self.te)
         self.fencing = Fencing(self.ctx, self.te, self.lrm.state.active)
         self.states = NodeStates(self.ctx, self.te)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 
 import pytest
@@ -481,11 +482,24 @@ def test_news_of_a_former_life_are_no_news() -> None:
     assert not world.hosts[3].core.te.expects_down(world.hosts[3].core.ctx.peers.get("n1"))
 
 
-@pytest.mark.parametrize(("make", "lives"), [(OURS, True), (THEIRS, False), ("", False)])
-def test_who_came_since_his_reboot_keeps_his_services_where_all_take_him_for_back(make: str, lives: bool) -> None:
+@pytest.mark.parametrize(
+    ("make", "is_dc", "reaction", "lives"),
+    [
+        (OURS, True, "stop", True),
+        (OURS, False, "panic", True),
+        (THEIRS, False, "stop", True),
+        (THEIRS, False, "panic", False),
+        (THEIRS, True, "stop", False),
+        ("", True, "stop", False),
+    ],
+)
+def test_who_came_since_his_reboot_goes_on_if_he_is_taken_back(
+    make: str, is_dc: bool, reaction: str, lives: bool
+) -> None:
     world = cluster(3, "a")
     world.run(100)
-    host = world.hosts[world.holders("a")[0]]
+    host = next(host for host in world.hosts.values() if host.core.ctx.is_dc is is_dc)
+    host.core.ctx.options = replace(host.core.ctx.options, fence_reaction=reaction)
     next(peer for peer in host.core.ctx.peers.active() if peer.name != host.name).make = make
     host.do(lambda core: core.fencing_notice(host.name, "reboot", "n2", True, world.now, LateNews(came_since=True)))
     assert host.alive is lives

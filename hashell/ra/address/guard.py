@@ -6,6 +6,8 @@ from typing import Protocol
 
 #: Parameter of a start: when it was ordered, in nanoseconds of CLOCK_BOOTTIME. Not every client says it.
 ORDERED_AT = "CRM_meta_ordered_at"
+#: Why a monitor fails whose address is still on its card.
+SILENCED = "silent since this node was out of the ring; it has to be started anew"
 
 
 class NotCovered(Exception):

@@ -11,14 +11,13 @@ from hashell.model.agentcodes import ExecStatus, OcfCode
 from hashell.model.durations import readable_interval
 from hashell.model.operation import OperationResult
 from hashell.ra.address.actions import AddressActions
-from hashell.ra.address.guard import ORDERED_AT, AddressGuard, NotCovered
+from hashell.ra.address.guard import ORDERED_AT, SILENCED, AddressGuard, NotCovered
 from hashell.ra.address.netlink import Netlink
 from hashell.ra.address.target import Target, card_of, target
 from hashell.ra.address.waiting import KernelCalls
 from hashell.ra.agent import AgentJob
 
 _STANDS_IN_FOR = "IPaddr2"
-_SILENCED = "silent since this node was out of the ring; it has to be started anew"
 
 
 class AddressKeeper:
@@ -64,7 +63,7 @@ class AddressKeeper:
             if silenced and not job.interval:
                 silenced = (await self.run(replace(job, action="stop"), agent, defaults)).rc == OcfCode.OK
             if silenced:
-                return OperationResult(OcfCode.NOT_RUNNING, ExecStatus.DONE, _SILENCED)
+                return OperationResult(OcfCode.NOT_RUNNING, ExecStatus.DONE, SILENCED)
             await self._tell(job, about)
         return result
 

@@ -135,6 +135,8 @@ class Clearance:
         self._taken, self._clearing = frozenset(taken), True
         self._met = {resource.id for resource in self.lrm.state.resources.values() if resource.last is not None}
         mute = [id for id in reversed(taken) if id in begun]
+        for id in mute:
+            self.lrm.stop_watching(id)
         # Something may still be stopping since an earlier absence, and comes first: it is not stopped twice.
         self._waiting = list(dict.fromkeys([*self._waiting[:1], *mute, *self._waiting]))
         for resource in self.lrm.state.resources.values():
@@ -155,6 +157,8 @@ class Clearance:
             if mute := [id for id in more if id in begun and id not in self._waiting]:
                 self.ctx.log("notice", f"taken over during an absence: putting down {', '.join(mute)}")
                 self._waiting += mute
+                for id in mute:
+                    self.lrm.stop_watching(id)
         self._next()
 
     def _read(self, cib: etree._Element | None) -> list[str]:

@@ -16,6 +16,7 @@ from hashell.model.document import CallOption
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation, OperationResult, TransitionKey
 from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import NO_UUID, by_standing_order
+from hashell.ra.address.guard import SILENCED
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, ExecuteOperation, ExecutorEffect
@@ -124,6 +125,13 @@ class LocalExecutor(NodeExecutor):
         token = self.ctx.next_token()
         self.state.running[token] = op
         self.order(ExecuteOperation(token, op), resource.agent)
+
+    def stop_watching(self, id: str) -> None:
+        """It will be put down. That it is mute is no failure: its `on-fail` would hit what runs elsewhere by now."""
+        resource = self.state.resources[id]
+        self._cancel_recurring(resource)
+        if resource.failed is not None and resource.failed.result.reason == SILENCED:
+            resource.failed = None
 
     def puts_down(self, id: str) -> bool:
         """Whether a stop that nobody has asked for is under way, or its result is still to be recorded."""

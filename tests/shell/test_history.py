@@ -107,6 +107,17 @@ def test_a_loss_is_found_by_its_node(hashell: Hashell, stored: str) -> None:
     assert '"steps"' in look(hashell, stored, "failover --output-as=json")[1]
 
 
+def test_a_loss_that_moved_nothing_points_at_the_one_shortly_before(hashell: Hashell, stored: str) -> None:
+    said = "2026-03-01 10:00:{:02},000 node1 membership[3] NOTICE: {}\n"
+    with Path(stored, "node1", "hashell.log").open("a") as log:
+        for second in (2, 50):
+            log.write(said.format(second, f"A new membership (1.{second}) was formed. Members left: 2"))
+            log.write(said.format(second, "Failed to receive the leave message. failed: 2"))
+            log.write(said.format(second + 4, f"A new membership (1.{second + 4}) was formed. Members joined: 2"))
+    told = look(hashell, stored, "failover node2")[1]
+    assert "nothing was started elsewhere" in told and "history failover p` shows that one" in told
+
+
 def test_a_loss_stays_as_it_was_when_a_fencing_device_is_deleted(hashell: Hashell, stored: str) -> None:
     said = "2026-03-01 10:00:00,900 node1 membership[3] NOTICE: {}\n"
     with Path(stored, "node1", "hashell.log").open("a") as log:

@@ -12,6 +12,8 @@ from hashell.status.history.names import Names
 from hashell.status.history.records import Records, read_input
 from hashell.status.history.timeline import drawn
 
+_SHORTLY = 300.0  #: seconds
+
 
 def failover(session: Session, words: list[str]) -> None:
     """The last loss, or the last one of the node, or that struck the resource, that is named."""
@@ -30,6 +32,18 @@ def failover(session: Session, words: list[str]) -> None:
         if as_it_was != names:
             loss, resources = _chosen(found, as_it_was, name)
     session.out(drawn(loss, form, resources))
+    if form == "text" and not loss.taken_over() and (moved := _moved_before(loss, found, names)):
+        session.out(f"\n{moved} had moved at a loss shortly before: `history failover {moved}` shows that one")
+
+
+def _moved_before(loss: Loss, found: Records, names: Names) -> str:
+    """A slow device switches off a node that is back. That is a second loss, and the first one had the outage."""
+    for other in losses(found.lines(), names):
+        if other.when < loss.when - _SHORTLY:
+            break
+        if other.when < loss.when and set(other.nodes) & set(loss.nodes) and (up := other.taken_over()):
+            return up[0].about
+    return ""
 
 
 def _chosen(found: Records, names: Names, name: str) -> tuple[Loss, frozenset[str]]:

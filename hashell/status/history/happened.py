@@ -18,6 +18,7 @@ from hashell.status.history.names import Names
 
 #: Seconds within which several nodes say the same.
 _SAME = 10.0
+_NO_QUORUM = "no quorum: services stop"
 _DONE = {
     "start": "started",
     "stop": "stopped",
@@ -53,11 +54,19 @@ class Happening:
 
 def happenings(lines: list[LogLine], names: Names) -> list[Happening]:
     """In order of time, each once, whoever tells of it."""
-    found = [Happening(loss.when, f"{node} was lost", "node") for loss in losses(lines, names) for node in loss.nodes]
-    lost = {(one.text.removesuffix(" was lost"), one.when) for one in found}
+    lost = [(node, loss.last_sign(node)) for loss in losses(lines, names) for node in loss.nodes]
+    found = [Happening(when, f"{node} was lost", "node") for node, when in lost]
+    met: dict[str, float] = {}
     for line in lines:
+        if _JOINED.search(line.text):
+            met[line.node] = line.when
         for kind, text, node in _told(line, names):
-            if not (text.endswith(" left") and any(node == other and _near(line.when, when) for other, when in lost)):
+            # In the eyes of a node that is cut off it is the others who have gone.
+            alone = any(other == line.node and met.get(other, 0.0) < when < line.when for other, when in lost)
+            missed = any(other == node and _near(line.when, when) for other, when in lost)
+            if text == _NO_QUORUM and alone:
+                found.append(Happening(line.when, f"{line.node} is cut off, and has no quorum", "node"))
+            elif not (text.endswith(" left") and (alone or missed)):
                 found.append(Happening(line.when, text, kind))
     return list(_once(sorted(found, key=lambda one: one.when)))
 
@@ -86,7 +95,7 @@ def _told(line: LogLine, names: Names) -> Iterator[tuple[str, str, str]]:
     if match := _LEFT.search(line.text):
         yield from (("node", f"{node} left", node) for node in names.of_ids(match[1]))
     elif match := _QUORUM.search(line.text):
-        yield "cluster", "no quorum: services stop" if match[1] == "lost" else "there is quorum", ""
+        yield "cluster", _NO_QUORUM if match[1] == "lost" else "there is quorum", ""
     elif match := _FENCED.search(line.text):
         node, by = match[1] or match[3], match[2] or match[4]
         by_hand = f"{node} was confirmed by hand to be down"

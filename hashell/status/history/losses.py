@@ -48,6 +48,7 @@ class Event(StrEnum):
     CONDEMNED = "fencing-asked"
     FENCED = "fenced"
     NOT_FENCED = "fencing-failed"
+    SPARED = "fencing-dropped"
     CONFIRMED = "confirmed-off"
     BACK = "back"
 
@@ -78,6 +79,11 @@ class Loss:
     steps: tuple[Step, ...]
     unheard: tuple[str, ...] = ()
     homes: Mapping[str, str] = field(default_factory=dict)  #: on which of the nodes a resource ran, where that is known
+
+    def last_sign(self, node: str) -> float:
+        """Of one of the nodes, in epoch seconds."""
+        signs = (step for step in self.steps if step.event in (Event.LAST, Event.FORMED))
+        return self.when + next((step.after for step in signs if node in step.about.split(JOINT)), 0.0)
 
     def taken_over(self, resources: Collection[str] = ()) -> list[Step]:
         """The steps in which services, or these of them, were up where they could stay."""
@@ -153,6 +159,7 @@ _OF_NODES = (
     (Event.CONDEMNED, re.compile(r"equesting fencing \(\w+\) (?:of|targeting) (?:node )?(?P<about>\S+)")),
     (Event.FENCED, re.compile(r"\b(?:reboot|off) of (?P<about>\S+) by (?P<by>\S+) for \S+ succeeded")),
     (Event.FENCED, re.compile(r"'(?:reboot|off)' targeting (?P<about>\S+) by (?P<by>\S+) for .*: (?:OK|ok)\b")),
+    (Event.SPARED, re.compile(r"\bfencing of (?P<about>\S+): it is back since")),
     (Event.CONFIRMED, re.compile(r"\b(?:of|targeting) (?P<about>\S+) by a human for .*(?: succeeded|: (?:OK|ok)\b)")),
     (Event.NOT_FENCED, re.compile(r"\b(?:reboot|off) of (?P<about>\S+)(?: by (?P<by>\S+))? for \S+ failed")),
     (Event.NOT_FENCED, re.compile(r"'(?:reboot|off)' targeting (?P<about>\S+) .*\bfor \S+@\S+: (?!OK|ok)")),
@@ -341,7 +348,8 @@ def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
         last, missed = _doubt(moments, ring)
         formed = [(last, Event.LAST), (missed, Event.MISSED)] if missed else []
         steps += [Step(when - begin, RING, event, about) for when, event in (*formed, (ring.when, Event.FORMED))]
-        heard = [(when, line) for when, line in moments if ring.when <= when < min(end, gone.get(line.node, math.inf))]
+        away = {name: since for name, since in gone.items() if name not in ring.formed}  # one may be back by now
+        heard = [(when, line) for when, line in moments if ring.when <= when < min(end, away.get(line.node, math.inf))]
         told = [(when, line) for when, line in heard if when <= rest or _BACK.search(line.text)]
         so_far.update(names.of_ids(ring.ids))
         steps += _steps(told, begin, so_far, names)
@@ -363,8 +371,11 @@ def _of_takeover(steps: list[Step], names: Names) -> list[Step]:
     """
     decided = next((step.after for step in steps if step.event is Event.DECIDED), -math.inf) + _AGREED
     ordered = {name for step in steps if step.event is Event.ORDERED for name in step.about.split(JOINT)}
+    lost = {name: s.after for s in reversed(steps) if s.event is Event.FORMED for name in s.about.split(JOINT)}
 
     def is_other(step: Step) -> bool:
+        if step.event is Event.STARTED and step.about in names.copied and step.after > lost.get(step.who, math.inf):
+            return True
         there = step.about in names.running.get(step.who, ()) and step.about not in ordered
         return step.event is Event.STARTED and there and (step.after < decided or step.about in names.copied)
 

@@ -29,6 +29,7 @@ _TEXTS = {
     Event.CONDEMNED: "asks to fence {about}",
     Event.FENCED: "{about} {be} fenced",
     Event.NOT_FENCED: "{about} could not be fenced",
+    Event.SPARED: "{about} is not fenced, as it is back",
     Event.CONFIRMED: "somebody confirms that {about} is off",
     Event.BACK: "{about} {be} back",
 }

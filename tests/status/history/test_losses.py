@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from hashell.status.history.happened import happenings
 from hashell.status.history.logtext import Clock, LogLine, read_lines
 from hashell.status.history.losses import Event, Loss, losses
 from hashell.status.history.names import Names
@@ -410,3 +411,33 @@ def test_what_a_lost_node_that_is_back_starts_was_down_also_when_it_had_lost_ano
 2026-12-23 17:45:44,000 node1 crmd[5] INFO: S_TRANSITION_ENGINE -> S_IDLE on I_TE_SUCCESS
 """
     assert [(step.who, step.about) for step in only(lines(both)).taken_over()] == [("node2", "web-ip")]
+
+
+#: node2 is cut off, comes back unfenced, and takes over from node3.
+BACK_IN_TIME = "".join(OURS.splitlines(keepends=True)[:14]) + "".join(
+    f"2026-12-23 17:45:{second} node{node} daemon[5] NOTICE: {text}\n"
+    for second, nodes, text in (
+        ("15,800", "2", "A new membership (2.cb) was formed. Members left: 1 3"),
+        ("15,801", "2", "Failed to receive the leave message. failed: 1 3"),
+        ("15,810", "2", "quorum lost"),
+        ("19,000", "13", "A new membership (1.d0) was formed. Members joined: 2"),
+        ("19,000", "2", "A new membership (1.d0) was formed. Members joined: 1 3"),
+        ("20,000", "1", "fencing of node2: it is back since this was asked for"),
+        ("22,000", "12", "A new membership (1.d5) was formed. Members left: 3"),
+        ("22,001", "12", "Failed to receive the leave message. failed: 3"),
+        ("22,500", "2", "result of server_start_0 on node2: rc=0 status=0"),
+        ("23,000", "2", "result of web-ip_start_0 on node2: rc=0 status=0"),
+    )
+    for node in nodes
+)
+
+
+def test_a_node_that_is_back_takes_over_from_the_next_one() -> None:
+    (loss,) = losses(lines(BACK_IN_TIME), replace(NAMES, copied=frozenset({"server"})))
+    told = drawn(loss, "text")
+    assert told.startswith("web-ip was down for 1.48 s") and "node2 is not fenced, as it is back" in told
+
+
+def test_events_have_each_loss_at_its_time_and_not_the_view_of_who_was_cut_off() -> None:
+    told = [str(one)[17:] for one in happenings(lines(BACK_IN_TIME), NAMES) if one.kind != "service"]
+    assert told == ["15 node2 was lost", "15 node2 is cut off, and has no quorum", "22 node3 was lost"]

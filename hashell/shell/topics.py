@@ -72,8 +72,9 @@ TOPICS = (
           "back by itself when it runs again. A rule keeps a service on them alone:\n\n"
           "    location web-outside web rule -inf: #kind ne remote"),
     Topic("Fencing", "a device that switches lost nodes off",
-          "The cluster starts the services of a lost node elsewhere only when that node is off for certain. For "
-          "that it needs a device for each node: its management controller, the host of a virtual machine, or a disk "
+          "The cluster starts the services of a lost node elsewhere only when that node is off for certain; only "
+          "those that keep no data may start as soon as it is silent (`why SERVICE` tells which). To switch nodes off "
+          "it needs a device for each: its management controller, the host of a virtual machine, or a disk "
           "that the nodes share.\n\n"
           "`ra list stonith` shows the agents that are installed, and `ra info stonith:AGENT` their parameters. A "
           "device of each node runs on another one:\n\n"

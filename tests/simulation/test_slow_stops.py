@@ -7,6 +7,10 @@ from lxml import etree
 
 from hashell.model.document import copy_tree
 from hashell.stack.crmd.ownnode import LocalExecutor
+from hashell.status.board.build import build_board
+from hashell.status.board.notices import notices_of
+from hashell.status.why.explain import explain_resource
+from hashell.status.why.ofnode import explain_node
 from tests.simulation.cluster_scenario import ClusterScenario
 from tests.simulation.node import Node
 
@@ -43,7 +47,10 @@ class Stage:
         self.cluster.slow = 0.0
         self.cluster.judge.touch(*self.net.members)
         self.home = self.cluster.nodes[1 if is_dc else 2]
-        for name in ("ip", "shop"):
+        self.prefer_home("ip", "shop")
+
+    def prefer_home(self, *names: str) -> None:
+        for name in names:
             rule = f'<rsc_location id="at-{name}" rsc="{name}" node="{self.home.name}" score="9000"/>'
             self.cluster.configure(1, "constraints", rule)
         self.net.run(8.0)
@@ -65,6 +72,10 @@ class Stage:
     def down(self, seconds: float) -> float:
         """For how long nobody serves in the next seconds."""
         return sum(0.05 for _ in range(round(seconds * 20)) if self.net.run(0.05) or not self.serving())
+
+    def told(self, name: str) -> str:
+        explain = explain_node if name == self.home.name else explain_resource
+        return repr(explain(self.cib(), name))
 
     def cib(self) -> etree._Element:
         return copy_tree(self.home.processes["cib"].core.document)
@@ -119,3 +130,26 @@ def test_a_stop_whose_result_gets_lost_is_ordered_again(monkeypatch) -> None:
         stage.net.run(10.0)
     assert not stage.cluster.holders("db")
     assert stage.net.run_until(lambda: bool(stage.cluster.holders("app")), 10.0)
+
+
+def test_a_mute_address_that_waits_for_its_stop_has_not_failed(monkeypatch) -> None:
+    stage = Stage(monkeypatch, is_dc=False)
+    stage.prefer_home("site")
+    stage.pull_cable("web")
+    stage.net.run(5.0)
+    assert "joins by itself when it has stopped what nobody hears there: vip web" in stage.told(stage.home.name)
+    assert [notice.node for notice in notices_of(build_board(stage.cib())) if "cut off" in notice.what] == ["n2"]
+    stage.net.run(SLOW)
+    assert stage.cluster.holders("web") == [stage.home.name]
+    assert not build_board(stage.cib()).failures
+
+
+@pytest.mark.parametrize("slow", ["server", "db"])
+def test_the_stop_is_shown_and_named_as_the_cause(monkeypatch, slow: str) -> None:
+    stage = Stage(monkeypatch, is_dc=False)
+    stage.pull_cable(slow)
+    stage.net.run(3.0)
+    stopping = [(view.id, view.nodes) for view in build_board(stage.cib()).resources if view.role == "Stopping"]
+    assert stopping == [(slow, ("n2",))]
+    told = stage.told(slow)
+    assert "still going down on n2" in told and "configure delete" not in told and "parameters" not in told

@@ -189,8 +189,9 @@ def _lease(session: Session) -> list[Finding]:
     twice = "{} has {}, too, which the cluster has elsewhere: somebody has put it there; take it off with ip addr del"
     found = [Finding(twice.format(names.get(str(node), f"node {node}"), each), False) for node, each in lease.doubles]
     silent = (
-        "{0} is silent here until its resource is started anew, as by `resource restart`; if no resource has it any "
-        "more, take it off with ip addr del, or keep it with `hashelld --forget {0}`"
+        "{0} is silent here, as this node was cut off. Wait: the node stops it by itself, after what stands on it. "
+        "Only if `status` still has it on this node then, `resource restart` helps; if no resource has it any more, "
+        "take it off with ip addr del, or keep it with `hashelld --forget {0}`"
     )
     found += [Finding(silent.format(address), False) for address in lease.stale]
     if lease.state == "muted":

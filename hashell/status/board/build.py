@@ -18,6 +18,7 @@ from hashell.model.coverage import Questions
 from hashell.model.dates import DateTime, from_epoch, parse_date
 from hashell.model.featureset import held_feature_set
 from hashell.model.ids import base_name
+from hashell.model.operation.unfinished import put_down_on, show_as_pending
 from hashell.model.release import OUR_MARK
 from hashell.model.selffencing import ATTRIBUTE, MISSING, waiting_ms
 from hashell.model.silentdaemons import ATTRIBUTE as SILENT
@@ -67,6 +68,7 @@ def read_status(
         if integer_of(next(history.iterancestors("node_state")), "id") in silent:
             next(history.iterancestors()).remove(history)
     recall_starts(upgraded, recalled)
+    show_as_pending(upgraded)
     upgrade(upgraded)
     working_set = new_working_set(upgraded, now=from_epoch(int(now), time.localtime(now).tm_gmtoff))
     unpack_cluster(working_set)
@@ -264,6 +266,7 @@ def _node(working_set: WorkingSet, node: Node, dc: Node | None) -> NodeView:
         maintenance=node.maintenance,
         ill=ill,
         cure=cure,
+        puts_down=put_down_on(working_set.cib, node.name) if node.pending else (),
     )
 
 

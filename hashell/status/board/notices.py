@@ -35,7 +35,7 @@ def notices_of(board: Board) -> list[Problem]:
         *_unmonitored(board),
         *_confined(board),
     ]
-    found += [*_standby(board), *_fenced(board)]
+    found += [*_standby(board), *_putting_down(board), *_fenced(board)]
     if board.drawn:
         found = list(nobody_to_fence(board, "nothing would be started"))
     found += _configured(board)
@@ -169,6 +169,19 @@ def _standby(board: Board) -> Iterator[Problem]:
             what = f"{node.name} is in standby{after}{state}, and takes nothing over"
             remedy = f"resource cleanup {failed}" if failed else f"node online {node.name}"
             yield Problem(what, remedy, "; {} ends that", "node", node.name, node.name, state=STANDBY)
+
+
+def joining(node: str, puts_down: Sequence[str]) -> str:
+    """Why a node is pending."""
+    if not puts_down:
+        return f"{node} is still joining the cluster"
+    return f"{node} was cut off, and joins by itself when it has stopped what nobody hears there: {some(puts_down)}"
+
+
+def _putting_down(board: Board) -> Iterator[Problem]:
+    for node in (each for each in board.nodes if each.puts_down):
+        name = node.name
+        yield Problem(joining(name, node.puts_down), f"history failover {name}", "; {} tells more", "node", name, name)
 
 
 def _fenced(board: Board) -> Iterator[Problem]:

@@ -53,6 +53,7 @@ class NodeView:
     maintenance: bool = False  #: also where its state is something more urgent
     ill: str = ""  #: the attributes by which its health keeps services off it
     cure: str = ""  #: the command that takes them back
+    puts_down: tuple[str, ...] = ()  #: what it still stops of the services that fell silent while it was cut off
 
     @property
     def healthy(self) -> bool:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from hashell.client.fencedevices import targets_of
 from hashell.grammar.sentences.conditions import condition_text
+from hashell.model.operation.unfinished import is_ban
 from hashell.model.scores import score_text
 from hashell.stack.pengine.kinds import INF, Variant
 from hashell.stack.pengine.ledger import Entry, Kind
@@ -17,6 +18,7 @@ from hashell.status.why.case import banned
 from hashell.status.why.companions import Companion, companion, constraint_remedy, is_on, placed
 from hashell.status.why.failures import failure_causes
 from hashell.status.why.nodes import node_causes
+from hashell.status.why.underway import going_down
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
@@ -67,6 +69,8 @@ def location_name(case: Case, id: str) -> tuple[str, str]:
 
 
 def _location(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
+    if is_ban(entry.id):
+        return [going_down(node)]
     id, rule = location_name(case, entry.id)
     text = f"a location constraint keeps it off {node.name}"
     if rule:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.client.fencereach import Lack, lacks_at
+from hashell.model.operation.unfinished import put_down_on
+from hashell.status.board.notices import joining
 from hashell.status.why.answer import Cause
 
 if TYPE_CHECKING:
@@ -28,7 +30,9 @@ def node_causes(case: Case, node: Node) -> list[Cause]:
     if node.shutdown:
         found.append(Cause(kind="shutdown", node=node.name, text=f"{node.name} is shutting down"))
     if node.pending:
-        found.append(Cause(kind="joining", node=node.name, text=f"{node.name} is still joining the cluster"))
+        found.append(
+            Cause(kind="joining", node=node.name, text=joining(node.name, put_down_on(case.original, node.name)))
+        )
     elif node.fail_standby:
         found.append(
             Cause(

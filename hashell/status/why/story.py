@@ -17,6 +17,7 @@ from hashell.model.operation.timeouts import Timeouts
 from hashell.model.secrets import without_secrets
 from hashell.model.values import integer_of
 from hashell.model.xmltext import literal
+from hashell.status.board.notices import joining
 from hashell.status.history.operations import operation_name, runs_of
 from hashell.status.simulation.forgiven import members
 from hashell.status.times import host_moment
@@ -131,7 +132,7 @@ def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs, records: Re
     what = {
         "UNCLEAN": "it may still run resources: it has to be fenced before they start elsewhere",
         "offline": "it is not in the cluster",
-        "pending": "it is joining the cluster",
+        "pending": joining("it", view.puts_down),
         "standby": "it takes nothing over until it is online again",
         "maintenance": "its resources are left alone",
     }

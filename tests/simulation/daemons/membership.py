@@ -86,7 +86,11 @@ class RingProcess(Process):
     def effect(self, effect: Effect) -> None:
         """An effect of the ring, before anybody else hears of it."""
         if self.ready and isinstance(effect, RingLease.effects):
+            gate = self.node.machine.filter
+            epoch = gate.epoch
             self._lease.effect(effect, self.world.net.now)
+            if gate.epoch != epoch:  # the daemon does not wait for its tick to say that the node was left out
+                self._publish()
 
     def after_packet(self) -> None:
         if self.ready:
@@ -115,8 +119,11 @@ class RingProcess(Process):
             self._timing = ring.timing
             lease.silence = silence_for(self._timing.brisk().bridge)
         self._lease.tick(self.world.net.now)
+        self._publish()
+        self.node.after(_TICK, lambda: self.take(self._tick))
+
+    def _publish(self) -> None:
         told, self._told = self._told, self.leases()
         controller = self.node.processes.get("crmd")
         if told != self._told and controller is not None and controller.ready:
             controller.leases.again()  # type: ignore[attr-defined]
-        self.node.after(_TICK, lambda: self.take(self._tick))

@@ -153,3 +153,14 @@ def test_the_stop_is_shown_and_named_as_the_cause(monkeypatch, slow: str) -> Non
     assert stopping == [(slow, ("n2",))]
     told = stage.told(slow)
     assert "still going down on n2" in told and "configure delete" not in told and "parameters" not in told
+
+
+def test_a_new_dc_does_not_recover_what_is_starting_after_its_failure(monkeypatch) -> None:
+    stage = Stage(monkeypatch, is_dc=False)
+    machine = stage.home.machine
+    machine.takes["app", "start"] = 5.0
+    machine.ends("app")
+    assert stage.net.run_until(lambda: machine.changing.get("app") == "start", SLOW)
+    stage.cluster.nodes[1].power_off()
+    assert not stage.net.run_until(lambda: machine.changing.get("app") == "stop", SLOW)
+    assert stage.cluster.holders("app") == [stage.home.name]

@@ -49,7 +49,12 @@ def running(state: _Element) -> list[_Element]:
 
 def begun(state: _Element) -> list[_Element]:
     """Those, and the histories of what is starting there: a start may take longer than the next loss."""
-    return running(state) + found(_STARTING, state)
+    return running(state) + starting(state)
+
+
+def starting(state: _Element) -> list[_Element]:
+    """The histories of what is starting on a node."""
+    return found(_STARTING, state)
 
 
 def call_stopped(history: _Element) -> None:

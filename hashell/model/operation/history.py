@@ -159,6 +159,15 @@ def is_failure(entry: etree._Element) -> bool:
     return not (probe and done and integer_of(entry, "rc-code", -1) in _FOUND)
 
 
+def forget_cured(history: etree._Element) -> None:
+    """Take the failure out of the `<lrm_resource>` of something that is starting, in a question for the policy engine.
+
+    It was down, so the failure is over. But the start has taken the place of the stop that says so.
+    """
+    for entry in [entry for entry in history if entry.get("id") == f"{history.get('id')}_last_failure_0"]:
+        history.remove(entry)
+
+
 def was_active(resource: etree._Element) -> bool:
     """True when an `<lrm_resource>` leaves open that its resource runs: the last one-time operation decides."""
     latest, active = -2, False

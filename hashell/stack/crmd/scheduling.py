@@ -7,7 +7,9 @@ from __future__ import annotations
 
 from lxml import etree
 
+from hashell.model.coverage.takeover import starting
 from hashell.model.document import CallOption, taken_out
+from hashell.model.operation.history import forget_cured
 from hashell.model.xmltext import literal
 from hashell.stack.crmd.bundles import Bundles
 from hashell.stack.crmd.context import Context
@@ -102,6 +104,7 @@ class Scheduling:
         self._suspects = Suspects() if self.ctx.have_quorum else Suspects.of(cib)
         self.te.counts.decided(cib)
         self.standing.mark(cib)
+        _forget_cured(cib)
         self.te.earlier_stops.read(cib)
         if self.ctx.had_quorum and not self.ctx.have_quorum:
             cib.set("no-quorum-panic", "1")
@@ -195,6 +198,14 @@ class Scheduling:
             self.invoke()
         elif self.ctx.state is State.TE and self.te.graph.complete:
             self.ctx.raise_input("PE_CALC", "retry")
+
+
+def _forget_cured(cib: etree._Element) -> None:
+    """A new DC would stop what an earlier one is starting after a failure. That of a connection tells of its node."""
+    for state in cib.iterfind("status/node_state"):
+        for history in starting(state):
+            if agent_of(history) != CONNECTION:
+                forget_cured(history)
 
 
 def _resting(cib: etree._Element) -> set[str]:

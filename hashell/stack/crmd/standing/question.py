@@ -12,7 +12,7 @@ from hashell.model.coverage.chains import Chains
 from hashell.model.document import copy_tree
 from hashell.model.ids import base_name
 from hashell.model.operation import PENDING
-from hashell.model.operation.history import AgentTraits, node_history, record, was_active
+from hashell.model.operation.history import AgentTraits, forget_cured, node_history, record, was_active
 from hashell.model.operation.unfinished import build_on_none
 from hashell.model.values import integer_of
 from hashell.stack.crmd.graph import Action
@@ -105,10 +105,7 @@ def _plain(cib: etree._Element) -> Iterator[str]:
 
 
 def mark_started(cib: etree._Element, node_id: int, name: str, request: etree._Element) -> None:
-    """Write down that this node is starting a resource, unless its history there tells of that.
-
-    It was down there, so what had failed before is over. Else the scheduler would have it stopped for that.
-    """
+    """Write down that this node is starting a resource, unless its history there tells of that."""
     target = next(request.iterchildren("primitive"))
     op = requested(request, target)
     resource = Resource(op.resource, agent_of(target))
@@ -123,15 +120,15 @@ def mark_started(cib: etree._Element, node_id: int, name: str, request: etree._E
             state.append(node_history(str(node_id), name, "", known)[0])
         else:
             resources.append(known)
-    last, failure = f"{op.resource}_last_0", f"{op.resource}_last_failure_0"
+    last = f"{op.resource}_last_0"
     # A start that has failed stays in the history when others follow; only its key tells whose it was.
     told = (entry for entry in known if entry.get("id") == last or entry.get("transition-key") == op.transition_key)
     starts = [entry for entry in told if entry.get("operation") == "start"]
     begins = any(entry.get("op-status") == str(int(ExecStatus.PENDING)) for entry in starts)
     if starts and not begins:
         return
-    for entry in [entry for entry in known if entry.get("id") in ((failure,) if begins else (last, failure))]:
-        known.remove(entry)
+    forget_cured(known)
     if begins:
         return
+    known[:] = [entry for entry in known if entry.get("id") != last]
     known.extend(record(replace(op, result=PENDING), name, "", AgentTraits()))

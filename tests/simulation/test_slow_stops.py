@@ -151,8 +151,32 @@ def test_the_stop_is_shown_and_named_as_the_cause(monkeypatch, slow: str) -> Non
     stage.net.run(3.0)
     stopping = [(view.id, view.nodes) for view in build_board(stage.cib()).resources if view.role == "Stopping"]
     assert stopping == [(slow, ("n2",))]
-    told = stage.told(slow)
+    told = stage.told("db") if slow == "db" else repr(explain_resource(stage.cib(), "ip", "n2"))
     assert "still going down on n2" in told and "configure delete" not in told and "parameters" not in told
+
+
+def test_what_a_clone_comes_after_is_not_stopped_before_it(monkeypatch) -> None:
+    stage = Stage(monkeypatch, is_dc=False)
+    stage.cluster.configure(1, "constraints", '<rsc_order id="below" first="db" then="servers"/>')
+    stage.net.run(2.0)
+    stage.pull_cable("server")
+    stage.net.run(1.0)
+    stage.cluster.set_standby(stage.home, True)
+    stage.net.run(5.0)
+    assert not stage.cluster.settled([1, 2, 3]), "whoever waits for the cluster would go on"
+    assert stage.net.run_until(lambda: stage.home.machine.changing.get("db") == "stop", SLOW)
+    assert "server" not in stage.home.machine.active
+
+
+def test_a_clone_is_repaired_elsewhere_meanwhile(monkeypatch) -> None:
+    stage = Stage(monkeypatch, is_dc=False)
+    stage.pull_cable("server")
+    stage.net.run(2.0)
+    other = stage.cluster.nodes[3]
+    for standby in (True, False):
+        stage.cluster.set_standby(other, standby)
+        stage.net.run(2.0)
+        assert ("server" in other.machine.active) is not standby
 
 
 def test_a_new_dc_does_not_recover_what_is_starting_after_its_failure(monkeypatch) -> None:

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
+from hashell.model.coverage.goingdown import build_on_none
 from hashell.model.coverage.metas import Metas
 from hashell.model.coverage.nodes import any_failure_fences, doubtful_nodes, is_member
 from hashell.model.coverage.rule import coverage_of
 from hashell.model.coverage.takeover import begun, call_stopped, movable
 from hashell.model.coverage.use import has_fencing
-from hashell.model.operation.unfinished import build_on_none
 from hashell.model.values import is_true
 
 if TYPE_CHECKING:

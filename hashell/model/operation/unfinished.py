@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple, cast
 from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
-from hashell.model.ids import base_name
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -21,7 +20,6 @@ TASKS: Final = ("stop", "demote")
 #: The origin of the records that a node tells when it joins.
 AT_JOIN: Final = "build_active_RAs"
 _MARK: Final = "under-way"
-_BAN: Final = "going-down-"
 _MARKED = etree.XPath(
     "status/node_state[@in_ccm!='0' and @in_ccm!='false' and @crmd!='0' and @crmd!='offline']"
     f"/lrm/lrm_resources/lrm_resource/lrm_rsc_op[@{_MARK}][@crm-debug-origin='{AT_JOIN}']"
@@ -74,28 +72,3 @@ def show_as_pending(cib: _Element) -> list[Unfinished]:
         pending.set("transition-key", one.record.get("transition-key", ""))
         one.record.addnext(pending)
     return found
-
-
-def build_on_none(cib: _Element) -> None:
-    """Have the policy engine plan each of them in a copy of the CIB, so that what needs the resource waits for it.
-
-    A clone is kept off the node, and what needs an instance takes another. Anything else seems to have other parameters
-    and is restarted: a ban would also drive away what it stands on.
-    """
-    found, constraints = show_as_pending(cib), cib.find("configuration/constraints")
-    if not found or constraints is None:
-        return
-    tops = (top for top in cib.iterfind("configuration/resources/*") if top.tag in ("clone", "master"))
-    clones = {each.get("id"): top.get("id", "") for top in tops for each in top.iter("primitive")}
-    for number, one in enumerate(found):
-        if clone := clones.get(base_name(one.resource)):
-            place = {"rsc": clone, "node": one.node, "score": "-INFINITY"}
-            etree.SubElement(constraints, "rsc_location", place, id=f"{_BAN}{number}")
-        else:
-            digests = [name for name in one.record.keys() if str(name).endswith("-digest")]  # noqa: SIM118
-            one.record.attrib.update(dict.fromkeys(map(str, digests), "0"))
-
-
-def is_ban(constraint: str) -> bool:
-    """Whether this is the id of a constraint that `build_on_none` has made."""
-    return constraint.startswith(_BAN) and constraint.removeprefix(_BAN).isdecimal()

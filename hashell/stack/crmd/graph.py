@@ -196,7 +196,7 @@ class Transition:
     complete: bool = False
     setback: bool = False  #: something that was tried has failed
     refused: bool = False  #: a node would not carry out one of the actions in its present state
-    unawaited: set[int] = field(default_factory=set)  #: actions that their nodes go on with, and that we end without
+    unawaited: set[int] = field(default_factory=set)  #: actions that are not fired, and hold up no newer decision
     put_off: bool = False  #: a node would not start something yet, which holds up only what comes after that
     actions: dict[int, Action] = field(init=False)
     charges: dict[str, dict[int, Action]] = field(init=False)  #: the operations that burden each node now
@@ -307,6 +307,8 @@ class Transition:
     def _never_fires(self, synapse: Synapse) -> bool:
         """Its inputs are confirmed, but it is too late for it."""
         if synapse.executed or synapse.confirmed or synapse.failed:
+            return True
+        if self.unawaited and any(action.id in self.unawaited for action in synapse.actions):
             return True
         return synapse.in_vain or synapse.priority < self.abort_priority and synapse.is_real
 

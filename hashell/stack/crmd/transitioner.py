@@ -75,7 +75,7 @@ class Transitioner:
         for action in self.latecomers.among(graph):
             graph.confirm(action)
             graph.fail(action)
-        self._end_without(self.earlier_stops.spare(graph))
+        self._go_on_without(self.earlier_stops.hold(graph))
         self._limit = graph.batch_limit
         self._newcomers.expect(graph)
         self.ctx.log("notice", f"transition {graph.id} with {len(graph.actions)} actions ({graph.source or 'unsaved'})")
@@ -84,15 +84,13 @@ class Transitioner:
     def offered(self) -> None:
         """Nodes were asked to join."""
         if not self.graph.complete:
-            self._end_without(self.earlier_stops.told_anew(self.graph))
+            self._go_on_without(self.earlier_stops.told_anew(self.graph))
             self.advance()
 
-    def _end_without(self, actions: list[Action]) -> None:
+    def _go_on_without(self, actions: list[Action]) -> None:
         for action in actions:
-            self.ctx.log("notice", f"{action.key} is still under way on {action.node}: only what depends on it waits")
+            self.ctx.log("info", f"{action.key} holds up no decision: {action.node} is still taking that down")
             self.graph.unawaited.add(action.id)
-            self.confirm(action)
-            self.graph.fail(action)
 
     def stop(self) -> None:
         """Leave the DC's office: what runs goes on, nobody waits for it here."""
@@ -150,9 +148,11 @@ class Transitioner:
 
         A node that is being fenced holds up no newer decision: what does not depend on it may need help meanwhile. The
         next transition waits for the same answer. Nor does a fence device, which may start only when it has fenced, or
-        a remote node that may never come.
+        a remote node that may never come, or a stop from before a join.
         """
-        pending = [action for action in self.graph.pending() if not self.latecomers.is_late(action)]
+        if self.graph.unawaited and self.graph.completion is Completion.DONE:
+            return True
+        pending = [a for a in self.graph.pending() if not (self.latecomers.is_late(a) or a.id in self.graph.unawaited)]
         if self.graph.completion is not Completion.RESTART:
             return bool(pending)
         fences = any(action.removes_node for action in pending)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from hashell.client.fencedevices import targets_of
 from hashell.grammar.sentences.conditions import condition_text
-from hashell.model.operation.unfinished import is_ban
+from hashell.model.coverage.goingdown import banned_for
 from hashell.model.scores import score_text
 from hashell.stack.pengine.kinds import INF, Variant
 from hashell.stack.pengine.ledger import Entry, Kind
@@ -69,8 +69,8 @@ def location_name(case: Case, id: str) -> tuple[str, str]:
 
 
 def _location(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
-    if is_ban(entry.id):
-        return [going_down(node)]
+    if ground := banned_for(entry.id):
+        return [going_down(ground, node)]
     id, rule = location_name(case, entry.id)
     text = f"a location constraint keeps it off {node.name}"
     if rule:

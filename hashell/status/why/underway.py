@@ -36,9 +36,9 @@ def begun(case: Case, rsc: Resource) -> str:
     return f"{said} since {clock(since, case.ws.now.epoch())}, which may take {most // 1000} s"
 
 
-def going_down(node: Node) -> Cause:
+def going_down(name: str, node: Node) -> Cause:
     """For a stop or a demotion that the present DC has not ordered."""
-    text = f"it is still going down on {node.name}, which began before that node joined; the cluster goes on afterwards"
+    text = f"{name} is still going down on {node.name}, since before that node joined; the cluster goes on afterwards"
     return Cause(kind="action", node=node.name, text=text)
 
 

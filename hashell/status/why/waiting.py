@@ -202,7 +202,7 @@ def _own_restart_causes(case: Case, rsc: Resource) -> list[Cause]:
     """Causes that lie in the resource itself."""
     found: list[Cause] = []
     if rsc.pending_node is not None and any(one.resource == rsc.id for one in unfinished(case.original)):
-        return [going_down(rsc.pending_node)]
+        return [going_down("it", rsc.pending_node)]
     for entry in case.facts(rsc, Kind.PARAMETERS):
         found.append(Cause(kind=entry.kind, id=entry.id, text="its parameters have changed since it was started"))
     if len(rsc.active_nodes) > 1:

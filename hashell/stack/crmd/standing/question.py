@@ -9,11 +9,11 @@ from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.coverage.chains import Chains
+from hashell.model.coverage.goingdown import build_on_none
 from hashell.model.document import copy_tree
 from hashell.model.ids import base_name
 from hashell.model.operation import PENDING
 from hashell.model.operation.history import AgentTraits, forget_cured, node_history, record, was_active
-from hashell.model.operation.unfinished import build_on_none
 from hashell.model.values import integer_of
 from hashell.stack.crmd.graph import Action
 from hashell.stack.crmd.lrm import requested

@@ -225,7 +225,7 @@ class Fencing:
     def _fenced_ourselves(self, action: str, origin: str, *, younger: bool, came_since: bool = False) -> None:
         """Who has services ends, unless all others take him for back; to end then would have him fenced without end.
 
-        A controller of Pacemaker's never does. But as DC it starts nothing while a node is pending, so a member joins
+        A controller of Pacemaker's never does. But as DC it keeps starts back for a pending node, so a member joins
         anew (`rejoining.py`): one that ended would leave its services running, and they would be started elsewhere.
         younger: this one may have begun after the request.
         """

@@ -32,6 +32,8 @@ class Rejoining:
         """This node was told as fenced, and goes on."""
         if any(peer.make != OURS for peer in self._ctx.peers.active() if peer.name != self._ctx.name):
             self._pause = _FIRST
+            if self._ctx.state is State.NDC:
+                self._announce()  # a promotion elsewhere waits for no probe, so there is no time to look first
             self._ctx.emit(SetTimer(REJOIN_TIMER, self._pause))
 
     def look(self) -> None:
@@ -44,5 +46,8 @@ class Rejoining:
 
     def _found(self, rc: int, _state: etree._Element | None) -> None:
         if not rc and self._ctx.state in (State.NDC, State.PEN) and self._ctx.dc:
-            self._ctx.log("notice", f"{self._ctx.dc} takes this node for fenced: joining anew")
-            self._joiner.announce()
+            self._announce()
+
+    def _announce(self) -> None:
+        self._ctx.log("notice", f"{self._ctx.dc} may take this node for fenced: joining anew")
+        self._joiner.announce()

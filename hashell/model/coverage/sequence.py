@@ -1,4 +1,4 @@
-"""What has to be started before what, by groups and mandatory constraints, for a node without a transition."""
+"""What has to be started before what, by groups and mandatory constraints, where no transition says it."""
 
 from __future__ import annotations
 
@@ -49,6 +49,37 @@ class Sequences:
         return found
 
 
+class Dependents:
+    """The other way round, and with clones and roles: what needs a primitive, directly or by way of others."""
+
+    def __init__(self, configuration: _Element, chains: Chains) -> None:
+        groups = _of_groups(configuration, Metas(configuration), "ordered", "resources//group")
+        after: dict[str, list[_Pair]] = {"start": [*groups, *_of_orders(configuration)], "promote": []}
+        for order in filter(is_mandatory, configuration.iterfind("constraints/rsc_order")):
+            first = order.get("first-action", "start")
+            if first in after and order.get("then-action", first) in after:
+                after[first].append((order.get("first"), order.get("then")))
+        self._started, self._promoted = (_by_first(chains, pairs) for pairs in after.values())
+        self._beside = _by_first(chains, _of_colocations(configuration))
+
+    def of(self, id: str, task: str, *, colocated: bool = False) -> set[str]:
+        """What is ordered after that which this stop or demotion undoes; `colocated`: or runs with what is stopped."""
+        ways = [self._promoted, self._started, *([self._beside] if colocated else [])]
+        found, new = set[str](), self._promoted.get(id, set()) if task == "demote" else {id}
+        while new:
+            found |= new
+            new = {then for way in ways for first in new for then in way.get(first, ())} - found
+        return found - {id}
+
+
+def _by_first(chains: Chains, pairs: Iterable[_Pair]) -> dict[str, set[str]]:
+    found: dict[str, set[str]] = {}
+    for one, other in pairs:
+        for first in chains.named(one):
+            found.setdefault(first, set()).update(chains.named(other))
+    return found
+
+
 def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) -> list[str]:
     """These, each after its predecessors and else as they come. A circle is broken where it closes."""
     place = {id: number for number, id in enumerate(ids)}
@@ -65,9 +96,9 @@ def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) ->
     return ordered
 
 
-def _of_groups(configuration: _Element, metas: Metas, meta: str) -> Iterator[_Pair]:
+def _of_groups(configuration: _Element, metas: Metas, meta: str, path: str = "resources/group") -> Iterator[_Pair]:
     """Neighbours in the groups that do not deny this meta attribute."""
-    for group in configuration.iterfind("resources/group"):
+    for group in configuration.iterfind(path):
         if all(boolean(value) is not False for value in metas.values(group, meta)):
             yield from pairwise(member.get("id") for member in group.iterchildren("primitive"))
 

@@ -1,13 +1,15 @@
 """Stops and demotions from before a join hold up only what depends on them (`hashell.model.operation.unfinished`).
 
-The DC orders nothing of such a resource there. Its transition stays open meanwhile, so that nobody takes the cluster
-for settled, but gives way to a newer one at once. The result is news like any other.
+The DC orders nothing of such a resource there, and starts nothing that comes after it. Its transition stays open
+meanwhile, so that nobody takes the cluster for settled, but gives way to a newer one at once. The result is news like
+any other.
 """
 
 from __future__ import annotations
 
 from lxml import etree
 
+from hashell.model.coverage.goingdown import GoingDown
 from hashell.model.dates import from_epoch
 from hashell.model.ids import base_name
 from hashell.model.operation import DEFAULT_TIMEOUT_MS
@@ -28,6 +30,7 @@ class EarlierStops:
     def __init__(self, context: Context) -> None:
         self._ctx = context
         self._until: dict[tuple[str, str], float] = {}  #: by node and resource, when the result is overdue
+        self._waiting: dict[tuple[str, str], set[tuple[str, str]]] = {}  #: by the same, as `GoingDown` has it
         self._quorate = True  #: when the last transition was asked for
 
     def read(self, cib: etree._Element) -> None:
@@ -35,8 +38,11 @@ class EarlierStops:
         before, self._until, self._quorate = self._until, {}, self._ctx.have_quorum
         if before:
             self._ctx.emit(CancelTimer(EARLIER_STOPS_TIMER))
-        if not (found := [one for one in unfinished(cib) if not one.counts_as_down]):
+        found, configuration = [one for one in unfinished(cib) if not one.counts_as_down], cib.find("configuration")
+        if not found or configuration is None:
             return
+        going = GoingDown(configuration)
+        self._waiting = {(one.node, one.resource): going.waiting(one) for one in found}
         timeouts = Timeouts(cib, from_epoch(int(self._ctx.epoch)))
         for one in found:
             key, id = (one.node, one.resource), base_name(one.resource)
@@ -49,7 +55,15 @@ class EarlierStops:
         if not left:
             return []
         self._ctx.emit(SetTimer(EARLIER_STOPS_TIMER, min(left.values())))
-        return [a for a in graph.actions.values() if (a.node, a.resource_id) in left and _needs_no_dc(a)]
+        waiting = {place for key in left for place in self._waiting[key]}
+
+        def is_held(action: Action) -> bool:
+            if (action.node, action.resource_id) in left and _needs_no_dc(action):
+                return True
+            id = base_name(action.resource_id)
+            return action.task in ("start", "promote") and not waiting.isdisjoint(((action.node, id), ("", id)))
+
+        return [action for action in graph.actions.values() if action.kind == "rsc_op" and is_held(action)]
 
     def told_anew(self, graph: Transition) -> list[Action]:
         """What was ordered for want of quorum, of nodes that are about to tell their histories.

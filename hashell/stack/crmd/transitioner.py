@@ -89,7 +89,7 @@ class Transitioner:
 
     def _go_on_without(self, actions: list[Action]) -> None:
         for action in actions:
-            self.ctx.log("info", f"{action.key} holds up no decision: {action.node} is still taking that down")
+            self.ctx.log("info", f"{action.key} on {action.node} waits for a stop from before a join")
             self.graph.unawaited.add(action.id)
 
     def stop(self) -> None:

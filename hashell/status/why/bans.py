@@ -18,7 +18,6 @@ from hashell.status.why.case import banned
 from hashell.status.why.companions import Companion, companion, constraint_remedy, is_on, placed
 from hashell.status.why.failures import failure_causes
 from hashell.status.why.nodes import node_causes
-from hashell.status.why.underway import going_down
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
@@ -70,7 +69,8 @@ def location_name(case: Case, id: str) -> tuple[str, str]:
 
 def _location(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
     if ground := banned_for(entry.id):
-        return [going_down(ground, node)]
+        text = f"{ground} is still going down on {node.name}; the cluster goes on by itself afterwards"
+        return [Cause(kind="action", node=node.name, text=text)]
     id, rule = location_name(case, entry.id)
     text = f"a location constraint keeps it off {node.name}"
     if rule:

@@ -9,7 +9,6 @@ from hashell.model.ids import base_name
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.values import integer_of
 from hashell.status.times import clock
-from hashell.status.why.answer import Cause
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -34,12 +33,6 @@ def begun(case: Case, rsc: Resource) -> str:
         return said
     most = Timeouts(case.ws.cib, case.ws.now).of(base_name(rsc.xml_id()), task)
     return f"{said} since {clock(since, case.ws.now.epoch())}, which may take {most // 1000} s"
-
-
-def going_down(name: str, node: Node) -> Cause:
-    """For a stop or a demotion that the present DC has not ordered."""
-    text = f"{name} is still going down on {node.name}, since before that node joined; the cluster goes on afterwards"
-    return Cause(kind="action", node=node.name, text=text)
 
 
 def _way(migration: _Element | None) -> str:

@@ -4,14 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.model.operation.unfinished import unfinished
 from hashell.stack.pengine.create.actions import effective_quorum_policy
 from hashell.stack.pengine.kinds import Act, Needs, QuorumPolicy
 from hashell.stack.pengine.ledger import Kind
 from hashell.status.why.answer import Cause, shortest_first
 from hashell.status.why.bans import DEEPEST
 from hashell.status.why.nodes import node_causes
-from hashell.status.why.underway import going_down
 
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Resource
@@ -201,8 +199,6 @@ def restart_causes(case: Case, rsc: Resource) -> list[Cause]:
 def _own_restart_causes(case: Case, rsc: Resource) -> list[Cause]:
     """Causes that lie in the resource itself."""
     found: list[Cause] = []
-    if rsc.pending_node is not None and any(one.resource == rsc.id for one in unfinished(case.original)):
-        return [going_down("it", rsc.pending_node)]
     for entry in case.facts(rsc, Kind.PARAMETERS):
         found.append(Cause(kind=entry.kind, id=entry.id, text="its parameters have changed since it was started"))
     if len(rsc.active_nodes) > 1:

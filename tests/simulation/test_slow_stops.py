@@ -201,6 +201,16 @@ def test_a_cloned_group_does_not_go_on_above_a_member_that_is_stopping(monkeypat
     assert "low" in stage.home.machine.active and "low" not in stage.home.machine.changing
 
 
+def test_no_healthy_service_is_pulled_away_from_an_instance_that_is_restarted(monkeypatch) -> None:
+    stage = Stage(monkeypatch, is_dc=False)
+    stage.cluster.configure(1, "constraints", '<rsc_colocation id="near" rsc="ip" with-rsc="shop" score="500000"/>')
+    machine = stage.home.machine
+    machine.takes["server", "stop"], machine.broken["server", "monitor"] = 8.0, 1
+    assert stage.net.run_until(lambda: machine.changing.get("server") == "stop", SLOW)
+    stage.cluster.nodes[1].power_off()
+    assert not stage.net.run_until(lambda: "app" not in machine.active, SLOW)
+
+
 def test_a_new_dc_does_not_recover_what_is_starting_after_its_failure(monkeypatch) -> None:
     stage = Stage(monkeypatch, is_dc=False)
     machine = stage.home.machine

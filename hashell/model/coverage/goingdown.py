@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from lxml import etree
 
 from hashell.model.coverage.chains import Chains
+from hashell.model.coverage.metas import Metas
 from hashell.model.coverage.sequence import Dependents
 from hashell.model.ids import base_name
 from hashell.model.operation.history import was_active
 from hashell.model.operation.unfinished import Unfinished, show_as_pending
+from hashell.model.values import is_true
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -25,26 +28,55 @@ class GoingDown:
     def __init__(self, configuration: _Element) -> None:
         self._chains = chains = Chains(configuration)
         self._dependents = Dependents(configuration, chains)
-        #: For each primitive what moves with it.
-        self._whole = {id: own for own, _ in chains.all() for id in own}
-        self._whole |= {id: chains.named(clone.get("id")) for id, clone in chains.cloned.items()}
+        self._configuration = configuration
+        self._chain = {id: frozenset(own) for own, _ in chains.all() for id in own}
 
     def waiting(self, one: Unfinished) -> set[tuple[str, str]]:
         """Nodes, '' for all, each with a primitive that must be neither started nor promoted there meanwhile."""
         name = base_name(one.resource)
         node = one.node if name in self._chains.cloned else ""
-        return {(node, id) for id in self._dependents.of(name, one.task)}
+        return {(node, id) for id in self._dependents.after(name, one.task)}
 
     def better_elsewhere(self, one: Unfinished) -> Iterator[str]:
-        """What can take another instance of a clone. Not if a part of it runs on that node: it would be driven away."""
-        name, cloned = base_name(one.resource), self._chains.cloned
-        if name not in cloned:
+        """What can take another instance of a clone without any healthy service being moved for that.
+
+        No part of it runs on that node, and it either runs elsewhere already or pulls nothing along.
+        """
+        name = base_name(one.resource)
+        if name not in self._chains.cloned or one.task != "stop":
             return
-        histories = next(one.record.iterancestors("lrm_resources"))
-        here = {base_name(each.get("id", "")) for each in histories if was_active(each)}
-        for id in sorted(self._dependents.of(name, one.task, colocated=True)):
-            if here.isdisjoint(self._whole[id]) and self._chains.primitives[id].tag == "primitive":
-                yield cloned[id].get("id", "") if id in cloned else id
+        here = _active(next(one.record.iterancestors("node_state")))
+        for id in sorted(self._dependents.beside(name) & self._chain.keys()):
+            free = here.isdisjoint(self._chain[id]) and self._chains.primitives[id].tag == "primitive"
+            if free and (id not in self._entangled or id in self._running):
+                yield id
+
+    @cached_property
+    def _running(self) -> set[str]:
+        return {id for status in self._configuration.iterfind("../status") for id in _active(status)}
+
+    @cached_property
+    def _entangled(self) -> set[str]:
+        """The members of chains that have a say in the place of another chain, or of a promotion."""
+        found, metas = set[str](), Metas(self._configuration)
+        for colocation in self._configuration.iterfind("constraints/rsc_colocation"):
+            ids = [
+                colocation.get("rsc"),
+                colocation.get("with-rsc"),
+                *(e.get("id") for e in colocation.iter("resource_ref")),
+            ]
+            parts = [part for id in ids for part in self._chains.named(id)]
+            chains = {self._chain[part] for part in parts if part in self._chain}
+            clones = [self._chains.cloned[part] for part in parts if part not in self._chain]
+            if len(chains) > 1 or any(
+                c.tag == "master" or any(map(is_true, metas.values(c, "promotable"))) for c in clones
+            ):
+                found.update(*chains)
+        return found
+
+
+def _active(status: _Element) -> set[str]:
+    return {base_name(each.get("id", "")) for each in status.iter("lrm_resource") if was_active(each)}
 
 
 def build_on_none(cib: _Element) -> None:

@@ -50,25 +50,29 @@ class Sequences:
 
 
 class Dependents:
-    """The other way round, and with clones and roles: what needs a primitive, directly or by way of others."""
+    """The other way round, and with clones and roles: what needs a primitive."""
 
     def __init__(self, configuration: _Element, chains: Chains) -> None:
         groups = _of_groups(configuration, Metas(configuration), "ordered", "resources//group")
         after: dict[str, list[_Pair]] = {"start": [*groups, *_of_orders(configuration)], "promote": []}
         for order in filter(is_mandatory, configuration.iterfind("constraints/rsc_order")):
+            after["start"] += _of_sets(order)
             first = order.get("first-action", "start")
             if first in after and order.get("then-action", first) in after:
                 after[first].append((order.get("first"), order.get("then")))
         self._started, self._promoted = (_by_first(chains, pairs) for pairs in after.values())
         self._beside = _by_first(chains, _of_colocations(configuration))
 
-    def of(self, id: str, task: str, *, colocated: bool = False) -> set[str]:
-        """What is ordered after that which this stop or demotion undoes; `colocated`: or runs with what is stopped."""
-        ways = [self._promoted, self._started, *([self._beside] if colocated else [])]
-        found, new = set[str](), self._promoted.get(id, set()) if task == "demote" else {id}
+    def after(self, id: str, task: str) -> set[str]:
+        """What is ordered directly after that which this stop or demotion undoes."""
+        return (self._promoted if task == "demote" else self._started).get(id, set()) - {id}
+
+    def beside(self, id: str) -> set[str]:
+        """What has to run on its node, also by way of others."""
+        found, new = set[str](), {id}
         while new:
             found |= new
-            new = {then for way in ways for first in new for then in way.get(first, ())} - found
+            new = {then for first in new for then in self._beside.get(first, ())} - found
         return found - {id}
 
 

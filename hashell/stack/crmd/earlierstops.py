@@ -14,7 +14,7 @@ from hashell.model.dates import from_epoch
 from hashell.model.ids import base_name
 from hashell.model.operation import DEFAULT_TIMEOUT_MS
 from hashell.model.operation.timeouts import Timeouts
-from hashell.model.operation.unfinished import TASKS, unfinished
+from hashell.model.operation.unfinished import unfinished
 from hashell.model.values import is_true
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.graph import Action, Transition
@@ -66,7 +66,7 @@ class EarlierStops:
         return [action for action in graph.actions.values() if action.kind == "rsc_op" and is_held(action)]
 
     def told_anew(self, graph: Transition) -> list[Action]:
-        """What was ordered for want of quorum, of nodes that are about to tell their histories.
+        """The stops that were ordered for want of quorum, of nodes that are about to tell their histories.
 
         Nobody joins before a transition has ended, so the whole cluster would wait for the node that was cut off.
         """
@@ -75,7 +75,7 @@ class EarlierStops:
         return [
             action
             for action in graph.pending()
-            if action.task in TASKS and action.node in names and _needs_no_dc(action)
+            if action.task == "stop" and action.node in names and _needs_no_dc(action)
         ]
 
 

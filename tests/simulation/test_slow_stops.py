@@ -7,6 +7,7 @@ from lxml import etree
 
 from hashell.model.document import copy_tree
 from hashell.stack.crmd.ownnode import LocalExecutor
+from hashell.stack.crmd.scheduling import Scheduling
 from hashell.status.board.build import build_board
 from hashell.status.board.notices import notices_of
 from hashell.status.why.explain import explain_resource
@@ -220,3 +221,30 @@ def test_a_new_dc_does_not_recover_what_is_starting_after_its_failure(monkeypatc
     stage.cluster.nodes[1].power_off()
     assert not stage.net.run_until(lambda: machine.changing.get("app") == "stop", SLOW)
     assert stage.cluster.holders("app") == [stage.home.name]
+
+
+@pytest.mark.parametrize("is_dc", [False, True])
+def test_what_is_only_colocated_waits_as_well(monkeypatch, is_dc: bool) -> None:
+    stage = Stage(monkeypatch, is_dc=is_dc)
+    stage.cluster.configure(1, "resources", PRIMITIVE.format("mate", "Dummy"))
+    stage.cluster.configure(1, "constraints", '<rsc_colocation id="with" rsc="mate" with-rsc="db" score="INFINITY"/>')
+    stage.net.run(3.0)
+    stage.pull_cable("db")
+    assert not stage.cluster.holders("mate")
+    assert stage.net.run_until(lambda: bool(stage.cluster.holders("mate")), SLOW)
+    assert stage.home.machine.changing.get("db") != "stop"
+
+
+def test_without_a_second_answer_nothing_is_started_on_it_and_a_lost_node_is_fenced(monkeypatch) -> None:
+    stage = Stage(monkeypatch, is_dc=False)
+    answer = Scheduling.scheduled
+    monkeypatch.setattr(
+        Scheduling, "scheduled", lambda own, ref, graph, source: answer(own, ref, None if own._first else graph, source)
+    )
+    stage.pull_cable("db")
+    stage.net.run(3.0)
+    stage.cluster.power.mend()
+    stage.cluster.nodes[3].power_off()
+    assert stage.net.run_until(lambda: stage.cluster.judge.fencings["n3"] > 0, 3.0)
+    assert stage.home.machine.changing.get("db") == "stop" and not stage.cluster.holders("app")
+    assert stage.net.run_until(lambda: bool(stage.cluster.holders("app")), SLOW)

@@ -10,7 +10,7 @@ from lxml import etree
 
 from hashell.model.coverage.chains import Chains
 from hashell.model.coverage.metas import Metas
-from hashell.model.coverage.sequence import Dependents
+from hashell.model.coverage.sequence import companions
 from hashell.model.ids import base_name
 from hashell.model.operation.history import was_active
 from hashell.model.operation.unfinished import Unfinished, show_as_pending
@@ -23,19 +23,12 @@ _BAN: Final = "going-down."
 
 
 class GoingDown:
-    """What depends on the unfinished stops and demotions of a configuration's resources."""
+    """What is better kept away from the unfinished stops of a configuration's resources."""
 
     def __init__(self, configuration: _Element) -> None:
         self._chains = chains = Chains(configuration)
-        self._dependents = Dependents(configuration, chains)
         self._configuration = configuration
         self._chain = {id: frozenset(own) for own, _ in chains.all() for id in own}
-
-    def waiting(self, one: Unfinished) -> set[tuple[str, str]]:
-        """Nodes, '' for all, each with a primitive that must be neither started nor promoted there meanwhile."""
-        name = base_name(one.resource)
-        node = one.node if name in self._chains.cloned else ""
-        return {(node, id) for id in self._dependents.after(name, one.task)}
 
     def better_elsewhere(self, one: Unfinished) -> Iterator[str]:
         """What can take another instance of a clone without any healthy service being moved for that.
@@ -46,7 +39,7 @@ class GoingDown:
         if name not in self._chains.cloned or one.task != "stop":
             return
         here = _active(next(one.record.iterancestors("node_state")))
-        for id in sorted(self._dependents.beside(name) & self._chain.keys()):
+        for id in sorted(companions(self._configuration, self._chains, name) & self._chain.keys()):
             free = here.isdisjoint(self._chain[id]) and self._chains.primitives[id].tag == "primitive"
             if free and (id not in self._entangled or id in self._running):
                 yield id

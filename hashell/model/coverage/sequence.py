@@ -49,39 +49,17 @@ class Sequences:
         return found
 
 
-class Dependents:
-    """The other way round, and with clones and roles: what needs a primitive."""
-
-    def __init__(self, configuration: _Element, chains: Chains) -> None:
-        groups = _of_groups(configuration, Metas(configuration), "ordered", "resources//group")
-        after: dict[str, list[_Pair]] = {"start": [*groups, *_of_orders(configuration)], "promote": []}
-        for order in filter(is_mandatory, configuration.iterfind("constraints/rsc_order")):
-            after["start"] += _of_sets(order)
-            first = order.get("first-action", "start")
-            if first in after and order.get("then-action", first) in after:
-                after[first].append((order.get("first"), order.get("then")))
-        self._started, self._promoted = (_by_first(chains, pairs) for pairs in after.values())
-        self._beside = _by_first(chains, _of_colocations(configuration))
-
-    def after(self, id: str, task: str) -> set[str]:
-        """What is ordered directly after that which this stop or demotion undoes."""
-        return (self._promoted if task == "demote" else self._started).get(id, set()) - {id}
-
-    def beside(self, id: str) -> set[str]:
-        """What has to run on its node, also by way of others."""
-        found, new = set[str](), {id}
-        while new:
-            found |= new
-            new = {then for first in new for then in self._beside.get(first, ())} - found
-        return found - {id}
-
-
-def _by_first(chains: Chains, pairs: Iterable[_Pair]) -> dict[str, set[str]]:
-    found: dict[str, set[str]] = {}
-    for one, other in pairs:
+def companions(configuration: _Element, chains: Chains, id: str) -> set[str]:
+    """What has to run on the node of this primitive by plain colocations, also by way of others."""
+    beside: dict[str, set[str]] = {}
+    for one, other in _of_colocations(configuration):
         for first in chains.named(one):
-            found.setdefault(first, set()).update(chains.named(other))
-    return found
+            beside.setdefault(first, set()).update(chains.named(other))
+    found, new = set[str](), {id}
+    while new:
+        found |= new
+        new = {then for first in new for then in beside.get(first, ())} - found
+    return found - {id}
 
 
 def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) -> list[str]:
@@ -100,9 +78,9 @@ def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) ->
     return ordered
 
 
-def _of_groups(configuration: _Element, metas: Metas, meta: str, path: str = "resources/group") -> Iterator[_Pair]:
+def _of_groups(configuration: _Element, metas: Metas, meta: str) -> Iterator[_Pair]:
     """Neighbours in the groups that do not deny this meta attribute."""
-    for group in configuration.iterfind(path):
+    for group in configuration.iterfind("resources/group"):
         if all(boolean(value) is not False for value in metas.values(group, meta)):
             yield from pairwise(member.get("id") for member in group.iterchildren("primitive"))
 

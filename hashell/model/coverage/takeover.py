@@ -63,11 +63,16 @@ def call_stopped(history: _Element) -> None:
     Without any history there, the policy engine would not know what the resource did on that node. If it failed where
     it runs now, its next start would wait for the fencing.
     """
+    call_done(history, "stop")
+
+
+def call_done(history: _Element, task: str) -> None:
+    """Have a history say nothing but that this has succeeded."""
     id = history.get("id")
     for entry in list(history):
         if entry.get("id") == f"{id}_last_0":
             entry.attrib.update(
-                {"operation": "stop", "operation_key": f"{id}_stop_0", "op-status": "0", "rc-code": "0"}
+                {"operation": task, "operation_key": f"{id}_{task}_0", "op-status": "0", "rc-code": "0"}
             )
             if key := TransitionKey.parse(entry.get("transition-key")):  # a probe had expected to find nothing
                 entry.set("transition-key", str(key._replace(target_rc=0)))

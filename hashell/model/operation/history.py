@@ -168,6 +168,13 @@ def forget_cured(history: etree._Element) -> None:
         history.remove(entry)
 
 
+def was_promoted(resource: etree._Element) -> bool:
+    """True when the last one-time operation in an `<lrm_resource>` has promoted its resource, or found it so."""
+    last = (entry for entry in resource if entry.get("id") == f"{resource.get('id')}_last_0")
+    ends = (("promote", OcfCode.OK), ("monitor", OcfCode.PROMOTED))
+    return any((entry.get("operation"), integer_of(entry, "rc-code", -1)) in ends for entry in last)
+
+
 def was_active(resource: etree._Element) -> bool:
     """True when an `<lrm_resource>` leaves open that its resource runs: the last one-time operation decides."""
     latest, active = -2, False

@@ -35,6 +35,10 @@ class Unfinished(NamedTuple):
     record: _Element
 
     @property
+    def history(self) -> _Element:
+        return next(self.record.iterancestors("lrm_resource"))
+
+    @property
     def counts_as_down(self) -> bool:
         """It is mute, and may run elsewhere by now: nobody waits for it but its own node."""
         return (self.record.get("operation"), self.record.get("rc-code")) == ("stop", "0")

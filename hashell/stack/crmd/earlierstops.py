@@ -1,22 +1,25 @@
 """Stops and demotions from before a join hold up only what depends on them (`hashell.model.operation.unfinished`).
 
-The DC orders nothing of such a resource there, and starts nothing that comes after it. Its transition stays open
-meanwhile, so that nobody takes the cluster for settled, but gives way to a newer one at once. The result is news like
-any other.
+The DC orders nothing of such a resource there, and nothing that counts on it (`crosscheck.py`). Its transition stays
+open meanwhile, so that nobody takes the cluster for settled, but gives way to a newer one at once. The result is news
+like any other.
 """
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from lxml import etree
 
-from hashell.model.coverage.goingdown import GoingDown
 from hashell.model.dates import from_epoch
+from hashell.model.document import copy_tree
 from hashell.model.ids import base_name
 from hashell.model.operation import DEFAULT_TIMEOUT_MS
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.operation.unfinished import unfinished
 from hashell.model.values import is_true
 from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.crosscheck import Place, missing_in, without
 from hashell.stack.crmd.graph import Action, Transition
 from hashell.stack.crmd.peers import JoinPhase
 from hashell.stack.effects import CancelTimer, SetTimer
@@ -29,41 +32,44 @@ class EarlierStops:
 
     def __init__(self, context: Context) -> None:
         self._ctx = context
-        self._until: dict[tuple[str, str], float] = {}  #: by node and resource, when the result is overdue
-        self._waiting: dict[tuple[str, str], set[tuple[str, str]]] = {}  #: by the same, as `GoingDown` has it
+        self._until: dict[Place, float] = {}  #: when the result is overdue
+        self._question: etree._Element | None = None  #: kept only while there is something to wait for
         self._quorate = True  #: when the last transition was asked for
 
-    def read(self, cib: etree._Element) -> None:
+    def read(self, question: etree._Element) -> None:
         """This is what the next transition is made from."""
         before, self._until, self._quorate = self._until, {}, self._ctx.have_quorum
         if before:
             self._ctx.emit(CancelTimer(EARLIER_STOPS_TIMER))
-        found, configuration = [one for one in unfinished(cib) if not one.counts_as_down], cib.find("configuration")
-        if not found or configuration is None:
+        found = [one for one in unfinished(question) if not one.counts_as_down]
+        self._question = copy_tree(question) if found else None
+        if not found:
             return
-        going = GoingDown(configuration)
-        self._waiting = {(one.node, one.resource): going.waiting(one) for one in found}
-        timeouts = Timeouts(cib, from_epoch(int(self._ctx.epoch)))
+        timeouts = Timeouts(question, from_epoch(int(self._ctx.epoch)))
         for one in found:
             key, id = (one.node, one.resource), base_name(one.resource)
             most = timeouts.of(id, one.task) if id in timeouts else DEFAULT_TIMEOUT_MS
             self._until[key] = before.get(key, self._ctx.now + most / 1000)
 
-    def hold(self, graph: Transition) -> list[Action]:
-        """What a new transition must not order. It may when the result is overdue, which has got lost then."""
-        left = {key: until - self._ctx.now for key, until in self._until.items() if until > self._ctx.now}
+    def _left(self) -> dict[Place, float]:
+        """Seconds for which each result is still awaited. One that is overdue has got lost."""
+        return {key: until - self._ctx.now for key, until in self._until.items() if until > self._ctx.now}
+
+    def second_question(self, graph: Transition) -> etree._Element | None:
+        """What the policy engine has to be asked before this transition may begin; mostly nothing."""
+        left = self._left()
+        if self._question is None or not left or not _changes_beside(graph, left):
+            return None
+        return without(self._question, graph, left)
+
+    def hold(self, graph: Transition, second: Transition | None) -> list[Action]:
+        """What a new transition must not order. `second` answers the second question; without it all changes wait."""
+        left = self._left()
         if not left:
             return []
         self._ctx.emit(SetTimer(EARLIER_STOPS_TIMER, min(left.values())))
-        waiting = {place for key in left for place in self._waiting[key]}
-
-        def is_held(action: Action) -> bool:
-            if (action.node, action.resource_id) in left and _needs_no_dc(action):
-                return True
-            id = base_name(action.resource_id)
-            return action.task in ("start", "promote") and not waiting.isdisjoint(((action.node, id), ("", id)))
-
-        return [action for action in graph.actions.values() if action.kind == "rsc_op" and is_held(action)]
+        own = [action for action in graph.actions.values() if _place(action) in left and _needs_no_dc(action)]
+        return own + missing_in(second or Transition.empty(), _changes_beside(graph, left))
 
     def told_anew(self, graph: Transition) -> list[Action]:
         """The stops that were ordered for want of quorum, of nodes that are about to tell their histories.
@@ -77,6 +83,14 @@ class EarlierStops:
             for action in graph.pending()
             if action.task == "stop" and action.node in names and _needs_no_dc(action)
         ]
+
+
+def _place(action: Action) -> Place:
+    return action.node, action.resource_id
+
+
+def _changes_beside(graph: Transition, going: Collection[Place]) -> list[Action]:
+    return [action for action in graph.actions.values() if action.is_change and _place(action) not in going]
 
 
 def _needs_no_dc(action: Action) -> bool:

@@ -32,7 +32,6 @@ class Completion(IntEnum):
     SHUTDOWN = 3
 
 
-#: What ends with a resource being somewhere else, or in another role.
 _CHANGES = frozenset({"start", "stop", "promote", "demote", "migrate_to", "migrate_from"})
 
 
@@ -75,6 +74,11 @@ class Action:
     def runs_on(self) -> str:
         """The cluster node that is asked to carry the action out."""
         return self.router or self.node
+
+    @property
+    def is_change(self) -> bool:
+        """Does it end with a resource being somewhere else, or in another role?"""
+        return self.kind == "rsc_op" and self.task in _CHANGES
 
     @property
     def is_migration(self) -> bool:
@@ -196,7 +200,8 @@ class Transition:
     complete: bool = False
     setback: bool = False  #: something that was tried has failed
     refused: bool = False  #: a node would not carry out one of the actions in its present state
-    unawaited: set[int] = field(default_factory=set)  #: actions that are not fired, and hold up no newer decision
+    #: Actions that hold up no newer decision. Those that are not fired yet never will be; the others' results are news.
+    unawaited: set[int] = field(default_factory=set)
     put_off: bool = False  #: a node would not start something yet, which holds up only what comes after that
     actions: dict[int, Action] = field(init=False)
     charges: dict[str, dict[int, Action]] = field(init=False)  #: the operations that burden each node now
@@ -227,8 +232,7 @@ class Transition:
     def has_changed_something(self) -> bool:
         """Whether a resource was started, stopped or moved, and nothing has failed."""
         done = [action for action in self.actions.values() if action.executed]
-        changes = any(action.kind == "rsc_op" and action.task in _CHANGES for action in done)
-        return changes and not any(action.failed for action in done)
+        return any(action.is_change for action in done) and not any(action.failed for action in done)
 
     def abort(self, priority: int, completion: Completion, reason: str) -> None:
         """Let nothing below `priority` start any more; the strongest wish for what follows is kept."""

@@ -5,6 +5,8 @@ See docs/reference/daemons.md 3.9.
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 from lxml import etree
 
 from hashell.model.coverage.takeover import starting
@@ -16,7 +18,7 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, AttrdUpdate, InvokeScheduler
 from hashell.stack.crmd.fencing import Fencing
 from hashell.stack.crmd.fsa import State
-from hashell.stack.crmd.graph import Completion, GraphError, unpack
+from hashell.stack.crmd.graph import Completion, GraphError, Transition, unpack
 from hashell.stack.crmd.leavings import leavings
 from hashell.stack.crmd.lrmstate import CONNECTION, agent_of
 from hashell.stack.crmd.standing.core import StandingOrdersOfNode
@@ -33,6 +35,13 @@ _RESTART_GRACE = 3.0
 _BUSY_RETRY = 1.0
 
 
+class Decision(NamedTuple):
+    """What the scheduler has answered. `second`: to `EarlierStops.second_question`, if there was one."""
+
+    transition: Transition
+    second: Transition | None = None
+
+
 class Scheduling:
     """Asks the scheduler, which answers later. Nothing is decided before `fencing` has written down who was fenced."""
 
@@ -46,7 +55,7 @@ class Scheduling:
         self._query = 0
         self._awaited = ""
         self._waiting = False
-        self._source = ""
+        self._first: Transition | None = None  #: the next transition, while a second question about it is open
         self._asked_at = 0.0
 
     def stop(self) -> None:
@@ -105,11 +114,11 @@ class Scheduling:
         self.te.counts.decided(cib)
         self.standing.mark(cib)
         _forget_cured(cib)
-        self.te.earlier_stops.read(cib)
         if self.ctx.had_quorum and not self.ctx.have_quorum:
             cib.set("no-quorum-panic", "1")
         self._tell_successors(self.ctx.questions.prepare(cib, self.ctx.counted_silent, self.ctx.peers.returning()))
-        self._awaited = self.ctx.reference("pe_calc", "dc")
+        self.te.earlier_stops.read(cib)
+        self._awaited, self._first = self.ctx.reference("pe_calc", "dc"), None
         self._asked_at = self.ctx.now
         self.ctx.emit(InvokeScheduler(self._awaited, cib))
 
@@ -171,24 +180,36 @@ class Scheduling:
         if reference != self._awaited or self.ctx.state is not State.PE:
             self.ctx.log("debug", f"dropped answer {reference}: overtaken")
             return
-        if graph is None:
-            self.ctx.log("error", "the scheduler gave no transition; asking again")
+        answer = self._usable(graph, source)
+        if self._first is not None:  # without an answer all changes wait, but nobody's fencing
+            self._decided(Decision(self._first, answer))
+        elif answer is None:
             self._try_again()
-            return
-        self._source = source
-        self.te.counts.cost = self.ctx.now - self._asked_at
-        self.ctx.raise_input("PE_SUCCESS", graph)
+        elif (question := self.te.earlier_stops.second_question(answer)) is not None:
+            self._awaited, self._first = self.ctx.reference("pe_calc", "dc"), answer
+            self.ctx.emit(InvokeScheduler(self._awaited, question, unhurried=True))
+        else:
+            self._decided(Decision(answer))
 
-    def execute(self, graph: etree._Element) -> None:
-        """Start the transition that was computed."""
+    def _usable(self, graph: etree._Element | None, source: str) -> Transition | None:
+        if graph is None:
+            self.ctx.log("error", "the scheduler gave no transition; it will be asked again")
+            return None
         try:
-            transition = unpack(graph, self._source)
+            return unpack(graph, source)
         except GraphError as error:
             self.ctx.log("error", f"unusable transition graph: {error}")
-            self._try_again()
-            return
+            return None
+
+    def _decided(self, decision: Decision) -> None:
+        self._first, self.te.counts.cost = None, self.ctx.now - self._asked_at
+        self.ctx.raise_input("PE_SUCCESS", decision)
+
+    def execute(self, decision: Decision) -> None:
+        """Start the transition that was computed."""
+        transition = decision.transition
         self.standing.decided()
-        self.te.start(transition, unstarted=self._suspects.unstarted(transition.actions.values()))
+        self.te.start(transition, self._suspects.unstarted(transition.actions.values()), decision.second)
         if self._bundles.stopping:  # what is left of them then is only their history
             transition.abort(0, Completion.RESTART, "A deleted bundle was stopped")
 

@@ -26,7 +26,7 @@ from hashell.stack.crmd.peers import JoinPhase
 from hashell.stack.crmd.rejoining import Rejoining
 from hashell.stack.crmd.results import Results
 from hashell.stack.crmd.routing import Router
-from hashell.stack.crmd.scheduling import Scheduling
+from hashell.stack.crmd.scheduling import Decision, Scheduling
 from hashell.stack.crmd.standing.belated import BelatedOrders
 from hashell.stack.crmd.standing.core import StandingOrdersOfNode
 from hashell.stack.crmd.standing.preparing import Preparation
@@ -277,9 +277,9 @@ class StateMachine:
         if message.get("crm_task") == "join_confirm":
             self.join.confirm(message)
 
-    def _execute(self, graph: Any) -> None:
-        if isinstance(graph, etree._Element):
-            self.scheduling.execute(graph)
+    def _execute(self, decision: Any) -> None:
+        if isinstance(decision, Decision):
+            self.scheduling.execute(decision)
         else:
             self.te.advance()
 

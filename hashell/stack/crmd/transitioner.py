@@ -66,8 +66,13 @@ class Transitioner:
         if not self.active:
             self.uuid, self.active = uuid, True
 
-    def start(self, graph: Transition, unstarted: frozenset[str] = frozenset()) -> None:
-        """Begin a new transition; the former one must be complete. unstarted: resources that the next one may start."""
+    def start(
+        self, graph: Transition, unstarted: frozenset[str] = frozenset(), second: Transition | None = None
+    ) -> None:
+        """Begin a new transition; the former one must be complete.
+
+        unstarted: resources that the next one may start. second: the answer to `EarlierStops.second_question`.
+        """
         assert self.graph.complete, "a transition would overtake another"
         self.graph, self._unstarted = graph, unstarted
         go_ahead(graph, len(self.ctx.peers.active()) + len(self.ctx.remotes))
@@ -75,7 +80,7 @@ class Transitioner:
         for action in self.latecomers.among(graph):
             graph.confirm(action)
             graph.fail(action)
-        self._go_on_without(self.earlier_stops.hold(graph))
+        self._go_on_without(self.earlier_stops.hold(graph, second))
         self._limit = graph.batch_limit
         self._newcomers.expect(graph)
         self.ctx.log("notice", f"transition {graph.id} with {len(graph.actions)} actions ({graph.source or 'unsaved'})")

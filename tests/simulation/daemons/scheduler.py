@@ -1,6 +1,6 @@
 """The scheduler in virtual time: the policy engine itself. Who asks again makes the former answer useless.
 
-Who asks what might happen is turned away while anything else is computed.
+Who asks what might happen is turned away while anybody waits for a transition.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ class SchedulerProcess(Process):
         self.asked.pop(client.id, None)
 
     def request(self, client: Connection, element: etree._Element) -> None:
-        if element.get(envelope.UNHURRIED) and self.asked:
+        if element.get(envelope.UNHURRIED) and not all(each.get(envelope.UNHURRIED) for each in self.asked.values()):
             client.answer(envelope.reply(element, None, origin="handle_pecalc_request"))
             return
         self.asked[client.id] = element

@@ -14,6 +14,7 @@ from hashell.model.document import copy_tree
 from hashell.model.ids import base_name
 from hashell.model.operation import PENDING
 from hashell.model.operation.history import AgentTraits, forget_cured, node_history, record, was_active
+from hashell.model.operation.unfinished import unfinished
 from hashell.model.values import integer_of
 from hashell.stack.crmd.graph import Action
 from hashell.stack.crmd.lrm import requested
@@ -91,6 +92,7 @@ def unsteady(cib: etree._Element, pending: Iterable[Action]) -> set[tuple[str, s
     The scheduler takes that for running until it is down.
     """
     going = {(action.node, base_name(action.resource_id)) for action in pending if action.task in _GOING}
+    going |= {(one.node, base_name(one.resource)) for one in unfinished(cib)}
     configuration = cib.find("configuration")
     chains = Chains(configuration).all() if going and configuration is not None else ()
     return {(node, id) for own, below in chains for node, name in going if name in own or name in below for id in own}

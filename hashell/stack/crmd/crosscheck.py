@@ -1,0 +1,70 @@
+"""What of a transition counts on a resource that is going down: the policy engine is asked once more, and tells. Pure.
+
+For the transition itself that resource runs until its result comes. If its stop were planned, all starts of its clone
+would wait for it, on every node. The second question has it down for good, and everything else bound for the place that
+the first answer gave it. What is missing in the second answer needs that resource, by whatever constraint.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator
+
+from lxml import etree
+
+from hashell.model.coverage.takeover import call_done
+from hashell.model.document import copy_tree
+from hashell.model.operation.history import was_active, was_promoted
+from hashell.model.operation.unfinished import Unfinished, unfinished
+from hashell.model.xmltext import literal
+from hashell.stack.crmd.graph import Action, Transition
+
+Place = tuple[str, str]  #: a node, and a resource by the name of its history
+_BEGINS = ("start", "migrate_from")
+
+
+def without(question: etree._Element, graph: Transition, going: Collection[Place]) -> etree._Element:
+    """A copy of the question that `graph` is the answer to, in which these stops and demotions are over."""
+    cib = copy_tree(question)
+    over = [one for one in unfinished(cib) if (one.node, one.resource) in going]
+    for one in over:
+        call_done(one.history, one.task)
+    nodes = [state.get("uname", "") for state in cib.iterfind("status/node_state")]
+    for one in over:
+        others = set(_other_places(cib, graph, one)) - {one.node}
+        for node in (node for node in nodes if node not in others):
+            _locate(cib, (node, one.resource), "-INFINITY", promoted=one.task == "demote")
+    for action in graph.actions.values():
+        if action.is_change and action.task in (*_BEGINS, "promote"):
+            _locate(cib, (action.node, action.resource_id), "INFINITY", promoted=action.task == "promote")
+    return cib
+
+
+def missing_in(second: Transition, changes: Iterable[Action]) -> list[Action]:
+    """Those of the first answer that the answer to `without` has not."""
+    sound = {_deed(action) for action in second.actions.values() if action.is_change}
+    return [action for action in changes if _deed(action) not in sound]
+
+
+def _deed(action: Action) -> tuple[str, str, str]:
+    """Not its key: the instances of an anonymous clone are numbered anew in each answer."""
+    return action.node, action.resource_id, action.task
+
+
+def _other_places(cib: etree._Element, graph: Transition, one: Unfinished) -> Iterator[str]:
+    """The nodes on which another instance has the role that this one loses, or is to get it."""
+    has_role, gives_role = (was_promoted, ("promote",)) if one.task == "demote" else (was_active, _BEGINS)
+    for history in cib.iterfind(f"status/node_state/lrm/lrm_resources/lrm_resource[@id={literal(one.resource)}]"):
+        if has_role(history):
+            yield next(history.iterancestors("node_state")).get("uname", "")
+    for action in graph.actions.values():
+        if action.resource_id == one.resource and action.task in gives_role:
+            yield action.node
+
+
+def _locate(cib: etree._Element, place: Place, score: str, *, promoted: bool) -> None:
+    """By the name of its history a constraint means the whole of an anonymous clone, and one instance of any other."""
+    for constraints in cib.iterfind("configuration/constraints"):
+        id = f"cross-check.{len(constraints)}"
+        location = etree.SubElement(constraints, "rsc_location", id=id, rsc=place[1], node=place[0], score=score)
+        if promoted:
+            location.set("role", "Promoted")

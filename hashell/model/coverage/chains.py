@@ -6,7 +6,7 @@ the same clone; a chain knows on which clones it stands.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
@@ -45,6 +45,15 @@ class Chains:
                 chains.setdefault(self._root(id), []).append(id)
         for members in chains.values():
             yield members, self._below(members)
+
+    def tied_to(self, ids: Iterable[str]) -> set[str]:
+        """These primitives, and all that groups and mandatory constraints tie to them in any direction."""
+        beside: dict[str, set[str]] = {}
+        ties = [(id, self._root(id)) for id in self.primitives]
+        for one, other in ties + [(id, clone) for id, clones in self._stands.items() for clone in clones]:
+            beside.setdefault(one, set()).add(other)
+            beside.setdefault(other, set()).add(one)
+        return reached(ids, beside)
 
     def _read(self, element: _Element, clone: _Element | None) -> list[str]:
         id = element.get("id", "")
@@ -106,6 +115,15 @@ class Chains:
             found |= new
             waiting.extend(new)
         return [id for id in self.cloned if id in found]
+
+
+def reached(ids: Iterable[str], ways: Mapping[str, Iterable[str]]) -> set[str]:
+    """These, and all to which the ways lead from them."""
+    found, new = set[str](), set(ids)
+    while new:
+        found |= new
+        new = {then for first in new for then in ways.get(first, ())} - found
+    return found
 
 
 def is_mandatory(constraint: _Element) -> bool:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise, product
 from typing import TYPE_CHECKING
 
-from hashell.model.coverage.chains import Chains, is_mandatory
+from hashell.model.coverage.chains import Chains, is_mandatory, reached
 from hashell.model.coverage.metas import Metas
 from hashell.model.rules import resolve
 from hashell.model.values import boolean
@@ -55,11 +55,7 @@ def companions(configuration: _Element, chains: Chains, id: str) -> set[str]:
     for one, other in _of_colocations(configuration):
         for first in chains.named(one):
             beside.setdefault(first, set()).update(chains.named(other))
-    found, new = set[str](), {id}
-    while new:
-        found |= new
-        new = {then for first in new for then in beside.get(first, ())} - found
-    return found - {id}
+    return reached([id], beside) - {id}
 
 
 def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) -> list[str]:

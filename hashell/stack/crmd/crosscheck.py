@@ -11,8 +11,10 @@ from collections.abc import Collection, Iterable, Iterator
 
 from lxml import etree
 
+from hashell.model.coverage.chains import Chains
 from hashell.model.coverage.takeover import call_done
 from hashell.model.document import copy_tree
+from hashell.model.ids import base_name
 from hashell.model.operation.history import was_active, was_promoted
 from hashell.model.operation.unfinished import Unfinished, unfinished
 from hashell.model.xmltext import literal
@@ -20,6 +22,27 @@ from hashell.stack.crmd.graph import Action, Transition
 
 Place = tuple[str, str]  #: a node, and a resource by the name of its history
 _BEGINS = ("start", "migrate_from")
+
+
+def doubtful(question: etree._Element, graph: Transition, going: Collection[Place]) -> list[Action]:
+    """The changes of other resources that may count on those that are going down.
+
+    What nothing ties to them is not asked about: with one resource less, the balance of the nodes alone may give it
+    another place. Ties are not known for the parts of bundles, nor for what runs on remote nodes.
+    """
+    changes = [a for a in graph.actions.values() if a.is_change and (a.node, a.resource_id) not in going]
+    configuration = question.find("configuration")
+    if configuration is None or not changes:
+        return changes
+    chains = Chains(configuration)
+    grounds = [chains.named(base_name(resource)) for _, resource in going]
+    tied = chains.tied_to(id for ids in grounds for id in ids)
+
+    def is_free(action: Action) -> bool:
+        ids = chains.named(base_name(action.resource_id))
+        return bool(ids) and not action.router and tied.isdisjoint(ids)
+
+    return [action for action in changes if not (all(grounds) and is_free(action))]
 
 
 def without(question: etree._Element, graph: Transition, going: Collection[Place]) -> etree._Element:

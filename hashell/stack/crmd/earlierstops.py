@@ -7,8 +7,6 @@ like any other.
 
 from __future__ import annotations
 
-from collections.abc import Collection
-
 from lxml import etree
 
 from hashell.model.dates import from_epoch
@@ -19,7 +17,7 @@ from hashell.model.operation.timeouts import Timeouts
 from hashell.model.operation.unfinished import unfinished
 from hashell.model.values import is_true
 from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.crosscheck import Place, missing_in, without
+from hashell.stack.crmd.crosscheck import Place, doubtful, missing_in, without
 from hashell.stack.crmd.graph import Action, Transition
 from hashell.stack.crmd.peers import JoinPhase
 from hashell.stack.effects import CancelTimer, SetTimer
@@ -58,18 +56,18 @@ class EarlierStops:
     def second_question(self, graph: Transition) -> etree._Element | None:
         """What the policy engine has to be asked before this transition may begin; mostly nothing."""
         left = self._left()
-        if self._question is None or not left or not _changes_beside(graph, left):
+        if self._question is None or not left or not doubtful(self._question, graph, left):
             return None
         return without(self._question, graph, left)
 
     def hold(self, graph: Transition, second: Transition | None) -> list[Action]:
-        """What a new transition must not order. `second` answers the second question; without it all changes wait."""
+        """What a new transition must not order. `second` answers the second question; else all in doubt waits."""
         left = self._left()
-        if not left:
+        if self._question is None or not left:
             return []
         self._ctx.emit(SetTimer(EARLIER_STOPS_TIMER, min(left.values())))
         own = [action for action in graph.actions.values() if _place(action) in left and _needs_no_dc(action)]
-        return own + missing_in(second or Transition.empty(), _changes_beside(graph, left))
+        return own + missing_in(second or Transition.empty(), doubtful(self._question, graph, left))
 
     def told_anew(self, graph: Transition) -> list[Action]:
         """The stops that were ordered for want of quorum, of nodes that are about to tell their histories.
@@ -89,11 +87,7 @@ def _place(action: Action) -> Place:
     return action.node, action.resource_id
 
 
-def _changes_beside(graph: Transition, going: Collection[Place]) -> list[Action]:
-    return [action for action in graph.actions.values() if action.is_change and _place(action) not in going]
-
-
 def _needs_no_dc(action: Action) -> bool:
     """The instances of a clone that wants to be notified hear of the end only from the transition that has waited."""
     notifies = action.task == "notify" or is_true(action.attributes.get("CRM_meta_notify"))
-    return action.kind == "rsc_op" and (action.task == "monitor" or not notifies)
+    return action.kind == "rsc_op" and (action.task in ("monitor", "start", "promote") or not notifies)

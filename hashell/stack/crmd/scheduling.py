@@ -181,7 +181,7 @@ class Scheduling:
             self.ctx.log("debug", f"dropped answer {reference}: overtaken")
             return
         answer = self._usable(graph, source)
-        if self._first is not None:  # without an answer all changes wait, but nobody's fencing
+        if self._first is not None:  # without an answer all that is in doubt waits, but nobody's fencing
             self._decided(Decision(self._first, answer))
         elif answer is None:
             self._try_again()

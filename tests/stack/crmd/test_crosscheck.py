@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from unittest.mock import Mock
+
 import pytest
 from lxml import etree
 
@@ -9,7 +11,8 @@ from hashell.model.coverage import Questions
 from hashell.model.document import empty_cib
 from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.unfinished import AT_JOIN, mark
-from hashell.stack.crmd.crosscheck import missing_in, without
+from hashell.stack.crmd.crosscheck import doubtful, missing_in, without
+from hashell.stack.crmd.earlierstops import EarlierStops
 from hashell.stack.crmd.graph import unpack
 from hashell.stack.crmd.standing.question import unsteady
 from tests.simulation.policy import decide
@@ -72,7 +75,8 @@ def verdicts(cib: etree._Element, going: str) -> dict[str, bool]:
     Questions().prepare(cib, ())
     graph = unpack(decide(cib, 1))
     changes = [action for action in graph.actions.values() if action.is_change]
-    held = missing_in(unpack(decide(without(cib, graph, {("n1", going)}), 0)), changes)
+    places = {("n1", going)}
+    held = missing_in(unpack(decide(without(cib, graph, places), 0)), doubtful(cib, graph, places))
     return {f"{a.task} {a.resource_id}": False for a in changes} | {f"{a.task} {a.resource_id}": True for a in held}
 
 
@@ -144,5 +148,20 @@ def test_the_balance_of_the_nodes_holds_up_nothing() -> None:
     assert len(found) == 8 and not any(found.values())
 
 
+def test_a_cloned_group_that_nothing_ties_to_it_does_not_wait() -> None:
+    groups = clone(f'<group id="g">{S}{primitive("t")}</group>', {"clone-max": "2"})
+    found = verdicts(cluster(R + groups, prefers("r", "n1"), ONE, "r"), "r")
+    assert found == {"start s": False, "start t": False, "start x": False}
+
+
 def test_no_standing_order_builds_on_it() -> None:
     assert ("n1", "x") in unsteady(cluster(R, BESIDE, ONE, "r"), ())
+
+
+def test_an_instance_that_wants_to_be_notified_is_not_promoted_while_it_stops() -> None:
+    question = cluster(clone(R, PROMOTABLE | {"notify": "true"}), prefers("all", "n1"), EVERYWHERE, "r")
+    Questions().prepare(question, ())
+    stops = EarlierStops(Mock(now=0.0, epoch=0.0))
+    stops.read(question)
+    held = stops.hold(unpack(decide(question, 1)), None)
+    assert ("promote", "n1") in [(action.task, action.node) for action in held]

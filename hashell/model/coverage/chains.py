@@ -20,9 +20,12 @@ _OPTIONAL = ("optional", "serialize")
 
 
 class Chains:
-    """The chains of a CIB's configuration. Bundles stand for what is in them."""
+    """The chains of a CIB's configuration. Bundles stand for what is in them.
 
-    def __init__(self, configuration: _Element) -> None:
+    With `loosely` every order and colocation ties, whatever its kind and score.
+    """
+
+    def __init__(self, configuration: _Element, *, loosely: bool = False) -> None:
         self.primitives: dict[str, _Element] = {}  #: also those in clones; bundles beside them
         self.cloned: dict[str, _Element] = {}  #: those in clones, with the clone
         self._parts: dict[str, list[str]] = {}  #: by the ids that a constraint may name
@@ -34,7 +37,7 @@ class Chains:
             named = [part for ref in tag.iterchildren("obj_ref") for part in self.named(ref.get("id"))]
             self._parts.setdefault(tag.get("id", ""), named)
         for constraint in configuration.iterfind("constraints/*"):
-            if constraint.tag in ("rsc_order", "rsc_colocation") and is_mandatory(constraint):
+            if constraint.tag in ("rsc_order", "rsc_colocation") and (loosely or is_mandatory(constraint)):
                 self._constrain(constraint)
 
     def all(self) -> Iterator[tuple[list[str], list[str]]]:
@@ -47,7 +50,7 @@ class Chains:
             yield members, self._below(members)
 
     def tied_to(self, ids: Iterable[str]) -> set[str]:
-        """These primitives, and all that groups and mandatory constraints tie to them in any direction."""
+        """These primitives, and all that is tied to them in any direction, also by way of clones."""
         beside: dict[str, set[str]] = {}
         ties = [(id, self._root(id)) for id in self.primitives]
         for one, other in ties + [(id, clone) for id, clones in self._stands.items() for clone in clones]:

@@ -22,19 +22,24 @@ from hashell.stack.crmd.graph import Action, Transition
 
 Place = tuple[str, str]  #: a node, and a resource by the name of its history
 _BEGINS = ("start", "migrate_from")
+#: Remote nodes, guests and containers carry what runs in them; and constraints may name single instances of clones.
+_HIDDEN_TIES = etree.XPath(
+    "boolean(resources//*[@type='remote' or self::nvpair[@name='remote-node' or @name='container']]"
+    " | constraints/*[self::rsc_order or self::rsc_colocation]/descendant-or-self::*/@*[contains(., ':')])"
+)
 
 
 def doubtful(question: etree._Element, graph: Transition, going: Collection[Place]) -> list[Action]:
     """The changes of other resources that may count on those that are going down.
 
     What nothing ties to them is not asked about: with one resource less, the balance of the nodes alone may give it
-    another place. Ties are not known for the parts of bundles, nor for what runs on remote nodes.
+    another place. What a constraint means is left to the policy engine. Where ties cannot be told, all is asked about.
     """
     changes = [a for a in graph.actions.values() if a.is_change and (a.node, a.resource_id) not in going]
     configuration = question.find("configuration")
-    if configuration is None or not changes:
+    if configuration is None or not changes or _HIDDEN_TIES(configuration):
         return changes
-    chains = Chains(configuration)
+    chains = Chains(configuration, loosely=True)
     grounds = [chains.named(base_name(resource)) for _, resource in going]
     tied = chains.tied_to(id for ids in grounds for id in ids)
 

@@ -92,11 +92,15 @@ EVERYWHERE = {f"r@{node}": "start" for node in NODES}
 BESIDE = '<rsc_colocation id="beside" rsc="x" with-rsc="r" score="INFINITY"/>'
 SET = '<resource_set id="s1"><resource_ref id="r"/><resource_ref id="x"/></resource_set>'
 GROUPS = clone(f'<group id="g">{R}{S}</group>')
+CONTAINED = f'{S[:-2]}><meta_attributes id="in">{pairs("in", {"container": "r"})}</meta_attributes></primitive>'
 STARTS = {
     "nothing to do with it": (R, "", ONE, False),
     "ordered": (R, order("r", "x"), ONE, True),
     "only colocated": (R, BESIDE, ONE, True),
     "a colocation set": (R, f'<rsc_colocation id="c" score="INFINITY">{SET}</rsc_colocation>', ONE, True),
+    "an order with a negative score": (R, order("r", "x", 'score="-1"'), ONE, True),
+    "an optional order": (R, order("r", "x", 'kind="Optional"'), ONE, False),
+    "by way of a container": (R + CONTAINED, order("s", "x"), ONE, True),
     "any of two, and the other one is off": (
         R + S,
         any_of("r", "s") + "".join(f'<rsc_location id="no-{n}" rsc="s" node="{n}" score="-INFINITY"/>' for n in NODES),

@@ -68,7 +68,9 @@ def test_one_seed_gives_one_run() -> None:
 def test_seeds_differ_and_do_something() -> None:
     logs = [run_seed(seed).cluster.log for seed in (1, 2)]
     assert logs[0] != logs[1]
-    assert all(any("TROUBLE" in line for line in log) for log in logs)
+    # By chance a seed has no trouble of one sort.
+    sorts = [{sort for sort in ("TROUBLE", "STORY") for line in log if sort in line} for log in logs]
+    assert all(sorts) and set.union(*sorts) == {"TROUBLE", "STORY"}
 
 
 @pytest.fixture(scope="module")

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import pairwise
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from hashell.model.rules import resolve
 from hashell.model.scores import INFINITY, score
@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
 _OPTIONAL = ("optional", "serialize")
+_Id = TypeVar("_Id")
 
 
 class Chains:
@@ -111,18 +112,13 @@ class Chains:
     def _below(self, members: Iterable[str]) -> list[str]:
         if not self._stands:
             return []
-        found: set[str] = set()
-        waiting = list(members)
-        while waiting:
-            new = self._stands.get(waiting.pop(), set()) - found
-            found |= new
-            waiting.extend(new)
+        found = reached(members, self._stands)
         return [id for id in self.cloned if id in found]
 
 
-def reached(ids: Iterable[str], ways: Mapping[str, Iterable[str]]) -> set[str]:
+def reached(ids: Iterable[_Id], ways: Mapping[_Id, Iterable[_Id]]) -> set[_Id]:
     """These, and all to which the ways lead from them."""
-    found, new = set[str](), set(ids)
+    found, new = set[_Id](), set(ids)
     while new:
         found |= new
         new = {then for first in new for then in ways.get(first, ())} - found

@@ -27,7 +27,7 @@ class GoingDown:
 
     def __init__(self, configuration: _Element) -> None:
         self._chains = chains = Chains(configuration)
-        self._configuration = configuration
+        self._configuration, self._metas = configuration, Metas(configuration)
         self._chain = {id: frozenset(own) for own, _ in chains.all() for id in own}
 
     def better_elsewhere(self, one: Unfinished) -> Iterator[str]:
@@ -44,6 +44,14 @@ class GoingDown:
             if free and (id not in self._entangled or id in self._running):
                 yield id
 
+    def is_replica(self, one: Unfinished) -> bool:
+        """It is stopping, and the policy engine might pick it for a promotion that another instance can have now."""
+        clone = self._chains.cloned.get(base_name(one.resource))
+        return one.task == "stop" and clone is not None and self._is_promotable(clone)
+
+    def _is_promotable(self, clone: _Element) -> bool:
+        return clone.tag == "master" or any(map(is_true, self._metas.values(clone, "promotable")))
+
     @cached_property
     def _running(self) -> set[str]:
         return {id for status in self._configuration.iterfind("../status") for id in _active(status)}
@@ -51,7 +59,7 @@ class GoingDown:
     @cached_property
     def _entangled(self) -> set[str]:
         """The members of chains that have a say in the place of another chain, or of a promotion."""
-        found, metas = set[str](), Metas(self._configuration)
+        found = set[str]()
         for colocation in self._configuration.iterfind("constraints/rsc_colocation"):
             ids = [
                 colocation.get("rsc"),
@@ -61,9 +69,7 @@ class GoingDown:
             parts = [part for id in ids for part in self._chains.named(id)]
             chains = {self._chain[part] for part in parts if part in self._chain}
             clones = [self._chains.cloned[part] for part in parts if part not in self._chain]
-            if len(chains) > 1 or any(
-                c.tag == "master" or any(map(is_true, metas.values(c, "promotable"))) for c in clones
-            ):
+            if len(chains) > 1 or any(map(self._is_promotable, clones)):
                 found.update(*chains)
         return found
 
@@ -73,7 +79,7 @@ def _active(status: _Element) -> set[str]:
 
 
 def build_on_none(cib: _Element) -> None:
-    """Have a copy of the CIB keep off a node what needs an instance that is going down there.
+    """Have a copy of the CIB keep off a node what needs an instance that is going down there, and the promoted role.
 
     The instance itself still counts as running: if its stop were planned, the clone's starts on all nodes would wait.
     """
@@ -82,8 +88,21 @@ def build_on_none(cib: _Element) -> None:
         return
     going = GoingDown(next(constraints.iterancestors()))
     bans = {(id, one.node): base_name(one.resource) for one in found for id in going.better_elsewhere(one)}
-    for number, ((id, node), name) in enumerate(bans.items()):
-        etree.SubElement(constraints, "rsc_location", id=f"{_BAN}{number}.{name}", rsc=id, node=node, score="-INFINITY")
+    for (id, node), name in bans.items():
+        locate(constraints, f"{_BAN}{len(constraints)}.{name}", id, node, "-INFINITY")
+    for one in filter(going.is_replica, found):
+        id = f"{_BAN}{len(constraints)}.{base_name(one.resource)}"
+        locate(constraints, id, one.resource, one.node, "-INFINITY", promoted=True)
+
+
+def locate(constraints: _Element, id: str, resource: str, node: str, score: str, *, promoted: bool = False) -> None:
+    """Add a location to a question.
+
+    By the name of its history a constraint means the whole of an anonymous clone, and one instance of any other.
+    """
+    location = etree.SubElement(constraints, "rsc_location", id=id, rsc=resource, node=node, score=score)
+    if promoted:
+        location.set("role", "Promoted")
 
 
 def banned_for(constraint: str) -> str:

@@ -159,6 +159,13 @@ def is_failure(entry: etree._Element) -> bool:
     return not (probe and done and integer_of(entry, "rc-code", -1) in _FOUND)
 
 
+def has_failed(resource: etree._Element) -> bool:
+    """True when nothing was done with the resource of an `<lrm_resource>` since its last failure."""
+    last = (entry for entry in resource if entry.get("id") == f"{resource.get('id')}_last_0")
+    since = max((integer_of(entry, "call-id", -1) for entry in last), default=-1)
+    return any(is_failure(entry) and integer_of(entry, "call-id", -1) >= since for entry in resource)
+
+
 def forget_cured(history: etree._Element) -> None:
     """Take the failure out of the `<lrm_resource>` of something that is starting, in a question for the policy engine.
 
@@ -171,7 +178,7 @@ def forget_cured(history: etree._Element) -> None:
 def was_promoted(resource: etree._Element) -> bool:
     """True when the last one-time operation in an `<lrm_resource>` has promoted its resource, or found it so."""
     last = (entry for entry in resource if entry.get("id") == f"{resource.get('id')}_last_0")
-    ends = (("promote", OcfCode.OK), ("monitor", OcfCode.PROMOTED))
+    ends = (("promote", OcfCode.OK), ("monitor", OcfCode.PROMOTED), ("monitor", OcfCode.DEGRADED_PROMOTED))
     return any((entry.get("operation"), integer_of(entry, "rc-code", -1)) in ends for entry in last)
 
 

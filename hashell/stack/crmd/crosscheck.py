@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable, Iterator
 from lxml import etree
 
 from hashell.model.coverage.chains import Chains
+from hashell.model.coverage.goingdown import locate
 from hashell.model.coverage.takeover import call_done
 from hashell.model.document import copy_tree
 from hashell.model.ids import base_name
@@ -90,9 +91,5 @@ def _other_places(cib: etree._Element, graph: Transition, one: Unfinished) -> It
 
 
 def _locate(cib: etree._Element, place: Place, score: str, *, promoted: bool) -> None:
-    """By the name of its history a constraint means the whole of an anonymous clone, and one instance of any other."""
     for constraints in cib.iterfind("configuration/constraints"):
-        id = f"cross-check.{len(constraints)}"
-        location = etree.SubElement(constraints, "rsc_location", id=id, rsc=place[1], node=place[0], score=score)
-        if promoted:
-            location.set("role", "Promoted")
+        locate(constraints, f"cross-check.{len(constraints)}", place[1], place[0], score, promoted=promoted)

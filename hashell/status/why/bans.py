@@ -67,10 +67,16 @@ def location_name(case: Case, id: str) -> tuple[str, str]:
     return constraint or id, condition_text(element)
 
 
+def going_down(constraint: str, node: Node) -> Cause | None:
+    """The cause behind a location that no user has written: it stands for a stop from before a join."""
+    ground = banned_for(constraint)
+    text = f"{ground} is still going down on {node.name}; the cluster goes on by itself afterwards"
+    return Cause(kind="action", node=node.name, text=text) if ground else None
+
+
 def _location(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> list[Cause]:
-    if ground := banned_for(entry.id):
-        text = f"{ground} is still going down on {node.name}; the cluster goes on by itself afterwards"
-        return [Cause(kind="action", node=node.name, text=text)]
+    if cause := going_down(entry.id, node):
+        return [cause]
     id, rule = location_name(case, entry.id)
     text = f"a location constraint keeps it off {node.name}"
     if rule:

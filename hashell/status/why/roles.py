@@ -9,7 +9,7 @@ from hashell.stack.pengine.assign.promotable import promotion_score
 from hashell.stack.pengine.kinds import Role, parse_role
 from hashell.stack.pengine.ledger import Kind
 from hashell.status.why.answer import Answer, Cause
-from hashell.status.why.bans import location_name, ticket_cause
+from hashell.status.why.bans import going_down, location_name, ticket_cause
 from hashell.status.why.companions import placed
 from hashell.status.why.failures import name_of
 from hashell.status.why.waiting import unrunnable_causes
@@ -149,6 +149,9 @@ def _not_promoted(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
     for constraint in clone.ticket_constraints:
         if constraint.role == Role.PROMOTED and (not constraint.ticket.granted or constraint.ticket.standby):
             return [ticket_cause(case, clone, constraint.id)]
+    for location in (*rsc.location_constraints, *instance.location_constraints):
+        if any(entry.node is node for entry in location.nodes) and (cause := going_down(location.id, node)):
+            return [cause]
     scores = _scores(case, rsc, instance)
     if instance.promotion_priority < 0:
         negative = [cause for cause in scores if (cause.value or 0) < 0]

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from unittest.mock import Mock
-
 import pytest
 from lxml import etree
 
@@ -12,7 +10,6 @@ from hashell.model.document import empty_cib
 from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.unfinished import AT_JOIN, mark
 from hashell.stack.crmd.crosscheck import doubtful, missing_in, without
-from hashell.stack.crmd.earlierstops import EarlierStops
 from hashell.stack.crmd.graph import unpack
 from hashell.stack.crmd.standing.question import unsteady
 from tests.simulation.policy import decide
@@ -91,7 +88,7 @@ ONE = {"r@n1": "start"}
 EVERYWHERE = {f"r@{node}": "start" for node in NODES}
 BESIDE = '<rsc_colocation id="beside" rsc="x" with-rsc="r" score="INFINITY"/>'
 SET = '<resource_set id="s1"><resource_ref id="r"/><resource_ref id="x"/></resource_set>'
-GROUPS = clone(f'<group id="g">{R}{S}</group>')
+GROUP = f'<group id="g">{R}{S}</group>'
 CONTAINED = f'{S[:-2]}><meta_attributes id="in">{pairs("in", {"container": "r"})}</meta_attributes></primitive>'
 STARTS = {
     "nothing to do with it": (R, "", ONE, False),
@@ -112,7 +109,7 @@ STARTS = {
     "a clone that runs elsewhere": (clone(R), order("all", "x") + prefers("x", "n2"), EVERYWHERE, False),
     "a clone that needs all": (clone(R, {"clone-min": "3"}), order("all", "x"), EVERYWHERE, True),
     "a cloned group that runs elsewhere": (
-        GROUPS,
+        clone(GROUP),
         order("all", "x") + prefers("x", "n2"),
         EVERYWHERE | {"s@n2": "start", "s@n3": "start"},
         False,
@@ -162,10 +159,11 @@ def test_no_standing_order_builds_on_it() -> None:
     assert ("n1", "x") in unsteady(cluster(R, BESIDE, ONE, "r"), ())
 
 
-def test_an_instance_that_wants_to_be_notified_is_not_promoted_while_it_stops() -> None:
-    question = cluster(clone(R, PROMOTABLE | {"notify": "true"}), prefers("all", "n1"), EVERYWHERE, "r")
-    Questions().prepare(question, ())
-    stops = EarlierStops(Mock(now=0.0, epoch=0.0))
-    stops.read(question)
-    held = stops.hold(unpack(decide(question, 1)), None)
-    assert ("promote", "n1") in [(action.task, action.node) for action in held]
+@pytest.mark.parametrize("notify", ["false", "true"])
+@pytest.mark.parametrize(("inner", "more"), [(R, {}), (GROUP, {"s@n2": "start", "s@n3": "start"})])
+def test_another_replica_is_promoted_at_once(inner: str, more: dict[str, str], notify: str) -> None:
+    best = '<rsc_location id="best" rsc="all" role="Promoted" node="n1" score="100"/>'
+    cib = cluster(clone(inner, PROMOTABLE | {"notify": notify}), best, EVERYWHERE | more, "r")
+    Questions().prepare(cib, ())
+    promoted = {action.node for action in unpack(decide(cib, 1)).actions.values() if action.task == "promote"}
+    assert promoted - {""} and "n1" not in promoted

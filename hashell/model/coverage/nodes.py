@@ -48,6 +48,11 @@ def is_member(state: _Element) -> bool:
     return _set(state, "in_ccm")
 
 
+def is_joining(state: _Element) -> bool:
+    """Whether its controller is there, and has not joined the DC."""
+    return is_member(state) and _set(state, "crmd") and state.get("join") != "member"
+
+
 def _in_order(state: _Element) -> bool:
     """Whether it is a member that works, or went down in good order."""
     if any(pair.get("name") == "terminate" for pair in state.iterfind("transient_attributes//nvpair")):

@@ -24,6 +24,7 @@ NOT_RECORDED: Final = frozenset({"cancel", "delete", "notify", "meta-data"})
 _MIGRATIONS: Final = ("migrate_to", "migrate_from")
 #: What a probe finds.
 _FOUND: Final = (OcfCode.OK, OcfCode.NOT_RUNNING, OcfCode.PROMOTED, OcfCode.DEGRADED, OcfCode.DEGRADED_PROMOTED)
+_PROMOTED: Final = (("promote", OcfCode.OK), ("monitor", OcfCode.PROMOTED), ("monitor", OcfCode.DEGRADED_PROMOTED))
 #: Parameters taken as secret when the agent does not say.
 _USUALLY_PRIVATE: Final = frozenset({"passwd", "password"})
 #: What a probe says of a resource that does not run there, or cannot.
@@ -176,10 +177,25 @@ def forget_cured(history: etree._Element) -> None:
 
 
 def was_promoted(resource: etree._Element) -> bool:
-    """True when the last one-time operation in an `<lrm_resource>` has promoted its resource, or found it so."""
-    last = (entry for entry in resource if entry.get("id") == f"{resource.get('id')}_last_0")
-    ends = (("promote", OcfCode.OK), ("monitor", OcfCode.PROMOTED), ("monitor", OcfCode.DEGRADED_PROMOTED))
-    return any((entry.get("operation"), integer_of(entry, "rc-code", -1)) in ends for entry in last)
+    """True when the newest record of an `<lrm_resource>` has promoted its resource, or found it so.
+
+    Recurring monitors count: a reload takes the place of the promotion's record.
+    """
+    last = max(resource, key=lambda entry: integer_of(entry, "call-id", -1), default=None)
+    return last is not None and (last.get("operation"), integer_of(last, "rc-code", -1)) in _PROMOTED
+
+
+def may_be_promoted(resource: etree._Element) -> bool:
+    """False only when an `<lrm_resource>` says for sure that its resource has not that role, and is not getting it."""
+    single = [entry for entry in resource if not integer_of(entry, "interval")]
+    last = [entry for entry in single if "_last_failure_" not in entry.get("id", "")]
+    return not last or was_promoted(resource) or has_failed(resource) or not all(map(_leaves_unpromoted, last))
+
+
+def _leaves_unpromoted(entry: etree._Element) -> bool:
+    if entry.get("operation") in ("demote", "monitor"):
+        return integer_of(entry, "rc-code", -1) in (OcfCode.OK, OcfCode.NOT_RUNNING, OcfCode.NOT_INSTALLED)
+    return entry.get("operation") in ("start", "stop")
 
 
 def was_active(resource: etree._Element) -> bool:

@@ -1,8 +1,9 @@
-"""Stops and demotions that were under way when their node joined, and that no transition of the present DC has ordered.
+"""Stops and changes of role that were under way when their node joined, and that the present DC has not ordered.
 
 A node without quorum stops its services, and may be back before a slow one is down. By its history that one runs, so
-the policy engine would put an address on it. The node marks it therefore, in the last record that it tells. The mark is
-void as soon as anything else is written into that record. See docs/reference/daemons.md 3.4.
+the policy engine would put an address on it. And a new DC would promote another instance beside the one that its
+predecessor has chosen. The node marks them therefore, in the last record that it tells. The mark is void as soon as
+anything else is written into that record. See docs/reference/daemons.md 3.4.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from hashell.model.agentcodes import ExecStatus
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-TASKS: Final = ("stop", "demote")
+TASKS: Final = ("stop", "demote", "promote")
 #: The origin of the records that a node tells when it joins.
 AT_JOIN: Final = "build_active_RAs"
 _MARK: Final = "under-way"

@@ -1,8 +1,7 @@
-"""Stops and demotions from before a join hold up only what depends on them (`hashell.model.operation.unfinished`).
+"""Stops and changes of role from before a join hold up only what depends on them (`model.operation.unfinished`).
 
-The DC orders nothing of such a resource there, nothing that counts on it (`crosscheck.py`), and no stop that only
-makes way for that (`premature.py`). Its transition stays open meanwhile, so that nobody takes the cluster for settled,
-but gives way to a newer one at once. The result is news like any other.
+The DC orders nothing of such a resource there, and nothing that counts on it (`crosscheck.py`). The result is news like
+any other.
 """
 
 from __future__ import annotations
@@ -20,7 +19,6 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.crosscheck import Place, doubtful, missing_in, without
 from hashell.stack.crmd.graph import Action, Transition
 from hashell.stack.crmd.peers import JoinPhase
-from hashell.stack.crmd.premature import premature
 from hashell.stack.effects import CancelTimer, SetTimer
 
 EARLIER_STOPS_TIMER = "earlier-stops"
@@ -50,6 +48,11 @@ class EarlierStops:
             most = timeouts.of(id, one.task) if id in timeouts else DEFAULT_TIMEOUT_MS
             self._until[key] = before.get(key, self._ctx.now + most / 1000)
 
+    @property
+    def found(self) -> bool:
+        """Whether the last question has told of one."""
+        return bool(self._until)
+
     def _left(self) -> dict[Place, float]:
         """Seconds for which each result is still awaited. One that is overdue has got lost."""
         return {key: until - self._ctx.now for key, until in self._until.items() if until > self._ctx.now}
@@ -68,8 +71,7 @@ class EarlierStops:
             return []
         self._ctx.emit(SetTimer(EARLIER_STOPS_TIMER, min(left.values())))
         own = [action for action in graph.actions.values() if _place(action) in left and _needs_no_dc(action)]
-        held = own + missing_in(second or Transition.empty(), doubtful(self._question, graph, left))
-        return held + premature(self._question, graph, held)
+        return own + missing_in(second or Transition.empty(), doubtful(self._question, graph, left))
 
     def told_anew(self, graph: Transition) -> list[Action]:
         """The stops that were ordered for want of quorum, of nodes that are about to tell their histories.

@@ -81,6 +81,10 @@ class Action:
         return self.kind == "rsc_op" and self.task in _CHANGES
 
     @property
+    def is_probe(self) -> bool:
+        return self.kind == "rsc_op" and self.task == "monitor" and not self.interval_ms
+
+    @property
     def is_migration(self) -> bool:
         return self.task in ("migrate_to", "migrate_from")
 
@@ -228,6 +232,14 @@ class Transition:
 
     def incomplete(self) -> list[Synapse]:
         return [s for s in self.synapses if not s.confirmed and not s.failed]
+
+    def followers(self) -> dict[int, list[int]]:
+        """By the number of an action, the numbers of those that have it as an input."""
+        found: dict[int, list[int]] = {}
+        for synapse in self.synapses:
+            for number in synapse.inputs:
+                found.setdefault(number, []).extend(action.id for action in synapse.actions)
+        return found
 
     def has_changed_something(self) -> bool:
         """Whether a resource was started, stopped or moved, and nothing has failed."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 
 from lxml import etree
 
@@ -15,16 +15,16 @@ from hashell.stack.crmd.graph import Action, Transition
 _GIVES_BACK = {"stop": "start", "demote": "promote"}
 
 
-def premature(question: etree._Element, graph: Transition, held: Collection[Action]) -> list[Action]:
+def premature(graph: Transition, held: Collection[Action], failed: Collection[tuple[str, str]]) -> list[Action]:
     """The stops and demotions that only make way for what is held, and for other moves of what is well.
 
     No recovery waits for one of them, and nothing stays active more often than it is to be.
+    failed: the `failures` of the question that `graph` is the answer to.
     """
-    after, before = _ways(graph)
-    late = reached((action.id for action in held), after)
+    late = reached((action.id for action in held), graph.followers())
+    before = {action.id: synapse.inputs for synapse in graph.synapses for action in synapse.actions}
     changes = [action for action in graph.actions.values() if action.is_change]
     ends = [action for action in changes if action.task in _GIVES_BACK]
-    failed = _failed(question)
     moved = Counter(_opposite(end) for end in ends if (end.node, end.resource_id) not in failed)
     begun = Counter(map(_deed, changes))
     waiting = Counter(_deed(action) for action in changes if action.id in late)
@@ -48,16 +48,7 @@ def _opposite(end: Action) -> tuple[str, str]:
     return base_name(end.resource_id), _GIVES_BACK[end.task]
 
 
-def _ways(graph: Transition) -> tuple[dict[int, list[int]], dict[int, Iterable[int]]]:
-    """By the number of an action: those that wait for it, and those for which it waits."""
-    after: dict[int, list[int]] = {}
-    for synapse in graph.synapses:
-        for number in synapse.inputs:
-            after.setdefault(number, []).extend(action.id for action in synapse.actions)
-    return after, {action.id: synapse.inputs for synapse in graph.synapses for action in synapse.actions}
-
-
-def _failed(question: etree._Element) -> set[tuple[str, str]]:
+def failures(question: etree._Element) -> set[tuple[str, str]]:
     """Nodes, each with a resource that has to be recovered there."""
     return {
         (state.get("uname", ""), history.get("id", ""))

@@ -117,7 +117,7 @@ class Scheduling:
         if self.ctx.had_quorum and not self.ctx.have_quorum:
             cib.set("no-quorum-panic", "1")
         self._tell_successors(self.ctx.questions.prepare(cib, self.ctx.counted_silent, self.ctx.peers.returning()))
-        self.te.earlier_stops.read(cib)
+        self.te.holds.read(cib)
         self._awaited, self._first = self.ctx.reference("pe_calc", "dc"), None
         self._asked_at = self.ctx.now
         self.ctx.emit(InvokeScheduler(self._awaited, cib))
@@ -185,7 +185,7 @@ class Scheduling:
             self._decided(Decision(self._first, answer))
         elif answer is None:
             self._try_again()
-        elif (question := self.te.earlier_stops.second_question(answer)) is not None:
+        elif (question := self.te.holds.earlier_stops.second_question(answer)) is not None:
             self._awaited, self._first = self.ctx.reference("pe_calc", "dc"), answer
             self.ctx.emit(InvokeScheduler(self._awaited, question, unhurried=True))
         else:

@@ -18,13 +18,14 @@ from hashell.model.xmltext import literal
 from hashell.stack.crmd.awaited import AwaitedCounts
 from hashell.stack.crmd.backoff import Backoff
 from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.earlierstops import EarlierStops
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.graph import Action, Completion, Transition
+from hashell.stack.crmd.holds import Holds
 from hashell.stack.crmd.latecomers import Latecomers
 from hashell.stack.crmd.lrmstate import Resource, agent_of
 from hashell.stack.crmd.newcomers import Newcomers
 from hashell.stack.crmd.peers import Peer
+from hashell.stack.crmd.promotions import probe_first
 from hashell.stack.crmd.throttle import Throttle
 from hashell.stack.crmd.unreached import go_ahead
 from hashell.stack.effects import CancelTimer, SetTimer
@@ -56,7 +57,7 @@ class Transitioner:
         self._dismissed: dict[str, None] = {}
         self._newcomers = Newcomers(context)
         self.latecomers = Latecomers(context)
-        self.earlier_stops = EarlierStops(context)
+        self.holds = Holds(context)
         self._unstarted: frozenset[str] = frozenset()
         self._advancing = False
         self._limit = 0
@@ -76,11 +77,13 @@ class Transitioner:
         assert self.graph.complete, "a transition would overtake another"
         self.graph, self._unstarted = graph, unstarted
         go_ahead(graph, len(self.ctx.peers.active()) + len(self.ctx.remotes))
+        probe_first(graph)
         graph.put_in_order(self.failing, self.ctx.questions.covered if self.ctx.counted_silent else ())
         for action in self.latecomers.among(graph):
             graph.confirm(action)
             graph.fail(action)
-        self._go_on_without(self.earlier_stops.hold(graph, second))
+        for action, cause in self.holds.of(graph, second):
+            self._go_on_without(action, cause)
         self._limit = graph.batch_limit
         self._newcomers.expect(graph)
         self.ctx.log("notice", f"transition {graph.id} with {len(graph.actions)} actions ({graph.source or 'unsaved'})")
@@ -89,13 +92,13 @@ class Transitioner:
     def offered(self) -> None:
         """Nodes were asked to join."""
         if not self.graph.complete:
-            self._go_on_without(self.earlier_stops.told_anew(self.graph))
+            for action in self.holds.earlier_stops.told_anew(self.graph):
+                self._go_on_without(action, "its node to tell of it at the join")
             self.advance()
 
-    def _go_on_without(self, actions: list[Action]) -> None:
-        for action in actions:
-            self.ctx.log("info", f"{action.key} on {action.node} waits for a stop from before a join")
-            self.graph.unawaited.add(action.id)
+    def _go_on_without(self, action: Action, cause: str) -> None:
+        self.ctx.log("info", f"{action.key} on {action.node} waits for {cause}")
+        self.graph.unawaited.add(action.id)
 
     def stop(self) -> None:
         """Leave the DC's office: what runs goes on, nobody waits for it here."""
@@ -170,10 +173,7 @@ class Transitioner:
     def _is_probed(self, node: str) -> bool:
         """Whether it is still to be found out what runs there: a node that is sent away meanwhile takes with it what an
         earlier run of its controller left behind, and nobody would know."""
-        return any(
-            action.task == "monitor" and not action.interval_ms and not action.confirmed and action.node == node
-            for action in self.graph.actions.values()
-        )
+        return any(a.is_probe and not a.confirmed and a.node == node for a in self.graph.actions.values())
 
     def _allowed(self, action: Action) -> bool:
         if action.task == "do_shutdown" and self._is_probed(action.node):

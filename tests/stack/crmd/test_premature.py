@@ -8,8 +8,8 @@ from lxml import etree
 
 from hashell.model.coverage import Questions
 from hashell.model.coverage.chains import reached
-from hashell.stack.crmd.earlierstops import EarlierStops
 from hashell.stack.crmd.graph import unpack
+from hashell.stack.crmd.holds import Holds
 from tests.simulation.policy import decide
 from tests.stack.crmd.test_crosscheck import BESIDE, ONE, PROMOTABLE, R, S, clone, cluster, order, prefers, primitive
 
@@ -19,13 +19,12 @@ HOME = prefers("r", "n1")
 def done_now(question: etree._Element) -> set[str]:
     """The changes that the DC orders before the stop has ended, as "task resource node"."""
     Questions().prepare(question, ())
-    stops = EarlierStops(Mock(now=0.0, epoch=0.0))
-    stops.read(question)
+    holds = Holds(Mock(now=0.0, epoch=0.0))
+    holds.read(question)
     graph = unpack(decide(question, 1))
-    second = stops.second_question(graph)
-    held = stops.hold(graph, None if second is None else unpack(decide(second, 0)))
-    after = {n: [a.id for s in graph.synapses if n in s.inputs for a in s.actions] for n in graph.actions}
-    late = reached((action.id for action in held), after)
+    second = holds.earlier_stops.second_question(graph)
+    held = [action for action, _ in holds.of(graph, None if second is None else unpack(decide(second, 0)))]
+    late = reached((action.id for action in held), graph.followers())
     assert any(graph.actions[number].is_change for number in late), "nothing waits"
     return {f"{a.task} {a.resource_id} {a.node}" for a in graph.actions.values() if a.is_change and a.id not in late}
 

@@ -2,28 +2,32 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
 from lxml import etree
 
 from hashell.model.values import integer
 from hashell.stack.election.core import ElectionState
+from tests.simulation.sites import REPLICATED
 
 if TYPE_CHECKING:
     from tests.simulation.cluster import Cluster
 
-_AT_WORK = ("start", "monitor")
+_AT_WORK = {("start", "0"), ("monitor", "0"), ("demote", "0"), ("promote", "0"), ("monitor", "8")}
 MARK = "mark"  #: the cluster option, and the attribute of nodes, that users change
 
 
-def disagreement(cluster: Cluster, resources: Iterable[str]) -> str:
+def disagreement(cluster: Cluster, resources: Collection[str]) -> str:
     """The first thing that is not as it has to be; '' for none."""
     cib = cluster.nodes[1].processes["cib"].core.document
     for resource in resources:
         holders = cluster.holders(resource)
         if sorted(holders) != (recorded := sorted(_recorded(cib, resource))):
             return f"{resource} runs on {holders}, and according to the CIB on {recorded}"
+    primaries = [node.name for node in cluster.nodes.values() if node.machine.replica.primary]
+    if REPLICATED in resources and primaries != cluster.holders("b"):
+        return f"the primary is on {primaries}, and its address on {cluster.holders('b')}"
     for node in cluster.nodes.values():
         known = node.processes["lrmd"].core.resources
         for resource in node.machine.active:
@@ -69,7 +73,7 @@ def _recorded(cib: etree._Element, resource: str) -> Iterator[str]:
     """The nodes on which it runs, as far as the last single operation says so."""
     for state in cib.iterfind("status/node_state"):
         for record in state.iterfind(f"lrm/lrm_resources/lrm_resource/lrm_rsc_op[@id='{resource}_last_0']"):
-            if record.get("op-status") == record.get("rc-code") == "0" and record.get("operation") in _AT_WORK:
+            if record.get("op-status") == "0" and (record.get("operation"), record.get("rc-code")) in _AT_WORK:
                 yield state.get("uname", "")
 
 

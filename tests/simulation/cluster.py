@@ -238,11 +238,17 @@ class Cluster:
     def set_attribute(self, through: Node, of: Node) -> None:
         """A new value of the attribute that users change."""
         manager = through.processes.get("attrd")
+        if manager is not None and manager.ready:
+            self.changes += 1
+            self.note(f"attribute {self.changes} of {of.name} through {through.name}")
+            self.tell_attribute(through, of, MARK, str(self.changes))
+
+    def tell_attribute(self, through: Node, of: Node, name: str, value: str | None) -> None:
+        """What a tool does, for a user or an agent; None deletes. Without an attribute manager it is in vain."""
+        manager = through.processes.get("attrd")
         if manager is None or not manager.ready:
             return
-        self.changes += 1
-        self.note(f"attribute {self.changes} of {of.name} through {through.name}")
-        request = messages_of_attributes.request("update", "user", attr_name=MARK, attr_value=str(self.changes))
+        request = messages_of_attributes.request("update", "user", attr_name=name, attr_value=value)
         messages_of_attributes.set_all(request, {"attr_host": of.name, "attr_set_type": "instance_attributes"})
         manager.hear("user", lambda: manager.perform(manager.core.client_request("user", 0, request, manager.now())))
 

@@ -13,44 +13,43 @@ from hashell.model.request.apply import CibRequest, Surroundings, perform
 from hashell.model.xmltext import parse
 from tests.simulation.agreement import disagreement, mark
 from tests.simulation.cluster import Cluster, Violation
+from tests.simulation.sites import COLD, DATABASE, WARM, Site, pairs
 from tests.simulation.stories import Stories
 from tests.simulation.trouble import Trouble
 
-RESOURCES = ("a", "b", "vip", "web")
-COVERED = frozenset({"vip", "web"})  #: may start on the lease alone
 _PAUSES = (0.005, 0.02, 0.1, 0.3, 1.0, 2.0, 4.0, 12.0)
 DRIFT = 0.015  #: what a clock gains or loses of a second
 KINDS = 30  #: of clusters: sizes, clocks, tokens
 _GENERATION = 3000  #: seeds after which each kind begins otherwise
+_COLD_ONLY = 28 * _GENERATION  #: seeds that were recorded before there were other sites, and stay what they were
 _PATIENCE = 110.0  #: seconds until all has to be well; an election that waits for the dead takes 120
 
 
-def _pairs(prefix: str, **values: str) -> str:
-    return "".join(f'<nvpair id="{prefix}-{n}" name="{n.replace("_", "-")}" value="{v}"/>' for n, v in values.items())
+def configuration(members: tuple[int, ...], alone: str, site: Site = COLD) -> tuple[tuple[str, str], ...]:
+    """Section and content: the site, and a fence device.
 
-
-def _primitive(name: str, kind: str = "Dummy", meta: str = "") -> str:
-    monitor = f'<operations><op id="{name}-monitor" name="monitor" interval="10s"/></operations>'
-    return f'<primitive id="{name}" class="ocf" provider="heartbeat" type="{kind}">{meta}{monitor}</primitive>'
-
-
-def configuration(members: tuple[int, ...], alone: str) -> tuple[tuple[str, str], ...]:
-    """Section and content: a service, an address that has to wait for the device, one with a service that has not, and
-    the device. `alone`: what a part without quorum does. If that goes on (`freeze`), there are no leases."""
-    options = _pairs("options", stonith_enabled="true", dc_deadtime="5s", start_failure_is_fatal="false")
-    options += _pairs("options", no_quorum_policy=alone)
-    waits = f'<meta_attributes id="b-meta">{_pairs("b-meta", requires="fencing")}</meta_attributes>'
+    `alone`: what a part without quorum does. If that goes on (`freeze`), there are no leases.
+    """
+    options = pairs("options", stonith_enabled="true", dc_deadtime="5s", start_failure_is_fatal="false")
+    options += pairs("options", no_quorum_policy=alone)
     hosts = " ".join(f"n{n}" for n in members)
-    device = f'<instance_attributes id="power-hosts">{_pairs("power", pcmk_host_list=hosts)}</instance_attributes>'
+    device = f'<instance_attributes id="power-hosts">{pairs("power", pcmk_host_list=hosts)}</instance_attributes>'
     device = device.replace("pcmk-host-list", "pcmk_host_list")
-    group = f'<group id="site">{_primitive("vip", "IPaddr2")}{_primitive("web", "nginx")}</group>'
     power = f'<primitive id="power" class="stonith" type="fence_power">{device}</primitive>'
-    stickiness = f'<meta_attributes id="sticky">{_pairs("sticky", resource_stickiness="1000")}</meta_attributes>'
+    stickiness = f'<meta_attributes id="sticky">{pairs("sticky", resource_stickiness="1000")}</meta_attributes>'
     return (
         ("crm_config", f'<crm_config><cluster_property_set id="options">{options}</cluster_property_set></crm_config>'),
         ("rsc_defaults", f"<rsc_defaults>{stickiness}</rsc_defaults>"),
-        ("resources", f"<resources>{_primitive('a')}{_primitive('b', 'IPaddr2', waits)}{group}{power}</resources>"),
+        ("resources", f"<resources>{site.resources}{power}</resources>"),
+        *([("constraints", f"<constraints>{site.constraints}</constraints>")] if site.constraints else []),
     )
+
+
+def site_of(seed: int) -> Site:
+    """What the cluster of this seed runs. Each generation gives a kind another site."""
+    if seed < _COLD_ONLY:
+        return COLD
+    return (WARM, DATABASE, COLD)[(seed % KINDS // 3 + seed // _GENERATION) % 3]
 
 
 def origin(seed: int) -> int:
@@ -63,19 +62,22 @@ class ClusterScenario:
 
     told: ClassVar[float] = 0.7  #: how many rounds begin with a story
 
-    def __init__(self, seed: int, rounds: int = 4, *, drift: float | None = None, verbose: bool = False) -> None:
-        self.rounds = rounds
+    def __init__(
+        self, seed: int, rounds: int = 4, *, drift: float | None = None, verbose: bool = False, site: Site | None = None
+    ) -> None:
+        self.rounds, self.site = rounds, site or site_of(seed)
         self._last, seed = seed, origin(seed)
         # Mostly the smallest: what a cluster costs grows faster than what happens in it.
         size = 3 + (0, 0, 1, 0, 2)[seed % 5]
         self._alone = "freeze" if seed % 5 == 3 else "stop"
-        covered = COVERED if self._alone == "stop" else frozenset()
+        covered = self.site.covered if self._alone == "stop" else frozenset()
         if drift is None:
             drift = DRIFT if seed % 2 else 0.0
         self.cluster = Cluster(seed, size, covered=covered, drift=drift, verbose=verbose)
         self.net, self.random = self.cluster.net, self.cluster.random
-        self.trouble = Trouble(self.cluster, RESOURCES)
-        self.stories = Stories(self.cluster, RESOURCES, "vip")
+        self.cluster.judge.copied = frozenset(self.site.cloned)
+        self.trouble = Trouble(self.cluster, self.site.single + self.site.cloned)
+        self.stories = Stories(self.cluster, self.site.single, "vip")
         self.longest = 0.0  #: seconds that it took until all was calm
 
     def run(self) -> None:
@@ -116,7 +118,7 @@ class ClusterScenario:
         self.peace()
 
     def configuration(self) -> tuple[tuple[str, str], ...]:
-        return configuration(self.net.members, self._alone)
+        return configuration(self.net.members, self._alone, self.site)
 
     def peace(self) -> None:
         """The trouble is over: soon all nodes are members and all services run, and it stays so."""
@@ -152,9 +154,11 @@ class ClusterScenario:
             return self.cluster.report()
         if spared := self.cluster.in_standby():  # a frozen manager may have heard of it only now
             return f"{[node.name for node in spared]} are in standby"
-        if idle := [name for name in RESOURCES if not self.cluster.holders(name)]:
+        if idle := [name for name in self.site.single if not self.cluster.holders(name)]:
             return f"nobody runs {idle}"
-        return disagreement(self.cluster, RESOURCES)
+        if few := [name for name in self.site.cloned if len(self.cluster.holders(name)) < len(self.net.members)]:
+            return f"not all nodes run {few}"
+        return disagreement(self.cluster, self.site.single + self.site.cloned)
 
     def _check_order(self) -> None:
         """Any two CIB managers have heard the messages that both heard in the same order."""

@@ -2,7 +2,7 @@
 
 - A resource is never active on two nodes; one that is only reached through an address may be, if nobody hears one of
   them any more.
-- Two nodes never speak for the same address.
+- Two nodes never speak for the same address, and a database never has two primaries.
 - Nobody is called silent who can be heard, by a node that may speak itself.
 - No two agents deal with the same resource of a node at once. None is started that runs already, nor while what it
   needs still starts or is put down as mute, nor after that has failed.
@@ -71,6 +71,12 @@ class Judge:
             holders = [other for other in holders if not other.machine.filter.mute]
         if len(holders) > 1 and resource not in self.copied:
             self._world.violated(f"{resource} is active on {[holder.name for holder in holders]}")
+
+    def promoting(self, node: Node) -> None:
+        if others := [
+            each.name for each in self._world.nodes.values() if each.machine.replica.primary and each != node
+        ]:
+            self._world.violated(f"{node.name} is promoted beside {others}")
 
     def listen(self) -> None:
         """An address has come, or somebody may speak for longer."""

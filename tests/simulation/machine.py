@@ -11,6 +11,8 @@ from hashell.model.agentcodes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
 from hashell.ra.address.guard import ORDERED_AT
 from hashell.ra.agent import AgentJob
+from tests.simulation.replica import Replica
+from tests.simulation.sites import REPLICATED
 from tests.simulation.speech import Filter
 
 if TYPE_CHECKING:
@@ -30,6 +32,7 @@ class Machine:
         self.clock_shift = 0.0  #: by how much the time of day was set forward, seconds
         self.active: dict[str, None] = {}
         self.filter = Filter(node)
+        self.replica = Replica(node)
         self.broken: dict[tuple[str, str], int] = {}  #: (resource, action) to how often it still fails
         self.takes: dict[tuple[str, str], float] = {}  #: (resource, action) to seconds, if not by chance
         self.failed: set[str] = set()  #: the resources whose last start was in vain
@@ -49,6 +52,8 @@ class Machine:
                 self.filter.put(job.resource, int(job.params[ORDERED_AT]))
         elif job.action == "stop" and job.resource in self.active:
             self._world.judge.stopping(job.resource, self._node)
+        if job.resource == REPLICATED:
+            self.replica.begins(job.action)
         agents = self._agents
         if not job.interval:
             self.changing[job.resource] = job.action
@@ -61,8 +66,15 @@ class Machine:
                 return
             if not job.interval:
                 self.changing.pop(job.resource, None)
-            timeout = OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.TIMEOUT, "too slow")
-            done(timeout if late else OperationResult(self._outcome(job), ExecStatus.DONE))
+            if late:
+                done(OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.TIMEOUT, "too slow"))
+                return
+            code = self._outcome(job)
+            done(
+                OperationResult(
+                    self.replica.ended(job.action, code) if job.resource == REPLICATED else code, ExecStatus.DONE
+                )
+            )
 
         self._node.after(min(seconds, job.timeout or seconds), end)
 
@@ -93,6 +105,7 @@ class Machine:
         """It ends by itself; an address is gone from its card by that."""
         self.active.pop(resource, None)
         self.filter.vanish(resource)
+        self.replica.primary &= resource != REPLICATED
 
     def executor_gone(self) -> None:
         """The agents that run are ended; what they were about stays as it is."""
@@ -102,6 +115,6 @@ class Machine:
     def power_lost(self) -> None:
         self.executor_gone()
         self.active.clear()
-        self.filter = Filter(self._node)
+        self.filter, self.replica = Filter(self._node), Replica(self._node)
         self.broken.clear()
         self.failed.clear()

@@ -1,7 +1,7 @@
 """Troubles that wait for their moment. Each is a small story that begins in a calm cluster.
 
-Here a second blow falls just when the cluster deals with the first. `mishaps.py` has those of one part alone, and
-`interference.py` those that fall into a decision.
+Here a second blow falls just when the cluster deals with the first. `mishaps.py` has those of one part alone,
+`interference.py` those that fall into a decision, and `switchovers.py` those of a database.
 """
 
 from __future__ import annotations
@@ -12,11 +12,13 @@ from collections.abc import Callable, Iterator
 from tests.simulation.agreement import attributes_differ
 from tests.simulation.cluster import Cluster
 from tests.simulation.interference import Interference
+from tests.simulation.sites import REPLICATED
+from tests.simulation.switchovers import Switchovers
 
 _SOON = 15.0  #: seconds within which all services of one lost node run elsewhere, if agents are quick
 
 
-class Stories(Interference):
+class Stories(Interference, Switchovers):
     """`tell()` has one happen, chosen by the seed."""
 
     def __init__(self, cluster: Cluster, resources: tuple[str, ...], address: str) -> None:
@@ -61,6 +63,8 @@ class Stories(Interference):
             (1, self.return_before_the_next_try),
             (3, self.loss_behind_a_slow_action),
         )
+        if REPLICATED in cluster.judge.copied:
+            self._kinds += ((12, self.blow_at_a_change_of_role), (6, self.forgotten_primary))
 
     def numbers(self, name: str) -> Iterator[int]:
         """With which `tell` has this one happen."""

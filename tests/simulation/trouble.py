@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 from tests.simulation.cluster import SLOW, Cluster
 from tests.simulation.node import Node
+from tests.simulation.sites import REPLICATED
 
 _SHORT = (0.05, 0.2, 0.5, 1.0)
 _LONG = (2.0, 8.0, 40.0)
@@ -167,7 +168,9 @@ class Trouble:
 
     def failing_agent(self) -> None:
         if node := self._some_node():
-            name, action = self._pick.choice(self._resources), self._pick.choice(("start", "stop", "monitor"))
+            name = self._pick.choice(self._resources)
+            roles = ("promote", "demote") if name == REPLICATED else ()
+            action = self._pick.choice(("start", "stop", "monitor", *roles))
             self._note(f"{action} of {name} will fail on {node.name}")
             self._cluster.judge.touch(node.id)
             node.machine.broken[name, action] = 1

@@ -1,0 +1,44 @@
+"""The agent of a replicated database on one node: its role, and the promotion score that it tells."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from hashell.model.agentcodes import OcfCode
+from tests.simulation.sites import REPLICATED
+
+if TYPE_CHECKING:
+    from tests.simulation.node import Node
+
+_SCORE = f"master-{REPLICATED}"
+
+
+class Replica:
+    """`primary`: it may take writes, from the begin of a promotion to the end of a demotion or a stop."""
+
+    def __init__(self, node: Node) -> None:
+        self._node = node
+        self.primary = False
+
+    def begins(self, action: str) -> None:
+        if action == "promote":
+            self._node.world.judge.promoting(self._node)
+            self.primary = REPLICATED in self._node.machine.active
+        elif action == "demote" and self.primary:
+            self._node.world.judge.stopping("the primary", self._node)
+
+    def ended(self, action: str, code: int) -> int:
+        """What the agent says of an action that a plain service would have ended with this code."""
+        runs = REPLICATED in self._node.machine.active
+        if code == OcfCode.OK and action in ("demote", "stop"):
+            self.primary = False
+        if code == OcfCode.OK or not runs:
+            self._node.world.tell_attribute(self._node, self._node, _SCORE, self._score() if runs else None)
+        if code != OcfCode.OK or action in ("start", "stop"):
+            return code
+        if not runs:
+            return OcfCode.NOT_RUNNING
+        return OcfCode.PROMOTED if action == "monitor" and self.primary else code
+
+    def _score(self) -> str:
+        return "10" if self.primary else "5"

@@ -1,0 +1,58 @@
+"""Troubles of a replicated database, while the cluster does not know well who has the promoted role."""
+
+from __future__ import annotations
+
+from tests.simulation.node import Node
+from tests.simulation.sites import REPLICATED
+from tests.simulation.telling import Teller
+
+
+class Switchovers(Teller):
+    """Each method is one story."""
+
+    def _primary(self) -> Node:
+        return next((node for node in self._cluster.nodes.values() if node.machine.replica.primary), self._other())
+
+    def _doing(self, action: str) -> Node | None:
+        return next((n for n in self._cluster.nodes.values() if n.machine.changing.get(REPLICATED) == action), None)
+
+    def blow_at_a_change_of_role(self) -> None:
+        """The primary is lost or spared. While a demotion or a promotion takes its seconds, that node or the DC is hit,
+        and perhaps a user spares the one that was chosen."""
+        primary, action = self._primary(), self._pick.choice(("promote", "promote", "demote"))
+        self._cluster.judge.touch(*self._net.members)
+        self._cluster.slow = 1.0
+        if action == "demote" or self._pick.random() < 0.5:
+            self._note(f"{primary.name}, the primary, goes to standby")
+            self._cluster.set_standby(primary, True)
+        else:
+            self._pick.choice((self._power_off, self._cut_off))(primary)
+        self._net.run_until(lambda: self._doing(action) is not None, 20.0)
+        if (busy := self._doing(action)) is None:
+            return
+        victim = self._pick.choice((busy, self._dc()))
+        blow = self._pick.choice((self._lose_controller, self._lose_controller, self._kill_one, self._cut_off))
+        self._note(f"{victim.name} is hit by {blow.__name__[1:]} during the {action} on {busy.name}")
+        blow(victim)
+        if self._pick.random() < 0.5:
+            self._cluster.set_standby(busy, True)
+        self._net.run(self._pick.choice((0.5, 1.5)))
+        self._net.heal()
+        self._net.run(5.0)
+
+    def forgotten_primary(self) -> None:
+        """The primary's node forgets what it runs, or is away and cannot be fenced; perhaps it is spared."""
+        primary = self._primary()
+        self._cluster.judge.touch(*self._net.members)
+        self._cluster.power.failing = 1.0
+        self._note(f"{primary.name}, the primary, is not heard of for a moment")
+        self._pick.choice((self._lose_controller, self._cut_off, self._freeze))(primary)
+        if self._pick.random() < 0.5:
+            self._cluster.set_standby(primary, True)
+        self._net.run(self._pick.uniform(0.2, 2.0))
+        self._net.heal()
+        self._net.run(5.0)
+        self._cluster.power.failing = 0.0
+
+    def _lose_controller(self, node: Node) -> None:
+        node.kill("crmd")

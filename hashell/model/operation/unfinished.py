@@ -21,6 +21,8 @@ TASKS: Final = ("stop", "demote", "promote")
 #: The origin of the records that a node tells when it joins.
 AT_JOIN: Final = "build_active_RAs"
 _MARK: Final = "under-way"
+#: Without them a promotion would look as if it had had other parameters, and its resource be restarted.
+_DIGESTS: Final = ("op-digest", "op-force-restart", "op-restart-digest")
 _MARKED = etree.XPath(
     "status/node_state[@in_ccm!='0' and @in_ccm!='false' and @crmd!='0' and @crmd!='offline']"
     f"/lrm/lrm_resources/lrm_resource/lrm_rsc_op[@{_MARK}][@crm-debug-origin='{AT_JOIN}']"
@@ -68,12 +70,14 @@ def put_down_on(cib: _Element, node: str) -> tuple[str, ...]:
 
 
 def show_as_pending(cib: _Element) -> list[Unfinished]:
-    """Give a copy of the CIB the records that an ordered stop has while it lasts; returns for which."""
+    """Give a copy of the CIB the records that such an action has while it lasts, if it was ordered; says which."""
     found = [one for one in unfinished(cib) if not one.counts_as_down]
     for one in found:
         key = f"{one.resource}_{one.task}_0"
         pending = etree.Element("lrm_rsc_op", id=key, operation_key=key, operation=one.task, interval="0")
         pending.attrib.update({"call-id": "-1", "rc-code": "193", "op-status": str(int(ExecStatus.PENDING))})
-        pending.set("transition-key", one.record.get("transition-key", ""))
+        pending.set("transition-key", transition := one.record.get("transition-key", ""))
+        pending.set("transition-magic", f"-1:193;{transition}")  # by which it counts as the newest
+        pending.attrib.update({name: text for name, text in one.record.items() if name in _DIGESTS})
         one.record.addnext(pending)
     return found

@@ -44,6 +44,7 @@ def history(id: str, task: str) -> etree._Element:
     record.attrib.update({"call-id": "5", "rc-code": "0", "op-status": "0", "interval": "0"})
     record.set("op-digest", operation_digest({}, recurring=False))
     record.attrib.update({"transition-key": f"1:1:0:{'a' * 36}", "crm-debug-origin": AT_JOIN})
+    record.set("transition-magic", f"0:0;{record.get('transition-key')}")
     return element
 
 

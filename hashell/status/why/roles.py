@@ -149,7 +149,7 @@ def _not_promoted(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
     for constraint in clone.ticket_constraints:
         if constraint.role == Role.PROMOTED and (not constraint.ticket.granted or constraint.ticket.standby):
             return [ticket_cause(case, clone, constraint.id)]
-    for location in (*rsc.location_constraints, *instance.location_constraints):
+    for location in (*instance.location_constraints, *clone.location_constraints):
         if any(entry.node is node for entry in location.nodes) and (cause := going_down(location.id, node)):
             return [cause]
     scores = _scores(case, rsc, instance)
@@ -193,11 +193,12 @@ def _not_promoted(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
         if leaf.next_role == Role.PROMOTED and leaf.assigned_node is not None
     ]
     where = ", ".join(dict.fromkeys(winners))
+    # A higher limit would give a database two primaries.
     return [
         Cause(
             kind="promoted-max",
             id=id,
-            remedy=f"resource meta {clone.id} set promoted-max {most + 1}",
+            remedy=f"resource move {clone.id} {node.name}" if most else f"resource meta {clone.id} set promoted-max 1",
             text=f"promoted-max={most}, and the instance on {where} has the higher promotion score",
         )
     ]

@@ -1,0 +1,103 @@
+"""A database has one primary, also while the DC does not know well who that is: whole clusters in virtual time."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.status.why.explain import explain_resource
+from tests.simulation.cluster import Violation
+from tests.simulation.cluster_scenario import KINDS, ClusterScenario, origin, site_of
+from tests.simulation.node import Node
+from tests.simulation.sites import COLD, DATABASE, REPLICATED, WARM
+
+SLOW = 10.0
+
+
+class Stage:
+    """n1 has the primary and the address that the lease covers, n3 is the DC. Nobody can be fenced."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setattr(Node, "cpu_time", lambda node, _process: (node.id, 0))
+        self.scenario = ClusterScenario(6, rounds=0, site=DATABASE)
+        self.cluster, self.net = self.scenario.cluster, self.scenario.net
+        self.cluster.slow = 0.0
+        self.scenario.run()
+        self.cluster.slow, self.cluster.power.failing = 0.0, 1.0
+        self.cluster.judge.touch(*self.net.members)
+        self.n1, self.n2, self.n3 = self.cluster.nodes.values()
+        self.cluster.configure(1, "constraints", '<rsc_location id="home" rsc="vip" node="n1" score="9000"/>')
+        self.prefer(self.n1)
+        self.net.run(3.0)
+        assert self.primaries() == [self.n1] and self.n3.processes["crmd"].core.ctx.is_dc
+
+    def prefer(self, node: Node) -> None:
+        best = f'<rsc_location id="best" rsc="database" role="Promoted" node="{node.name}" score="9000"/>'
+        self.cluster.configure(2, "constraints", best)
+
+    def primaries(self) -> list[Node]:
+        return [node for node in self.cluster.nodes.values() if node.machine.replica.primary]
+
+    def serves(self, node: Node, within: float) -> bool:
+        return self.net.run_until(lambda: self.primaries() == [node] and "b" in node.machine.active, within)
+
+
+@pytest.fixture
+def stage(monkeypatch: pytest.MonkeyPatch) -> Stage:
+    return Stage(monkeypatch)
+
+
+def test_the_judge_sees_a_second_primary(stage: Stage) -> None:
+    with pytest.raises(Violation, match="n2 is promoted beside"):
+        stage.n2.machine.replica.begins("promote")
+
+
+def test_a_primary_whose_controller_is_restarted_is_found_first(stage: Stage) -> None:
+    stage.n1.kill("crmd")
+    stage.prefer(stage.n2)
+    stage.cluster.set_standby(stage.n1, True)
+    assert stage.serves(stage.n2, SLOW)
+
+
+def test_a_primary_whose_node_joins_later_keeps_its_role(stage: Stage) -> None:
+    stage.n1.machine.takes["vip", "stop"] = SLOW
+    stage.n1.processes["crmd"].freeze(2.0)
+    stage.net.partition((2, 3))
+    stage.net.run(1.9)
+    stage.net.heal()
+    assert not stage.net.run_until(lambda: stage.n2.machine.replica.primary or stage.n3.machine.replica.primary, SLOW)
+    stage.n1.machine.takes.clear()
+    assert stage.serves(stage.n1, 2 * SLOW)
+
+
+@pytest.mark.parametrize("changes_mind", [False, True])
+def test_a_new_dc_knows_of_the_promotion_that_is_under_way(stage: Stage, changes_mind: bool) -> None:
+    machine = stage.n2.machine
+    machine.takes[REPLICATED, "promote"] = SLOW
+    stage.prefer(stage.n2)
+    assert stage.net.run_until(lambda: machine.changing.get(REPLICATED) == "promote", SLOW)
+    stage.n3.kill("crmd")
+    if changes_mind:
+        stage.prefer(stage.n1)
+    assert not stage.net.run_until(lambda: bool(stage.cluster.holders("b")), SLOW - 1.0)
+    assert stage.serves(stage.n1 if changes_mind else stage.n2, 3.0)
+
+
+def test_a_replica_that_is_stopping_is_passed_over_and_why_says_so(stage: Stage) -> None:
+    stage.n1.machine.takes[REPLICATED, "stop"] = SLOW
+    stage.net.partition((2, 3))
+    assert stage.net.run_until(lambda: stage.n1.machine.changing.get(REPLICATED) == "stop", SLOW)
+    stage.net.heal()
+    assert stage.net.run_until(lambda: bool(stage.primaries()), SLOW / 2)
+    told = repr(explain_resource(stage.n2.processes["cib"].core.snapshot(), "database"))
+    assert "replica is still going down on n1" in told and "configure delete going" not in told
+
+
+def test_the_seeds_of_one_origin_have_one_site_and_each_kind_gets_all() -> None:
+    assert all(site_of(seed) is site_of(origin(seed)) for seed in range(0, 200_000, 7))
+    for kind in range(KINDS):
+        assert {site_of(seed) for seed in range(90_000 + kind, 99_000, KINDS)} == {COLD, WARM, DATABASE}
+
+
+@pytest.mark.parametrize("site", [WARM, DATABASE], ids=["warm", "database"])
+def test_some_random_trouble(site) -> None:
+    ClusterScenario(1, site=site).run()

@@ -8,7 +8,7 @@ from hashell.status.why.explain import explain_resource
 from tests.simulation.cluster import Violation
 from tests.simulation.cluster_scenario import KINDS, ClusterScenario, origin, site_of
 from tests.simulation.node import Node
-from tests.simulation.sites import COLD, DATABASE, REPLICATED, WARM
+from tests.simulation.sites import COLD, DATABASE, REPLICATED, WARM, pairs
 
 SLOW = 10.0
 
@@ -90,6 +90,34 @@ def test_a_replica_that_is_stopping_is_passed_over_and_why_says_so(stage: Stage)
     assert stage.net.run_until(lambda: bool(stage.primaries()), SLOW / 2)
     told = repr(explain_resource(stage.n2.processes["cib"].core.snapshot(), "database"))
     assert "replica is still going down on n1" in told and "configure delete going" not in told
+
+
+def test_what_a_probe_finds_is_not_ignored_with_the_failures(stage: Stage) -> None:
+    defaults = f'<meta_attributes id="ops">{pairs("ops", on_fail="ignore")}</meta_attributes>'
+    stage.cluster.configure(1, "configuration", f"<configuration><op_defaults>{defaults}</op_defaults></configuration>")
+    stage.net.run(1.0)
+    test_a_primary_whose_controller_is_restarted_is_found_first(stage)
+
+
+def test_a_demotion_that_once_found_its_primary_dead_slows_no_takeover(stage: Stage) -> None:
+    stage.cluster.configure(1, "constraints", '<rsc_location id="home" rsc="vip" node="n3" score="9000"/>')
+    stage.n1.machine.ends(REPLICATED)
+    stage.net.run(2 * SLOW)
+    assert stage.n1.processes["cib"].core.document.xpath("//lrm_rsc_op[@operation='demote'][@rc-code='7']")
+    stage.cluster.set_attribute(stage.n1, stage.n1)  # so that the DC has to decide
+    stage.n3.power_off()
+    assert stage.net.run_until(lambda: bool(stage.cluster.holders("vip")), 3.0)
+
+
+def test_a_mute_address_that_only_a_probe_has_found_has_not_failed_to_stop(stage: Stage) -> None:
+    stage.n1.kill("crmd")
+    stage.net.run(3.0)
+    stage.n1.machine.takes["vip", "stop"] = SLOW
+    stage.net.partition((2, 3))
+    stage.net.run(2.0)
+    stage.net.heal()
+    (heir,) = (node for node in (stage.n2, stage.n3) if "vip" in node.machine.active)
+    assert not stage.net.run_until(lambda: "vip" not in heir.machine.active, SLOW / 2)
 
 
 def test_the_seeds_of_one_origin_have_one_site_and_each_kind_gets_all() -> None:

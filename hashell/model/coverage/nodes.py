@@ -24,7 +24,7 @@ _FAILED = (
     " and (not(@rc-code) or @rc-code='0' or @rc-code='193'))]/ancestor::node_state"
 )
 _ANY_FAILED = etree.XPath(f"{_RECORDS}{_FAILED}")
-_STOP_FAILED = etree.XPath(f"{_RECORDS}[@operation='stop' or @operation='demote']{_FAILED}")
+_STOP_FAILED = etree.XPath(f"{_RECORDS}[@operation='stop']{_FAILED}")
 
 
 def doubtful_nodes(cib: _Element, *, strict: bool) -> set[str]:

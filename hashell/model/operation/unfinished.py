@@ -1,4 +1,4 @@
-"""Stops and changes of role that were under way when their node joined, and that the present DC has not ordered.
+"""Stops, migrations and changes of role that were under way when their node joined, unordered by the present DC.
 
 A node without quorum stops its services, and may be back before a slow one is down. By its history that one runs, so
 the policy engine would put an address on it. And a new DC would promote another instance beside the one that its
@@ -13,11 +13,12 @@ from typing import TYPE_CHECKING, Final, NamedTuple, cast
 from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
+from hashell.model.values import integer_of
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-TASKS: Final = ("stop", "demote", "promote")
+TASKS: Final = ("stop", "demote", "promote", "migrate_to")
 #: The origin of the records that a node tells when it joins.
 AT_JOIN: Final = "build_active_RAs"
 _MARK: Final = "under-way"
@@ -42,6 +43,11 @@ class Unfinished(NamedTuple):
         return next(self.record.iterancestors("lrm_resource"))
 
     @property
+    def is_of_role(self) -> bool:
+        """The resource stays on its node."""
+        return self.task in ("demote", "promote")
+
+    @property
     def counts_as_down(self) -> bool:
         """It is mute, and may run elsewhere by now: nobody waits for it but its own node."""
         return (self.record.get("operation"), self.record.get("rc-code")) == ("stop", "0")
@@ -59,9 +65,16 @@ def unfinished(cib: _Element) -> list[Unfinished]:
     found = []
     for record in cast("list[_Element]", _MARKED(cib)):
         history, state = record.iterancestors("lrm_resource", "node_state")
-        if (task := record.get(_MARK, "")) in TASKS:
+        if (task := record.get(_MARK, "")) in TASKS and not _has_ended(record, task):
             found.append(Unfinished(state.get("uname", ""), history.get("id", ""), task, record))
     return found
+
+
+def _has_ended(marked: _Element, task: str) -> bool:
+    """The result of a migration has a record of its own, and leaves the mark where it is."""
+    records = next(marked.iterancestors()).iterchildren("lrm_rsc_op")
+    calls = (integer_of(record, "call-id", -1) for record in records if record.get("operation") == task)
+    return task == "migrate_to" and max(calls, default=-1) > integer_of(marked, "call-id", -1)
 
 
 def put_down_on(cib: _Element, node: str) -> tuple[str, ...]:

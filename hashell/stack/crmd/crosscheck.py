@@ -54,17 +54,17 @@ def doubtful(question: etree._Element, graph: Transition, going: Collection[Plac
 def without(question: etree._Element, graph: Transition, going: Collection[Place]) -> etree._Element:
     """A copy of the question that `graph` is the answer to, in which these are down, or have not the role.
 
-    A promotion that is under way counts as one that never ends.
+    A promotion or a migration that is under way counts as one that never ends.
     """
     cib = copy_tree(question)
     over = [one for one in unfinished(cib) if (one.node, one.resource) in going]
     for one in over:
-        call_done(one.history, "stop" if one.task == "stop" else "demote")
+        call_done(one.history, "demote" if one.is_of_role else "stop")
     nodes = [state.get("uname", "") for state in cib.iterfind("status/node_state")]
     for one in over:
         others = set(_other_places(cib, graph, one)) - {one.node}
         for node in (node for node in nodes if node not in others):
-            _locate(cib, (node, one.resource), "-INFINITY", promoted=one.task != "stop")
+            _locate(cib, (node, one.resource), "-INFINITY", promoted=one.is_of_role)
     for action in graph.actions.values():
         if action.is_change and action.task in (*_BEGINS, "promote"):
             _locate(cib, (action.node, action.resource_id), "INFINITY", promoted=action.task == "promote")
@@ -84,7 +84,7 @@ def _deed(action: Action) -> tuple[str, str, str]:
 
 def _other_places(cib: etree._Element, graph: Transition, one: Unfinished) -> Iterator[str]:
     """The nodes on which another instance has the role that this one loses, or is to get it."""
-    has_role, gives_role = (was_active, _BEGINS) if one.task == "stop" else (was_promoted, ("promote",))
+    has_role, gives_role = (was_promoted, ("promote",)) if one.is_of_role else (was_active, _BEGINS)
     for history in cib.iterfind(f"status/node_state/lrm/lrm_resources/lrm_resource[@id={literal(one.resource)}]"):
         if has_role(history):
             yield next(history.iterancestors("node_state")).get("uname", "")

@@ -1,9 +1,11 @@
-"""What the DC does not order of a transition, as a node is still busy by itself or has not joined yet.
+"""What the DC does not order of a transition, as a node is busy by itself, has not joined, or is in maintenance.
 
 The transition stays open meanwhile, so that nobody takes the cluster for settled, but gives way to a newer one at once.
 """
 
 from __future__ import annotations
+
+from collections.abc import Collection
 
 from lxml import etree
 
@@ -11,7 +13,7 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.earlierstops import EarlierStops
 from hashell.stack.crmd.graph import Action, Transition
 from hashell.stack.crmd.premature import failures, premature
-from hashell.stack.crmd.promotions import Outsider, contested, outsiders
+from hashell.stack.crmd.promotions import Outsider, contested, outsiders, primaries, too_many
 
 
 class Holds:
@@ -20,17 +22,21 @@ class Holds:
     def __init__(self, context: Context) -> None:
         self.earlier_stops = EarlierStops(context)
         self._outsiders: list[Outsider] = []
+        self._resting: Collection[str] = ()
+        self._promoted: set[tuple[str, str]] = set()
         self._failed: set[tuple[str, str]] = set()
 
-    def read(self, question: etree._Element) -> None:
-        """This is what the next transition is made from."""
+    def read(self, question: etree._Element, resting: Collection[str] = ()) -> None:
+        """This is what the next transition is made from. resting: the nodes that may be in maintenance."""
         self.earlier_stops.read(question)
         self._outsiders = outsiders(question)
-        self._failed = failures(question) if self._outsiders or self.earlier_stops.found else set()
+        self._resting, self._promoted = resting, primaries(question) if resting else set()
+        self._failed = failures(question) if self._outsiders or self._promoted or self.earlier_stops.found else set()
 
     def of(self, graph: Transition, second: Transition | None) -> list[tuple[Action, str]]:
         """Each action with what it waits for. second: the answer to `EarlierStops.second_question`."""
         held = [(action, "an action from before a join") for action in self.earlier_stops.hold(graph, second)]
         held += [(action, "a node that may have that role to join") for action in contested(graph, self._outsiders)]
+        held += [(action, "the end of a maintenance") for action in too_many(graph, self._promoted, self._resting)]
         ends = premature(graph, [action for action, _ in held], self._failed) if held else ()
         return held + [(action, "what it makes way for") for action in ends]

@@ -12,7 +12,7 @@ from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.document import copy_tree
-from hashell.model.operation import PENDING, Operation
+from hashell.model.operation import PENDING, Operation, TransitionKey
 from hashell.model.operation.history import AgentTraits, record
 from hashell.model.operation.unfinished import AT_JOIN, TASKS, mark
 from hashell.ra.agent import AgentId
@@ -28,6 +28,14 @@ CONTAINER = "CRM_meta_container"
 def agent_of(resource: etree._Element) -> AgentId:
     """The agent that a `<primitive>` names."""
     return AgentId(resource.get("class", ""), resource.get("provider", ""), resource.get("type", ""))
+
+
+def _as_stop(last: Operation) -> Operation:
+    """A stop that has succeeded. With the key of a probe, which had expected to find nothing, it would have failed."""
+    key = TransitionKey.parse(last.transition_key)
+    expecting = str(key._replace(target_rc=0)) if key else last.transition_key
+    result = replace(last.result, rc=0, status=ExecStatus.DONE)
+    return replace(last, action="stop", transition_key=expecting, result=result)
 
 
 @dataclass(slots=True)
@@ -188,10 +196,7 @@ class ExecutorState:
                 elif op.action == "start":
                     resource.last = replace(op, result=PENDING)  # whoever decides next must not start it elsewhere
             if rsc_id in without and resource.last:
-                stopped = replace(
-                    resource.last, action="stop", result=replace(resource.last.result, rc=0, status=ExecStatus.DONE)
-                )
-                resource = Resource(rsc_id, resource.agent, stopped)
+                resource = Resource(rsc_id, resource.agent, _as_stop(resource.last))
             if resource.last or resource.failed or resource.recurring:
                 resources.append(resource.history(node))
                 if going:

@@ -1,22 +1,25 @@
 """Nothing is promoted while another node may have the role. Pure.
 
 The policy engine, as the original, has only starts wait for what it does not know or cannot stop. So it would promote
-beside the primary of a node that has not joined yet, or whose controller was restarted and has lost its history.
-See docs/reference/daemons.md 3.9.
+beside the primary of a node that has not joined yet, or whose controller was restarted and has lost its history; and
+beside a cloned group that is promoted on a node in maintenance. See docs/reference/daemons.md 3.9.
 """
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Collection
 from dataclasses import dataclass
 
 from lxml import etree
 
 from hashell.model.coverage.chains import reached
-from hashell.model.coverage.nodes import is_joining
+from hashell.model.coverage.nodes import is_joining, is_member
 from hashell.model.ids import base_name
-from hashell.model.operation.history import may_be_promoted, was_active
+from hashell.model.operation.history import may_be_promoted, was_active, was_promoted
+from hashell.model.values import integer
 from hashell.stack.crmd.graph import Action, Transition
-from hashell.stack.crmd.lrmstate import CONNECTION, agent_of
+from hashell.stack.crmd.lrmstate import CONNECTION, CONTAINER, agent_of
 
 
 @dataclass(frozen=True)
@@ -47,20 +50,52 @@ def contested(graph: Transition, waiting: list[Outsider]) -> list[Action]:
     return [a for a in promotions if any(base_name(a.resource_id) not in outsider.harmless for outsider in staying)]
 
 
+def primaries(question: etree._Element) -> set[tuple[str, str]]:
+    """Nodes, each with a resource that has the promoted role there."""
+    return {
+        (state.get("uname", ""), history.get("id", ""))
+        for state in filter(is_member, question.iterfind("status/node_state"))
+        for history in filter(was_promoted, state.iterfind("lrm/lrm_resources/lrm_resource"))
+    }
+
+
+def too_many(graph: Transition, promoted: Collection[tuple[str, str]], resting: Collection[str]) -> list[Action]:
+    """The promotions that would exceed `promoted-max`, as a node in maintenance keeps its primary.
+
+    promoted: the `primaries` of the question. resting: the nodes that may be in maintenance.
+    """
+    actions = graph.actions.values() if promoted else ()
+    ended = {(a.node, a.resource_id) for a in actions if a.is_change and a.task in ("demote", "stop")}
+    fenced = {action.node for action in actions if action.removes_node}
+    promotions = list(filter(_promotes, actions))
+    kept = {(node, id) for node, id in promoted if (node, id) not in ended and node not in fenced}
+    count = Counter(base_name(id) for _, id in kept | {(a.node, a.resource_id) for a in promotions})
+    untouched = {base_name(id) for node, id in kept if node in resting}
+
+    def exceeds(action: Action) -> bool:
+        name = base_name(action.resource_id)
+        return name in untouched and count[name] > integer(action.attributes.get("CRM_meta_promoted_max"), 1)
+
+    return list(filter(exceeds, promotions))
+
+
 def probe_first(graph: Transition) -> None:
     """Have each promotion wait for the probes of its resource; what they find ends the transition.
 
-    Not for those on remote nodes that are still to be connected: they are down, or are fenced before any promotion.
+    Not for those on remote nodes that are still to be connected, which may never come. But for those that may find
+    such a node connected after all, or its machine running.
     """
     promotions = [s for s in graph.synapses if any(map(_promotes, s.actions))]
     if not promotions:
         return
-    unreached = {action.resource_id.lower() for action in graph.actions.values() if action.connects}
+    connections = [action for action in graph.actions.values() if action.connects]
+    unreached = {action.resource_id.lower() for action in connections}
     probes = [a for a in graph.actions.values() if a.is_probe and a.node.lower() not in unreached]
+    carriers = {name for action in connections for name in (action.resource_id, action.attributes.get(CONTAINER))}
     followers = graph.followers() if probes else {}
     for synapse in promotions:
         promotion = synapse.actions[0]
-        wanted = [probe.id for probe in probes if _may_find(probe, promotion)]
+        wanted = [probe.id for probe in probes if probe.resource_id in carriers or _may_find(probe, promotion)]
         later = reached([promotion.id], followers) if wanted else set()
         for number in (number for number in wanted if number not in later and number not in synapse.inputs):
             synapse.inputs += (number,)

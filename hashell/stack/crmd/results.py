@@ -78,7 +78,9 @@ class Results:
                 self._put_off(action)
                 return
             self.te.graph.refused = True
-        ignored = action.attributes.get("CRM_meta_on_fail") == "ignore"
+        # What a probe finds is no failure, and so none to ignore: the transition was made without knowing it.
+        finding = action.is_probe and effective_rc(rc) in _FOUND
+        ignored = action.attributes.get("CRM_meta_on_fail") == "ignore" and not finding
         if action.task != "monitor" or action.interval_ms:  # a probe that finds something has not failed
             self._note_result(action, effective_rc(rc) == key.target_rc)
         elif effective_rc(rc) not in _FOUND:

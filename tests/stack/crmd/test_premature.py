@@ -8,10 +8,24 @@ from lxml import etree
 
 from hashell.model.coverage import Questions
 from hashell.model.coverage.chains import reached
+from hashell.model.document import copy_tree
+from hashell.model.operation.unfinished import unfinished
 from hashell.stack.crmd.graph import unpack
 from hashell.stack.crmd.holds import Holds
 from tests.simulation.policy import decide
-from tests.stack.crmd.test_crosscheck import BESIDE, ONE, PROMOTABLE, R, S, clone, cluster, order, prefers, primitive
+from tests.stack.crmd.test_crosscheck import (
+    BESIDE,
+    ONE,
+    PROMOTABLE,
+    R,
+    S,
+    clone,
+    cluster,
+    order,
+    pairs,
+    prefers,
+    primitive,
+)
 
 HOME = prefers("r", "n1")
 
@@ -85,3 +99,12 @@ def test_a_primary_keeps_its_role_until_its_successor_can_have_it() -> None:
     constraints = best + prefers("s", "n1") + order("s", "all", 'then-action="promote"')
     done = {"s@n1": "start", "x@n2": "start", "r@n1": "start", "r@n2": "promote", "r@n3": "start"}
     assert done_now(cluster(S + clone(R, PROMOTABLE), constraints + prefers("x", "n2"), done, "s")) == set()
+
+
+def test_a_migration_that_is_under_way_is_not_ordered_again() -> None:
+    live = f'{R[:-2]}><meta_attributes id="m">{pairs("m", {"allow-migrate": "true"})}</meta_attributes></primitive>'
+    cib = cluster(live, prefers("r", "n3") + prefers("x", "n2"), ONE | {"x@n2": "start"}, "r", "migrate_to")
+    assert done_now(copy_tree(cib)) == set()
+    history = cib.find("status//lrm_resource[@id='r']")
+    etree.SubElement(history, "lrm_rsc_op", {"id": "r_migrate_to_0", "operation": "migrate_to", "call-id": "6"})
+    assert not unfinished(cib), "its result has a record of its own"

@@ -109,17 +109,6 @@ def test_a_demotion_that_once_found_its_primary_dead_slows_no_takeover(stage: St
     assert stage.net.run_until(lambda: bool(stage.cluster.holders("vip")), 3.0)
 
 
-def test_a_mute_address_that_only_a_probe_has_found_has_not_failed_to_stop(stage: Stage) -> None:
-    stage.n1.kill("crmd")
-    stage.net.run(3.0)
-    stage.n1.machine.takes["vip", "stop"] = SLOW
-    stage.net.partition((2, 3))
-    stage.net.run(2.0)
-    stage.net.heal()
-    (heir,) = (node for node in (stage.n2, stage.n3) if "vip" in node.machine.active)
-    assert not stage.net.run_until(lambda: "vip" not in heir.machine.active, SLOW / 2)
-
-
 def test_the_seeds_of_one_origin_have_one_site_and_each_kind_gets_all() -> None:
     assert all(site_of(seed) is site_of(origin(seed)) for seed in range(0, 200_000, 7))
     for kind in range(KINDS):

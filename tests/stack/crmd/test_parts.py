@@ -11,12 +11,14 @@ from hashell.model.agentcodes import ExecStatus
 from hashell.model.document import CallOption
 from hashell.model.operation import Operation, OperationResult, TransitionKey
 from hashell.model.operation.history import AgentTraits, record, was_active
+from hashell.ra.agent import AgentId
 from hashell.stack.crmd import graph as graphs
 from hashell.stack.crmd.aborts import Finding, Reason, Removed, Result, findings, touches
 from hashell.stack.crmd.context import Context, compatible
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.fsa import ACTIONS, NEXT_STATE, PRIORITY, State, step
 from hashell.stack.crmd.graph import Completion, GraphError, unpack
+from hashell.stack.crmd.lrmstate import ExecutorState, Resource
 from hashell.stack.crmd.nodestates import NodeStates, node_state
 from hashell.stack.crmd.options import Options, seconds
 from hashell.stack.crmd.peers import JoinPhase, Peer, PeerTable, set_phase
@@ -317,3 +319,12 @@ def test_odd_numbers_from_peers_and_configuration_do_no_harm(odd: str) -> None:
     graph.set("transition_id", odd)
     with contextlib.suppress(GraphError):
         unpack(graph)
+
+
+def test_what_only_a_probe_has_found_is_told_as_stopped_and_not_as_failed_to_stop() -> None:
+    probe = Operation("vip", "monitor", 0, f"1:1:7:{'a' * 36}", OperationResult(0, ExecStatus.DONE), call_id=3)
+    executor = ExecutorState()
+    executor.resources["vip"] = Resource("vip", AgentId("ocf", "heartbeat", "IPaddr2"), probe)
+    (told,) = executor.history("1", "n1", without=["vip"]).iter("lrm_rsc_op")
+    assert (told.get("operation"), told.get("rc-code")) == ("stop", "0")
+    assert TransitionKey.parse(told.get("transition-key")).target_rc == 0

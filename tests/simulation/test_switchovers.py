@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import pytest
+from lxml import etree
 
+from hashell.stack.crmd import lrmstate
+from hashell.stack.crmd.join import TAKES_ORDERS, DcJoin
 from hashell.status.why.explain import explain_resource
 from tests.simulation.cluster import Violation
 from tests.simulation.cluster_scenario import KINDS, ClusterScenario, origin, site_of
@@ -80,6 +83,33 @@ def test_a_new_dc_knows_of_the_promotion_that_is_under_way(stage: Stage, changes
         stage.prefer(stage.n1)
     assert not stage.net.run_until(lambda: bool(stage.cluster.holders("b")), SLOW - 1.0)
     assert stage.serves(stage.n1 if changes_mind else stage.n2, 3.0)
+
+
+def join_as_pacemaker(monkeypatch: pytest.MonkeyPatch) -> None:
+    """From now on the nodes mark nothing, and do not claim to."""
+    request = DcJoin.request
+
+    def plainly(join: DcJoin, message: etree._Element) -> None:
+        message.attrib.pop(TAKES_ORDERS, None)
+        request(join, message)
+
+    monkeypatch.setattr(DcJoin, "request", plainly)
+    monkeypatch.setattr(lrmstate, "mark", lambda _history, _task: None)
+
+
+def test_so_it_does_on_a_node_that_tells_only_results(stage: Stage, monkeypatch: pytest.MonkeyPatch) -> None:
+    machine = stage.n2.machine
+    machine.takes[REPLICATED, "promote"] = 2 * SLOW
+    stage.prefer(stage.n2)
+    assert stage.net.run_until(lambda: machine.changing.get(REPLICATED) == "promote", SLOW)
+    stage.prefer(stage.n1)
+    stage.net.run(1.0)
+    join_as_pacemaker(monkeypatch)
+    stage.cluster.power.failing = 0.0
+    stage.n3.power_off()
+    stage.net.run(1.5 * SLOW)
+    assert stage.primaries() == [stage.n2]
+    assert stage.serves(stage.n1, 2 * SLOW)
 
 
 def test_a_replica_that_is_stopping_is_passed_over_and_why_says_so(stage: Stage) -> None:

@@ -11,7 +11,7 @@ from hashell.model.coverage.goingdown import build_on_none
 from hashell.model.coverage.metas import Metas
 from hashell.model.coverage.nodes import any_failure_fences, doubtful_nodes, is_member
 from hashell.model.coverage.rule import coverage_of
-from hashell.model.coverage.takeover import begun, call_stopped, movable
+from hashell.model.coverage.takeover import begun, call_done, movable
 from hashell.model.coverage.use import has_fencing
 from hashell.model.values import is_true
 
@@ -41,7 +41,8 @@ class Questions:
         found = self.taken_over(cib, returning)
         named = [(next(each.iterancestors("node_state")).get("id", ""), each.get("id", "")) for each in found]
         for history in found:
-            call_stopped(history)
+            # Without any history the engine would not know what it did there, and its next start wait for the fencing.
+            call_done(history, "stop")
         build_on_none(cib)
         return named
 

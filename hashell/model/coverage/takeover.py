@@ -57,15 +57,6 @@ def starting(state: _Element) -> list[_Element]:
     return found(_STARTING, state)
 
 
-def call_stopped(history: _Element) -> None:
-    """Have the history of something that runs or starts say that it was stopped.
-
-    Without any history there, the policy engine would not know what the resource did on that node. If it failed where
-    it runs now, its next start would wait for the fencing.
-    """
-    call_done(history, "stop")
-
-
 def call_done(history: _Element, task: str) -> None:
     """Have a history say nothing but that this has succeeded."""
     id = history.get("id")

@@ -3,7 +3,8 @@
 A node without quorum stops its services, and may be back before a slow one is down. By its history that one runs, so
 the policy engine would put an address on it. And a new DC would promote another instance beside the one that its
 predecessor has chosen. The node marks them therefore, in the last record that it tells. The mark is void as soon as
-anything else is written into that record. See docs/reference/daemons.md 3.4.
+anything else is written into that record. For a node of Pacemaker, which knows no marks, our DC makes them from what
+the CIB had of it. See docs/reference/daemons.md 3.4.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, cast
 from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
+from hashell.model.document import copy_tree
 from hashell.model.values import integer_of
 
 if TYPE_CHECKING:
@@ -24,6 +26,8 @@ AT_JOIN: Final = "build_active_RAs"
 _MARK: Final = "under-way"
 #: Without them a promotion would look as if it had had other parameters, and its resource be restarted.
 _DIGESTS: Final = ("op-digest", "op-force-restart", "op-restart-digest")
+_PENDING: Final = str(int(ExecStatus.PENDING))
+_HISTORIES: Final = "lrm/lrm_resources/lrm_resource"
 _MARKED = etree.XPath(
     "status/node_state[@in_ccm!='0' and @in_ccm!='false' and @crmd!='0' and @crmd!='offline']"
     f"/lrm/lrm_resources/lrm_resource/lrm_rsc_op[@{_MARK}][@crm-debug-origin='{AT_JOIN}']"
@@ -55,9 +59,49 @@ class Unfinished(NamedTuple):
 
 def mark(history: _Element, task: str) -> None:
     """Have an `<lrm_resource>` that is told at a join say that this is being done with it."""
-    for record in history:
-        if record.get("id") == f"{history.get('id')}_last_0":
-            record.set(_MARK, task)
+    if (last := _last(history)) is not None:
+        last.set(_MARK, task)
+
+
+def _last(history: _Element) -> _Element | None:
+    return next((record for record in history if record.get("id") == f"{history.get('id')}_last_0"), None)
+
+
+def carry_over(known: _Element, told: _Element) -> None:
+    """Have the `<node_state>` that Pacemaker tells at a join, which has only results, say what ours would.
+
+    known: the state of that node in the CIB, which `told` is about to replace.
+    """
+    earlier = {history.get("id"): history for history in known.iterfind(_HISTORIES)}
+    for history in told.iterfind(_HISTORIES):
+        before, last = earlier.get(history.get("id")), _last(history)
+        if before is None or last is None:
+            continue
+        for record in before:
+            task = record.get("operation", "")
+            if _is_outstanding(record, history):
+                if task == "start":
+                    history.replace(last, copy_tree(record))
+                    break
+                if task in TASKS:
+                    last.set(_MARK, task)
+            elif (task := _still_marked(record, last)) and not _has_ended(last, task):
+                last.set(_MARK, task)
+
+
+def _is_outstanding(record: _Element, told: _Element) -> bool:
+    """A pending record of which a history has no result, nor of anything that was begun later."""
+    key, begun = record.get("transition-key"), integer_of(record, "last-rc-change")
+    single = (result for result in told if not integer_of(result, "interval"))
+    return record.get("op-status") == _PENDING and not any(
+        result.get("transition-key") == key or integer_of(result, "last-rc-change") > begun for result in single
+    )
+
+
+def _still_marked(record: _Element, last: _Element) -> str:
+    """The task of a mark from the join before, if the last result is the same as then."""
+    same = all(record.get(name) == last.get(name) for name in ("id", "transition-key", "call-id"))
+    return record.get(_MARK, "") if same and record.get("crm-debug-origin") == AT_JOIN else ""
 
 
 def unfinished(cib: _Element) -> list[Unfinished]:
@@ -88,7 +132,7 @@ def show_as_pending(cib: _Element) -> list[Unfinished]:
     for one in found:
         key = f"{one.resource}_{one.task}_0"
         pending = etree.Element("lrm_rsc_op", id=key, operation_key=key, operation=one.task, interval="0")
-        pending.attrib.update({"call-id": "-1", "rc-code": "193", "op-status": str(int(ExecStatus.PENDING))})
+        pending.attrib.update({"call-id": "-1", "rc-code": "193", "op-status": _PENDING})
         pending.set("transition-key", transition := one.record.get("transition-key", ""))
         pending.set("transition-magic", f"-1:193;{transition}")  # by which it counts as the newest
         pending.attrib.update({name: text for name, text in one.record.items() if name in _DIGESTS})

@@ -12,8 +12,9 @@ from functools import partial
 from lxml import etree
 
 from hashell.model.coverage.nodes import is_member
-from hashell.model.document import CallOption
+from hashell.model.document import CallOption, copy_tree
 from hashell.model.operation.history import was_active
+from hashell.model.operation.unfinished import carry_over
 from hashell.model.version import COUNTERS, counter
 from hashell.model.xmltext import literal
 from hashell.stack.crmd.context import Context, compatible
@@ -55,6 +56,9 @@ class DcJoin:
         self._storing = 0
         self._failed_round = 0
         self._sync_call = 0
+        self._status_call = 0
+        self._unmarked: dict[str, etree._Element] = {}  #: by id, the states in the CIB of joiners that mark nothing
+        self._early: list[etree._Element] = []  #: their confirmations, until those states are read
         self._busy = busy
 
     def offer_all(self) -> None:
@@ -175,13 +179,22 @@ class DcJoin:
             self.ctx.log("notice", f"join {self.join_id}: {spread_by} need not know what runs elsewhere: joining anew")
             self.ctx.raise_input("ELECTION_DC")
             return
-        self.ctx.cib("cib_query", "status", None, 0, self._learn_nodes)
+        self._status_call = self.ctx.cib("cib_query", "status", None, 0, self._status_read)
         for peer in self.ctx.peers.all():
             if peer.phase in (JoinPhase.INTEGRATED, JoinPhase.NACK):
                 self._answer(peer)
         self.check()
 
-    def _learn_nodes(self, rc: int, status: etree._Element | None) -> None:
+    def _status_read(self, rc: int, status: etree._Element | None) -> None:
+        states = list(status.iterchildren("node_state")) if status is not None and not rc else []
+        self._learn_nodes(states)
+        theirs = {str(peer.node_id) for peer in self.ctx.peers.active() if not peer.takes_orders}
+        self._unmarked = {id: copy_tree(state) for state in states if (id := state.get("id", "")) in theirs}
+        early, self._early = self._early, []
+        for message in early if self.ctx.is_dc else ():
+            self.confirm(message)
+
+    def _learn_nodes(self, states: list[etree._Element]) -> None:
         """Look into the common CIB for states of nodes that are not here.
 
         A state that looks alive although this controller never met the node is that of a lost node. One that wanted
@@ -190,7 +203,7 @@ class DcJoin:
         One that was removed and is back under another id has left a state that would be taken for its own.
         Nodes without a state stay without: that they were never seen is what startup fencing goes by.
         """
-        for state in status.iterchildren("node_state") if status is not None and not rc else ():
+        for state in states:
             name, node_id = state.get("uname", ""), state.get("id", "")
             if not name or not node_id.isdecimal() or state.get("remote_node") == "true":
                 continue
@@ -227,6 +240,11 @@ class DcJoin:
         if state is None or state.tag != "node_state":
             self.ctx.log("error", f"ignored join confirmation of {peer.name}: no node state in it")
             return
+        if not peer.takes_orders and self._status_call in self.ctx.pending_cib:
+            self._early.append(message)
+            return
+        if (known := self._unmarked.pop(str(peer.node_id), None)) is not None:
+            carry_over(known, state)
         peer.was_down = False
         if message.get(PUTS_OFF) == "1":
             self.ctx.log("info", f"node {peer.name} joins later: it still stops what was taken from it")
@@ -390,7 +408,8 @@ class Joiner:
     ) -> None:
         dc, extra = answer.get("src", ""), {"join_id": answer.get("join_id", ""), **extra}
         state = node_state(ourselves, "controld_query_executor_state", "cluster", "peer")
-        state.append(self.executor.history(str(self.ctx.node_id), self.ctx.name, stopping))
+        marks = self.ctx.led_by != THEIRS
+        state.append(self.executor.history(str(self.ctx.node_id), self.ctx.name, stopping, marks=marks))
         self.ctx.fit(state)
         confirm = self.ctx.request(
             "join_confirm", "crmd", "dc", to=dc, payload=state, origin="do_cl_join_finalize_respond", extra=extra

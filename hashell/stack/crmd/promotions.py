@@ -44,7 +44,7 @@ def outsiders(question: etree._Element) -> list[Outsider]:
 
 def contested(graph: Transition, waiting: list[Outsider]) -> list[Action]:
     """The promotions that have to wait until these have joined. Whoever is fenced is so before any promotion."""
-    fenced = {action.node for action in graph.actions.values() if action.removes_node} if waiting else ()
+    fenced = _fenced(graph) if waiting else ()
     staying = [outsider for outsider in waiting if outsider.name not in fenced]
     promotions = filter(_promotes, graph.actions.values()) if staying else ()
     return [a for a in promotions if any(base_name(a.resource_id) not in outsider.harmless for outsider in staying)]
@@ -64,9 +64,10 @@ def too_many(graph: Transition, promoted: Collection[tuple[str, str]], resting: 
 
     promoted: the `primaries` of the question. resting: the nodes that may be in maintenance.
     """
-    actions = graph.actions.values() if promoted else ()
+    if not promoted:
+        return []
+    actions, fenced = graph.actions.values(), _fenced(graph)
     ended = {(a.node, a.resource_id) for a in actions if a.is_change and a.task in ("demote", "stop")}
-    fenced = {action.node for action in actions if action.removes_node}
     promotions = list(filter(_promotes, actions))
     kept = {(node, id) for node, id in promoted if (node, id) not in ended and node not in fenced}
     count = Counter(base_name(id) for _, id in kept | {(a.node, a.resource_id) for a in promotions})
@@ -100,6 +101,10 @@ def probe_first(graph: Transition) -> None:
         for number in (number for number in wanted if number not in later and number not in synapse.inputs):
             synapse.inputs += (number,)
             followers.setdefault(number, []).append(promotion.id)
+
+
+def _fenced(graph: Transition) -> set[str]:
+    return {action.node for action in graph.actions.values() if action.removes_node}
 
 
 def _promotes(action: Action) -> bool:

@@ -7,8 +7,11 @@ from lxml import etree
 
 from hashell.model.coverage import Questions
 from hashell.model.coverage.chains import reached
+from hashell.stack.crmd import holds
+from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.graph import Transition, unpack
 from hashell.stack.crmd.promotions import contested, outsiders, primaries, probe_first, too_many
+from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 from tests.stack.crmd.test_crosscheck import (
     EVERYWHERE,
@@ -119,3 +122,18 @@ def test_it_waits_for_the_probes_of_a_connection_that_was_forgotten() -> None:
     probes = [action.id for action in graph.actions.values() if action.is_probe and action.resource_id == "far"]
     probe_first(graph)
     assert probes and all(promotion(graph) in reached([probe], graph.followers()) for probe in probes)
+
+
+def test_the_cluster_comes_to_rest_while_a_promotion_waits_for_the_end_of_a_maintenance(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """Else no failure would expire meanwhile, and no rule with a date come into force."""
+    monkeypatch.setattr(holds, "too_many", lambda graph, *_: [a for a in graph.actions.values() if a.is_change])
+    world = PerfectWorld(1, listed=True, scheduler=decide)
+    world.start(1)
+    world.run_until(world.settled, 60)
+    options = f'<cluster_property_set id="o">{pairs("o", {"stonith-enabled": "false"})}</cluster_property_set>'
+    world.configure("crm_config", f"<crm_config>{options}</crm_config>")
+    world.configure("resources", f"<resources>{R}</resources>")
+    world.run(10)
+    assert not world.holders("r") and world.hosts[1].core.ctx.state is State.IDLE

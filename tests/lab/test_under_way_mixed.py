@@ -1,0 +1,78 @@
+"""What is under way when the DC is lost is not begun a second time, where the node or the next DC is a Pacemaker."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.lab import peerlab
+from tests.lab.peerlab import Host, wait_for
+from tests.lab.test_cable_pull import load
+from tests.lab.test_put_down import AGENTS, mon
+
+CONFIG = """property stonith-enabled=false load-threshold=1000% dc-preference=hashell
+primitive db ocf:heartbeat:Slow op monitor interval=10s role=Promoted op monitor interval=11s \\
+    op start timeout=300s op promote timeout=300s
+primitive other ocf:heartbeat:Dummy
+"""
+#: It has what only one may have from the begin of the action named in /tmp/only, which hangs while there is /tmp/hold.
+AGENT = f"""#!/bin/sh
+if [ "$1" = "$(cat /tmp/only)" ]; then
+    touch /tmp/has
+    while [ -e /tmp/hold ]; do sleep 0.1; done
+fi
+{AGENTS}/../pacemaker/Stateful "$@" || exit
+case $1 in demote|stop) rm -f /tmp/has ;; esac
+"""
+#: By the action: how the service is defined, and what a location for that action says of it.
+SERVICES = {"promote": ("clone database db meta promotable=true\n", "database role=Promoted"), "start": ("", "db")}
+
+
+def dc_of(hosts: list[Host]) -> Host | None:
+    seen = mon(hosts[0])
+    return next((host for host in hosts if f"Current DC: {host.name}" in seen), None)
+
+
+def holders(hosts: list[Host]) -> list[Host]:
+    return [host for host in hosts if host.place("/tmp/has").exists()]
+
+
+def cluster(real: int, action: str) -> tuple[list[Host], Host]:
+    """Three hosts, the first `real` with Pacemaker, and their DC: one of ours. The service is on the DC."""
+    peerlab.down()
+    hosts = peerlab.up_mixed(real, 3 - real, token=3000)
+    for host in hosts:
+        host.write(f"{AGENTS}/Slow", AGENT)
+        host.write("/tmp/only", action)
+        host.run("chmod", "755", f"{AGENTS}/Slow", check=True)
+    wait_for("three nodes online", lambda: "Online: [ node1 node2 node3 ]" in mon(hosts[0]), 180)
+    load(hosts[-1], CONFIG + SERVICES[action][0])
+    wait_for("a DC of ours", lambda: dc_of(hosts) in hosts[real:], 120)
+    dc = dc_of(hosts)
+    assert dc is not None
+    prefer(dc, action, dc)
+    wait_for("the service", lambda: holders(hosts) == [dc], 120)
+    return hosts, dc
+
+
+def prefer(through: Host, action: str, host: Host) -> None:
+    load(through, f"location best {SERVICES[action][1]} 9000: {host.name}\nlocation witness other 100: {host.name}\n")
+
+
+@pytest.mark.parametrize("action", SERVICES)
+@pytest.mark.parametrize("successor", ["hashell", "pacemaker"])
+def test_it_ends_before_another_node_gets_its_turn(lab: None, action: str, successor: str) -> None:
+    hosts, dc = cluster(1, action)
+    theirs, ours = hosts[0], next(host for host in hosts[1:] if host is not dc)
+    busy, next_dc = (theirs, ours) if successor == "hashell" else (ours, theirs)
+    busy.write("/tmp/hold", "")
+    prefer(dc, action, busy)
+    wait_for("the slow action", lambda: holders(hosts) == [busy], 60)
+    prefer(next_dc if next_dc is ours else dc, action, next_dc)
+    load(ours, f"property dc-preference={successor}\n")
+    peerlab.peerlab("kill", str(dc.number))
+    left = [theirs, ours]
+    wait_for("the next DC", lambda: dc_of(left) is next_dc, 120)
+    wait_for("its first transition", lambda: f"Dummy):\t Started {next_dc.name}" in mon(theirs), 120)
+    assert holders(left) == [busy]
+    busy.place("/tmp/hold").unlink()
+    wait_for("the switchover", lambda: holders(left) == [next_dc], 120)

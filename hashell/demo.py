@@ -177,7 +177,7 @@ class Demo:
         fenced = await self.wait("the fencing record", lambda: self._fenced(server, other), 30)
         self.say(f"fencing of {server} confirmed: {fenced}, none of its processes is left")
         self.say(f"{self._url} is served by {other} after {seconds:.2f} s")
-        self.say("three servers can do it in half a second: there an address need not wait for the fencing")
+        self.say("processes are missed and fenced at once; real machines take half a second with a lease (FAST.md)")
         return other, seconds
 
     async def come_back(self, node: str) -> None:

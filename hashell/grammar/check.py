@@ -447,7 +447,8 @@ def _options(element: Element, keyword: str) -> Iterator[Diagnostic]:
             option = PROPERTIES[name]
             if not option.valid(value):
                 hint = f"it is one of {', '.join(option.choices)}" if option.choices else f"it is a {option.kind}"
-                yield _error(element, f"'{value}' is not a value of {name}: {option.default} would be used", hint)
+                used = option.instead or option.default
+                yield _error(element, f"'{value}' is not a value of {name}: {used} would be used", hint)
 
 
 def _unique_parameters(config: Configuration) -> Iterator[Diagnostic]:

@@ -21,6 +21,7 @@ class Option:
     default: str | None
     text: str = ""
     choices: tuple[str, ...] = ()
+    instead: str = ""  #: what an invalid value counts as, where that is not the default
 
     def valid(self, value: str) -> bool:
         """Whether the value would be used rather than the default."""
@@ -96,7 +97,9 @@ _OF_DAEMONS = (
     _option("join-finalization-timeout", "interval", "30min", "how long the last part of a join may take"),
     _option("transition-delay", "interval", "0s", "a pause before each transition"),
     _option("stonith-max-attempts", "score", "10", "after how many failures a fencing is not tried again at once"),
-    _option("fencing-lease", "choice", "auto", "whether services start before a silent node is fenced", ("auto", "no")),
+    Option(
+        "fencing-lease", "choice", "auto", "whether services start before a silent node is fenced", ("auto", "no"), "no"
+    ),
     _option("dc-preference", "choice", "majority", "which kind has the DC where Pacemaker's nodes are as able", _MAKES),
     _option("enable-acl", "boolean", "false", "whether access roles hold"),
     _option("load-threshold", "string", "80%", "the load of a node above which it gets fewer jobs"),

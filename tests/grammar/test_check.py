@@ -168,6 +168,7 @@ def test_defaults_and_containers_have_types_too() -> None:
         ("location l /x(/ 1: node1", "not a valid regular expression"),
         ("property stonith-enabled=true", "no fencing device"),
         ("property no-quorum-policy=maybe", "'maybe' is not a value of no-quorum-policy"),
+        ("property fencing-lease=off", "'off' is not a value of fencing-lease: no would be used"),
         ("primitive p Thing params ip=1\nms m p", "master resources are not part of this schema"),
         ("primitive p Thing params ip=1\nfencing_topology node1: p", "p not a stonith resource"),
         ("primitive p IPadr2", "installed here (did you mean 'ocf:heartbeat:IPaddr2'?)"),

@@ -62,6 +62,12 @@ SITE = f"{VIP}{SERVER}192.0.2.9"
         (f"{VIP}primitive web nginx\ncolocation c inf: web vip", "may start before its address vip is there"),
         (f"{VIP}primitive web nginx\ncolocation c inf: vip web", ""),
         (f"{VIP}primitive web nginx", ""),
+        (
+            f"{SITE}\nclone all web\ncolocation c inf: vip all\norder o all vip",
+            "is a clone, and listens on the address",
+        ),
+        (f'{VIP}{SERVER}"*"\nclone all web\ncolocation c inf: vip all\norder o all vip', ""),
+        (f"{SITE}\ngroup g vip web\nclone all g", ""),
         (f"{VIP}primitive disk Filesystem\ncolocation c inf: disk vip", ""),
     ],
 )

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from hashell.client.hosts import Host
+from hashell.client.source import LiveSource
 from hashell.deploy.migration.releases import Release
 from hashell.settings import NodeSettings
 from hashell.shell.commands import health
@@ -24,6 +26,12 @@ def test_the_option_that_ended_the_leases_is_named(hashell: Hashell, monkeypatch
     assert str(found[-1]).startswith("note    ") and found[-1].what.endswith(
         "until it is fenced: fencing-lease=no; `configure property fencing-lease=auto` changes that"
     )
+
+
+def test_so_is_that_embedded_nodes_have_none(monkeypatch: pytest.MonkeyPatch, cib_file: Path) -> None:
+    assert not health._lease(Session())
+    monkeypatch.setattr("hashell.shell.lease._place", lambda session: LiveSource(Mock(embedded=True)))
+    assert "share one machine, so they have no lease" in str(health._lease(Session())[0])
 
 
 def test_an_address_that_stays_silent_is_named_also_without_a_lease(

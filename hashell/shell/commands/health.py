@@ -178,11 +178,12 @@ def _ring(session: Session) -> list[Finding]:
 def _lease(session: Session) -> list[Finding]:
     """To have no lease is neither good nor a problem, to be mute is one, and so is an address of the cluster that a
     person has put on another node."""
-    from hashell.shell.lease import ring_lease
+    from hashell.shell.lease import is_embedded, ring_lease
 
     lease = ring_lease(session)
     if lease is None:
-        return []
+        shared = "these nodes share one machine, so they have no lease: all services wait until a lost one is fenced"
+        return [Finding(shared, None)] if is_embedded(session) else []
     root = session.workspace.config.root
     lease = lease.under(root)
     names = {node.get("id"): node.get("uname") for node in root.iterfind("configuration/nodes/node")}

@@ -42,6 +42,8 @@ def _option(name: str, kind: str, default: str | None, text: str, choices: tuple
     return Option(name, kind, default, text, choices)
 
 
+#: An option that only questions to the policy engine have (`coverage/resting.py`).
+COUNT_RESTING = "count-resting-primaries"
 #: Options that the cluster itself writes.
 SET_BY_CLUSTER = ("dc-version", "cluster-infrastructure", "have-watchdog", "last-lrm-refresh")
 _QUORUM = ("stop", "freeze", "ignore", "demote", "fence", "suicide")

@@ -1,4 +1,4 @@
-"""What is under way when the DC is lost is not begun a second time, where the node or the next DC is a Pacemaker."""
+"""What is under way when the DC is lost is not begun a second time, also on a node of Pacemaker."""
 
 from __future__ import annotations
 
@@ -36,17 +36,17 @@ def holders(hosts: list[Host]) -> list[Host]:
     return [host for host in hosts if host.place("/tmp/has").exists()]
 
 
-def cluster(real: int, action: str) -> tuple[list[Host], Host]:
-    """Three hosts, the first `real` with Pacemaker, and their DC: one of ours. The service is on the DC."""
+def cluster(action: str) -> tuple[list[Host], Host]:
+    """Three hosts, the first with Pacemaker, and their DC: one of ours. The service is on the DC."""
     peerlab.down()
-    hosts = peerlab.up_mixed(real, 3 - real, token=3000)
+    hosts = peerlab.up_mixed(1, 2, token=3000)
     for host in hosts:
         host.write(f"{AGENTS}/Slow", AGENT)
         host.write("/tmp/only", action)
         host.run("chmod", "755", f"{AGENTS}/Slow", check=True)
     wait_for("three nodes online", lambda: "Online: [ node1 node2 node3 ]" in mon(hosts[0]), 180)
     load(hosts[-1], CONFIG + SERVICES[action][0])
-    wait_for("a DC of ours", lambda: dc_of(hosts) in hosts[real:], 120)
+    wait_for("a DC of ours", lambda: dc_of(hosts) in hosts[1:], 120)
     dc = dc_of(hosts)
     assert dc is not None
     prefer(dc, action, dc)
@@ -59,20 +59,16 @@ def prefer(through: Host, action: str, host: Host) -> None:
 
 
 @pytest.mark.parametrize("action", SERVICES)
-@pytest.mark.parametrize("successor", ["hashell", "pacemaker"])
-def test_it_ends_before_another_node_gets_its_turn(lab: None, action: str, successor: str) -> None:
-    hosts, dc = cluster(1, action)
-    theirs, ours = hosts[0], next(host for host in hosts[1:] if host is not dc)
-    busy, next_dc = (theirs, ours) if successor == "hashell" else (ours, theirs)
-    busy.write("/tmp/hold", "")
-    prefer(dc, action, busy)
-    wait_for("the slow action", lambda: holders(hosts) == [busy], 60)
-    prefer(next_dc if next_dc is ours else dc, action, next_dc)
-    load(ours, f"property dc-preference={successor}\n")
+def test_it_ends_before_another_node_gets_its_turn(lab: None, action: str) -> None:
+    hosts, dc = cluster(action)
+    theirs, ours = left = [host for host in hosts if host is not dc]
+    theirs.write("/tmp/hold", "")
+    prefer(dc, action, theirs)
+    wait_for("the slow action", lambda: holders(hosts) == [theirs], 60)
+    prefer(ours, action, ours)
     peerlab.peerlab("kill", str(dc.number))
-    left = [theirs, ours]
-    wait_for("the next DC", lambda: dc_of(left) is next_dc, 120)
-    wait_for("its first transition", lambda: f"Dummy):\t Started {next_dc.name}" in mon(theirs), 120)
-    assert holders(left) == [busy]
-    busy.place("/tmp/hold").unlink()
-    wait_for("the switchover", lambda: holders(left) == [next_dc], 120)
+    wait_for("the next DC", lambda: dc_of(left) is ours, 120)
+    wait_for("its first transition", lambda: f"Dummy):\t Started {ours.name}" in mon(theirs), 120)
+    assert holders(left) == [theirs]
+    theirs.place("/tmp/hold").unlink()
+    wait_for("the switchover", lambda: holders(left) == [ours], 120)

@@ -10,6 +10,7 @@ from lxml import etree
 from hashell.model.coverage.goingdown import build_on_none
 from hashell.model.coverage.metas import Metas
 from hashell.model.coverage.nodes import any_failure_fences, doubtful_nodes, is_member
+from hashell.model.coverage.resting import count_resting
 from hashell.model.coverage.rule import coverage_of
 from hashell.model.coverage.takeover import begun, call_done, movable
 from hashell.model.coverage.use import has_fencing
@@ -44,6 +45,7 @@ class Questions:
             # Without any history the engine would not know what it did there, and its next start wait for the fencing.
             call_done(history, "stop")
         build_on_none(cib)
+        count_resting(cib)
         return named
 
     def ease(self, cib: _Element, silent: Collection[int]) -> bool:

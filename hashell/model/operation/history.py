@@ -21,7 +21,7 @@ NO_UUID: Final = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
 STANDING: Final = "standing-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
 #: Operations whose result goes back by message only.
 NOT_RECORDED: Final = frozenset({"cancel", "delete", "notify", "meta-data"})
-_MIGRATIONS: Final = ("migrate_to", "migrate_from")
+MIGRATIONS: Final = ("migrate_to", "migrate_from")
 #: What a probe finds.
 _FOUND: Final = (OcfCode.OK, OcfCode.NOT_RUNNING, OcfCode.PROMOTED, OcfCode.DEGRADED, OcfCode.DEGRADED_PROMOTED)
 _PROMOTED: Final = (("promote", OcfCode.OK), ("monitor", OcfCode.PROMOTED), ("monitor", OcfCode.DEGRADED_PROMOTED))
@@ -77,7 +77,7 @@ def record(op: Operation, node: str, origin: str, traits: AgentTraits, *, with_i
         kind, about = (op.parameters.get(f"CRM_meta_notify_{name}", "") for name in ("type", "operation"))
         key = f"{op.resource}_{kind}_notify_{about}_0"
         ids = [key]
-    elif op.action in _MIGRATIONS:
+    elif op.action in MIGRATIONS:
         ids = [key]
     elif op.failed:
         ids = [f"{op.resource}_last_failure_0", *([] if op.interval_ms else [last])]
@@ -113,7 +113,7 @@ def _described(op: Operation, node: str) -> dict[str, str]:
         changed = result.change_time if op.interval_ms and result.change_time else result.run_time
         values |= {"last-rc-change": str(changed), "exec-time": str(result.exec_ms)}
         values["queue-time"] = str(result.queue_ms)
-    if op.action in _MIGRATIONS:
+    if op.action in MIGRATIONS:
         values["migrate_source"] = op.parameters.get("CRM_meta_migrate_source", "")
         values["migrate_target"] = op.parameters.get("CRM_meta_migrate_target", "")
     return values

@@ -15,6 +15,7 @@ from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.document import copy_tree
+from hashell.model.operation.history import MIGRATIONS
 from hashell.model.values import integer_of
 
 if TYPE_CHECKING:
@@ -72,21 +73,37 @@ def carry_over(known: _Element, told: _Element) -> None:
 
     known: the state of that node in the CIB, which `told` is about to replace.
     """
-    earlier = {history.get("id"): history for history in known.iterfind(_HISTORIES)}
-    for history in told.iterfind(_HISTORIES):
-        before, last = earlier.get(history.get("id")), _last(history)
-        if before is None or last is None:
-            continue
-        for record in before:
-            task = record.get("operation", "")
-            if _is_outstanding(record, history):
-                if task == "start":
-                    history.replace(last, copy_tree(record))
-                    break
-                if task in TASKS:
-                    last.set(_MARK, task)
-            elif (task := _still_marked(record, last)) and not _has_ended(last, task):
-                last.set(_MARK, task)
+    histories = {history.get("id"): history for history in told.iterfind(_HISTORIES)}
+    same_controller = not _keys(known).isdisjoint(_keys(told))
+    for before in known.iterfind(_HISTORIES):
+        history = histories.get(before.get("id"))
+        if history is not None:
+            _carry_over(before, history)
+        elif same_controller and (last := _last(before)) is not None and _is_start(last):
+            # Where nothing is probed, a start is the first that the node has of a resource.
+            for resources in told.iterfind("lrm/lrm_resources"):
+                etree.SubElement(resources, before.tag, dict(before.items())).append(copy_tree(last))
+
+
+def _carry_over(before: _Element, history: _Element) -> None:
+    migrations = (record for record in history if record.get("operation") in MIGRATIONS)
+    last = _last(history)
+    last = next(migrations, None) if last is None else last
+    for record in before:
+        if _is_start(record) and _is_outstanding(record, history):
+            history[:] = [*(result for result in history if result is not last), copy_tree(record)]
+            return
+        if last is not None and (task := _task_of(record, history, last)) in TASKS:
+            # Under the id of a migration no later result would take the place of the mark.
+            last.attrib.update({"id": f"{history.get('id')}_last_0", _MARK: task})
+
+
+def _keys(state: _Element) -> set[str | None]:
+    return {record.get("transition-key") for record in state.iter("lrm_rsc_op")}
+
+
+def _is_start(record: _Element) -> bool:
+    return (record.get("operation"), record.get("op-status")) == ("start", _PENDING)
 
 
 def _is_outstanding(record: _Element, told: _Element) -> bool:
@@ -98,10 +115,13 @@ def _is_outstanding(record: _Element, told: _Element) -> bool:
     )
 
 
-def _still_marked(record: _Element, last: _Element) -> str:
-    """The task of a mark from the join before, if the last result is the same as then."""
-    same = all(record.get(name) == last.get(name) for name in ("id", "transition-key", "call-id"))
-    return record.get(_MARK, "") if same and record.get("crm-debug-origin") == AT_JOIN else ""
+def _task_of(record: _Element, told: _Element, last: _Element) -> str:
+    """What is under way by a record of the CIB: it is pending, or has a mark and is still the last result."""
+    if _is_outstanding(record, told):
+        return record.get("operation", "")
+    task = record.get(_MARK, "") if record.get("crm-debug-origin") == AT_JOIN else ""
+    same = all(record.get(name) == last.get(name) for name in ("transition-key", "call-id"))
+    return task if same and not _has_ended(last, task) else ""
 
 
 def unfinished(cib: _Element) -> list[Unfinished]:

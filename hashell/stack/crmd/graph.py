@@ -206,7 +206,6 @@ class Transition:
     refused: bool = False  #: a node would not carry out one of the actions in its present state
     #: Actions that hold up no newer decision. Those that are not fired yet never will be; the others' results are news.
     unawaited: set[int] = field(default_factory=set)
-    stays_open: bool = False  #: it does not end by itself, as one of them will soon have its turn
     put_off: bool = False  #: a node would not start something yet, which holds up only what comes after that
     actions: dict[int, Action] = field(init=False)
     charges: dict[str, dict[int, Action]] = field(init=False)  #: the operations that burden each node now

@@ -408,8 +408,7 @@ class Joiner:
     ) -> None:
         dc, extra = answer.get("src", ""), {"join_id": answer.get("join_id", ""), **extra}
         state = node_state(ourselves, "controld_query_executor_state", "cluster", "peer")
-        marks = self.ctx.led_by != THEIRS
-        state.append(self.executor.history(str(self.ctx.node_id), self.ctx.name, stopping, marks=marks))
+        state.append(self.executor.history(str(self.ctx.node_id), self.ctx.name, stopping))
         self.ctx.fit(state)
         confirm = self.ctx.request(
             "join_confirm", "crmd", "dc", to=dc, payload=state, origin="do_cl_join_finalize_respond", extra=extra

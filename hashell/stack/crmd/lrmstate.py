@@ -21,8 +21,6 @@ from hashell.ra.agent import AgentId
 CONNECTION = AgentId("ocf", "pacemaker", "remote")
 #: Only after these does a resource run with the parameters that the agent was called with.
 _TAKE_PARAMETERS = frozenset({"start", "migrate_from", "reload", "reload-agent", "monitor"})
-#: Ordered a second time for another node, they would make two primaries, or two copies.
-_ONLY_ONCE = ("promote", "migrate_to")
 #: Parameter of what runs in a machine that is a resource itself: the id of that.
 CONTAINER = "CRM_meta_container"
 
@@ -185,20 +183,15 @@ class ExecutorState:
         """What is active, or will be in a moment."""
         return [r.id for r in self.resources.values() if r.active or self.starting(r.id)]
 
-    def history(self, node_id: str, node: str, without: Collection[str] = (), *, marks: bool = True) -> etree._Element:
-        """The `<lrm>` element of a join confirmation. Those in `without` are told as stopped.
-
-        marks: whether the DC reads them. Else it is told as pending what it must not order elsewhere.
-        """
+    def history(self, node_id: str, node: str, without: Collection[str] = ()) -> etree._Element:
+        """The `<lrm>` element of a join confirmation. Those in `without` are told as stopped."""
         lrm = etree.Element("lrm", id=node_id)
         resources = etree.SubElement(lrm, "lrm_resources")
         for rsc_id in sorted(self.resources):
             resource = replace(self.resources[rsc_id])
             going = "stop" if rsc_id in without else ""
             for _, op in self.operations_of(rsc_id):
-                if op.action in _ONLY_ONCE and not (marks or going or op.removed):
-                    resource.remember(replace(op, result=PENDING))
-                elif op.action in TASKS and not op.removed:
+                if op.action in TASKS and not op.removed:
                     going = going or op.action
                 elif op.action == "start":
                     resource.last = replace(op, result=PENDING)  # whoever decides next must not start it elsewhere

@@ -1,23 +1,20 @@
 """Nothing is promoted while another node may have the role. Pure.
 
 The policy engine, as the original, has only starts wait for what it does not know or cannot stop. So it would promote
-beside the primary of a node that has not joined yet, or whose controller was restarted and has lost its history; and
-beside a cloned group that is promoted on a node in maintenance. See docs/reference/daemons.md 3.9.
+beside the primary of a node that has not joined yet, or whose controller was restarted and has lost its history.
+See docs/reference/daemons.md 3.9.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Collection
 from dataclasses import dataclass
 
 from lxml import etree
 
 from hashell.model.coverage.chains import reached
-from hashell.model.coverage.nodes import is_joining, is_member
+from hashell.model.coverage.nodes import is_joining
 from hashell.model.ids import base_name
-from hashell.model.operation.history import may_be_promoted, was_active, was_promoted
-from hashell.model.values import integer
+from hashell.model.operation.history import may_be_promoted, was_active
 from hashell.stack.crmd.graph import Action, Transition
 from hashell.stack.crmd.lrmstate import CONNECTION, CONTAINER, agent_of
 
@@ -44,40 +41,10 @@ def outsiders(question: etree._Element) -> list[Outsider]:
 
 def contested(graph: Transition, waiting: list[Outsider]) -> list[Action]:
     """The promotions that have to wait until these have joined. Whoever is fenced is so before any promotion."""
-    fenced = _fenced(graph) if waiting else ()
+    fenced = {action.node for action in graph.actions.values() if action.removes_node} if waiting else ()
     staying = [outsider for outsider in waiting if outsider.name not in fenced]
     promotions = filter(_promotes, graph.actions.values()) if staying else ()
     return [a for a in promotions if any(base_name(a.resource_id) not in outsider.harmless for outsider in staying)]
-
-
-def primaries(question: etree._Element) -> set[tuple[str, str]]:
-    """Nodes, each with a resource that has the promoted role there."""
-    return {
-        (state.get("uname", ""), history.get("id", ""))
-        for state in filter(is_member, question.iterfind("status/node_state"))
-        for history in filter(was_promoted, state.iterfind("lrm/lrm_resources/lrm_resource"))
-    }
-
-
-def too_many(graph: Transition, promoted: Collection[tuple[str, str]], resting: Collection[str]) -> list[Action]:
-    """The promotions that would exceed `promoted-max`, as a node in maintenance keeps its primary.
-
-    promoted: the `primaries` of the question. resting: the nodes that may be in maintenance.
-    """
-    if not promoted:
-        return []
-    actions, fenced = graph.actions.values(), _fenced(graph)
-    ended = {(a.node, a.resource_id) for a in actions if a.is_change and a.task in ("demote", "stop")}
-    promotions = list(filter(_promotes, actions))
-    kept = {(node, id) for node, id in promoted if (node, id) not in ended and node not in fenced}
-    count = Counter(base_name(id) for _, id in kept | {(a.node, a.resource_id) for a in promotions})
-    untouched = {base_name(id) for node, id in kept if node in resting}
-
-    def exceeds(action: Action) -> bool:
-        name = base_name(action.resource_id)
-        return name in untouched and count[name] > integer(action.attributes.get("CRM_meta_promoted_max"), 1)
-
-    return list(filter(exceeds, promotions))
 
 
 def probe_first(graph: Transition) -> None:
@@ -101,10 +68,6 @@ def probe_first(graph: Transition) -> None:
         for number in (number for number in wanted if number not in later and number not in synapse.inputs):
             synapse.inputs += (number,)
             followers.setdefault(number, []).append(promotion.id)
-
-
-def _fenced(graph: Transition) -> set[str]:
-    return {action.node for action in graph.actions.values() if action.removes_node}
 
 
 def _promotes(action: Action) -> bool:

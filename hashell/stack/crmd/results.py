@@ -79,7 +79,7 @@ class Results:
                 return
             self.te.graph.refused = True
         # What a probe finds is no failure, and so none to ignore: the transition was made without knowing it.
-        finding = action.is_probe and effective_rc(rc) in _FOUND
+        finding = action.is_probe and effective_rc(rc) in (*_FOUND, OcfCode.FAILED_PROMOTED)
         ignored = action.attributes.get("CRM_meta_on_fail") == "ignore" and not finding
         if action.task != "monitor" or action.interval_ms:  # a probe that finds something has not failed
             self._note_result(action, effective_rc(rc) == key.target_rc)

@@ -20,7 +20,7 @@ from hashell.stack.crmd.backoff import Backoff
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.graph import Action, Completion, Transition
-from hashell.stack.crmd.holds import Hold, Holds
+from hashell.stack.crmd.holds import Holds
 from hashell.stack.crmd.latecomers import Latecomers
 from hashell.stack.crmd.lrmstate import Resource, agent_of
 from hashell.stack.crmd.newcomers import Newcomers
@@ -82,8 +82,8 @@ class Transitioner:
         for action in self.latecomers.among(graph):
             graph.confirm(action)
             graph.fail(action)
-        for hold in self.holds.of(graph, second):
-            self._go_on_without(hold)
+        for action, cause in self.holds.of(graph, second):
+            self._go_on_without(action, cause)
         self._limit = graph.batch_limit
         self._newcomers.expect(graph)
         self.ctx.log("notice", f"transition {graph.id} with {len(graph.actions)} actions ({graph.source or 'unsaved'})")
@@ -93,13 +93,12 @@ class Transitioner:
         """Nodes were asked to join."""
         if not self.graph.complete:
             for action in self.holds.earlier_stops.told_anew(self.graph):
-                self._go_on_without(Hold(action, "its node to tell of it at the join", brief=True))
+                self._go_on_without(action, "its node to tell of it at the join")
             self.advance()
 
-    def _go_on_without(self, hold: Hold) -> None:
-        self.ctx.log("info", f"{hold.action.key} on {hold.action.node} waits for {hold.cause}")
-        self.graph.unawaited.add(hold.action.id)
-        self.graph.stays_open |= hold.brief
+    def _go_on_without(self, action: Action, cause: str) -> None:
+        self.ctx.log("info", f"{action.key} on {action.node} waits for {cause}")
+        self.graph.unawaited.add(action.id)
 
     def stop(self) -> None:
         """Leave the DC's office: what runs goes on, nobody waits for it here."""
@@ -159,7 +158,7 @@ class Transitioner:
         next transition waits for the same answer. Nor does a fence device, which may start only when it has fenced, or
         a remote node that may never come, or a stop from before a join.
         """
-        if self.graph.stays_open and self.graph.completion is Completion.DONE:
+        if self.graph.unawaited and self.graph.completion is Completion.DONE:
             return True
         pending = [a for a in self.graph.pending() if not (self.latecomers.is_late(a) or a.id in self.graph.unawaited)]
         if self.graph.completion is not Completion.RESTART:

@@ -7,24 +7,10 @@ from lxml import etree
 
 from hashell.model.coverage import Questions
 from hashell.model.coverage.chains import reached
-from hashell.stack.crmd import holds
-from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.graph import Transition, unpack
-from hashell.stack.crmd.promotions import contested, outsiders, primaries, probe_first, too_many
-from tests.simulation.perfect import PerfectWorld
+from hashell.stack.crmd.promotions import contested, outsiders, probe_first
 from tests.simulation.policy import decide
-from tests.stack.crmd.test_crosscheck import (
-    EVERYWHERE,
-    GROUP,
-    PROMOTABLE,
-    R,
-    clone,
-    cluster,
-    history,
-    order,
-    pairs,
-    verdicts,
-)
+from tests.stack.crmd.test_crosscheck import EVERYWHERE, PROMOTABLE, R, clone, cluster, history, order, verdicts
 
 ELSEWHERE = '<rsc_location id="best" rsc="all" role="Promoted" node="n2" score="100"/>'
 DEVICE = '<primitive id="power" class="stonith" type="fence_power"/>'
@@ -102,19 +88,6 @@ def test_what_needs_the_role_waits_for_one_that_is_under_way() -> None:
     assert verdicts(cluster(clone(R, PROMOTABLE), after, EVERYWHERE, "r", "promote"), "r") == {"start x": True}
 
 
-def test_a_cloned_group_in_maintenance_counts_as_promoted() -> None:
-    done = EVERYWHERE | {"r@n1": "promote", "s@n1": "promote", "s@n2": "start", "s@n3": "start"}
-    question = cluster(clone(GROUP, PROMOTABLE), ELSEWHERE, done, "r", "")
-    resting = f'<instance_attributes id="rest">{pairs("rest", {"maintenance": "true"})}</instance_attributes>'
-    question.find("configuration/nodes/node[@id='1']").append(etree.fromstring(resting))
-    graph = unpack(decide(question, 1))
-    planned = [action for action in graph.actions.values() if action.is_change and action.task == "promote"]
-    assert planned and too_many(graph, primaries(question), {"n1"}) == planned
-    for action in planned:
-        action.attributes["CRM_meta_promoted_max"] = "2"
-    assert not too_many(graph, primaries(question), {"n1"})
-
-
 def test_it_waits_for_the_probes_of_a_connection_that_was_forgotten() -> None:
     far = '<primitive id="far" class="ocf" provider="pacemaker" type="remote"/>'
     away = '<rsc_location id="away" rsc="all" node="far" score="-INFINITY"/>'
@@ -122,18 +95,3 @@ def test_it_waits_for_the_probes_of_a_connection_that_was_forgotten() -> None:
     probes = [action.id for action in graph.actions.values() if action.is_probe and action.resource_id == "far"]
     probe_first(graph)
     assert probes and all(promotion(graph) in reached([probe], graph.followers()) for probe in probes)
-
-
-def test_the_cluster_comes_to_rest_while_a_promotion_waits_for_the_end_of_a_maintenance(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    """Else no failure would expire meanwhile, and no rule with a date come into force."""
-    monkeypatch.setattr(holds, "too_many", lambda graph, *_: [a for a in graph.actions.values() if a.is_change])
-    world = PerfectWorld(1, listed=True, scheduler=decide)
-    world.start(1)
-    world.run_until(world.settled, 60)
-    options = f'<cluster_property_set id="o">{pairs("o", {"stonith-enabled": "false"})}</cluster_property_set>'
-    world.configure("crm_config", f"<crm_config>{options}</crm_config>")
-    world.configure("resources", f"<resources>{R}</resources>")
-    world.run(10)
-    assert not world.holders("r") and world.hosts[1].core.ctx.state is State.IDLE

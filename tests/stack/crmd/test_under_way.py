@@ -1,4 +1,4 @@
-"""What is under way at a join where one side is a Pacemaker, which knows no marks."""
+"""What is under way at a join of a node of Pacemaker, which knows no marks."""
 
 from __future__ import annotations
 
@@ -6,11 +6,12 @@ import pytest
 from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
+from hashell.model.document import copy_tree
 from hashell.model.operation import PENDING, Operation, OperationResult
 from hashell.model.operation.history import AgentTraits, node_history, record
 from hashell.model.operation.unfinished import AT_JOIN, TASKS, carry_over, unfinished
 from hashell.ra.agent import AgentId
-from hashell.stack.crmd.lrmstate import ExecutorState, Resource
+from hashell.stack.crmd.lrmstate import Resource
 
 AGENT = AgentId("ocf", "pacemaker", "Stateful")
 
@@ -56,11 +57,21 @@ def test_a_start_stays_pending() -> None:
     assert [(entry.get("operation"), entry.get("op-status")) for entry in told.iter("lrm_rsc_op")] == [("start", "-1")]
 
 
-@pytest.mark.parametrize(("task", "beside"), [("promote", []), ("migrate_to", [("start", "0")])])
-def test_a_dc_that_reads_no_marks_is_told_of_a_pending_operation(task: str, beside: list[tuple[str, str]]) -> None:
-    executor = ExecutorState()
-    executor.resources["r"] = Resource("r", AGENT, started := operation("start", 1))
-    executor.running[1] = operation(task, 2, pending=True)
-    told = executor.history("1", "n1", marks=False).iter("lrm_rsc_op")
-    assert [(entry.get("operation"), entry.get("op-status")) for entry in told] == [(task, "-1"), *beside]
-    assert executor.resources["r"].last is started
+@pytest.mark.parametrize("task", ["stop", "migrate_to"])
+def test_what_has_come_by_a_migration_is_marked_too(task: str) -> None:
+    arrived = operation("migrate_from", 1)
+    assert marked(state(arrived, operation(task, 2, pending=True)), first := state(arrived)) == [task]
+    assert [entry.get("id") for entry in first.iter("lrm_rsc_op")] == ["r_last_0"]
+    assert marked(first, state(arrived)) == [task]
+
+
+@pytest.mark.parametrize("restarted", [False, True])
+def test_a_start_stays_pending_where_nothing_was_probed(restarted: bool) -> None:
+    known, told = state(operation("start", 2, pending=True)), state(operation("start", 1))
+    (history,) = told.iter("lrm_resource")
+    history.set("id", "other")
+    known[0][0].append(copy_tree(history))
+    if restarted:
+        told[0][0].clear()
+    carry_over(known, told)
+    assert [history.get("id") for history in told.iter("lrm_resource")] == ([] if restarted else ["other", "r"])

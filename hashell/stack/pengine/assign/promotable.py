@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.model.clusteroptions import COUNT_RESTING
 from hashell.model.ids import base_name
 from hashell.model.scores import add_scores, parse_score
 from hashell.stack.pengine.assign.colocate import apply_colocation
@@ -98,9 +99,19 @@ def set_instance_roles(ws: WorkingSet, clone: Resource) -> None:
     for instance in clone.children:
         _set_priority(ws, clone, instance)
     _sort(ws, clone)
-    promoted = 0
+    resting = list(filter(_rests_promoted, clone.children)) if COUNT_RESTING in ws.options else []
+    promoted = len(resting)
     for instance in clone.children:
-        promoted += _set_role(ws, clone, instance, promoted)
+        if instance in resting:
+            _set_next_promoted(instance)
+        else:
+            promoted += _set_role(ws, clone, instance, promoted)
+
+
+def _rests_promoted(instance: Resource) -> bool:
+    """A group of which something has the role on a node in maintenance."""
+    members = (member for member in instance.children if member.orig_role == Role.PROMOTED)
+    return any(node.maintenance for member in members for node in member.active_nodes)
 
 
 def _started_to_unpromoted(rsc: Resource) -> None:

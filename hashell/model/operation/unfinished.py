@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, cast
 from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
-from hashell.model.document import copy_tree
+from hashell.model.document import shallow
 from hashell.model.operation.history import MIGRATIONS
 from hashell.model.values import integer_of
 
@@ -82,7 +82,8 @@ def carry_over(known: _Element, told: _Element) -> None:
         elif same_controller and (last := _last(before)) is not None and _is_start(last):
             # Where nothing is probed, a start is the first that the node has of a resource.
             for resources in told.iterfind("lrm/lrm_resources"):
-                etree.SubElement(resources, before.tag, dict(before.items())).append(copy_tree(last))
+                resources.append(shallow(before))
+                resources[-1].append(shallow(last))
 
 
 def _carry_over(before: _Element, history: _Element) -> None:
@@ -91,7 +92,7 @@ def _carry_over(before: _Element, history: _Element) -> None:
     last = next(migrations, None) if last is None else last
     for record in before:
         if _is_start(record) and _is_outstanding(record, history):
-            history[:] = [*(result for result in history if result is not last), copy_tree(record)]
+            history[:] = [*(result for result in history if result is not last), shallow(record)]
             return
         if last is not None and (task := _task_of(record, history, last)) in TASKS:
             # Under the id of a migration no later result would take the place of the mark.

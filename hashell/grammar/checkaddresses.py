@@ -32,8 +32,6 @@ _NEEDED = {
 }
 #: Where a server listens of which nothing is said, for agents of which that is this machine only.
 _USUAL = {"webserver": "127.0.0.1"}
-#: A server that listens there is reached at whatever address its node has, or gets.
-_ALL = ("*", "0.0.0.0", "::")
 #: Other agents whose server has to find its address when it starts, as a rule.
 _SERVERS = ("apache", "nginx", "haproxy", "mysql", "mariadb", "named", "slapd", "squid", "tomcat", "vsftpd")
 _BRINGING = ("IPaddr2", "IPaddr")
@@ -70,19 +68,25 @@ def unconnected(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
             continue
         own = around(server)
         where = _value(server, _NEEDED[kind]) or _USUAL[kind] if kind in _USUAL else ""
-        if where in _ALL:
-            continue
         near = [name for name, home in homes.items() if any(own & company.get(each, {each}) for each in home)]
         for name, address in addresses.items():
             bringer, theirs = bringers[name], homes[name]
             if own.isdisjoint(asked) and theirs.isdisjoint(asked):
                 continue
             together = name in near
+            if where in _wildcards(address):
+                if not (near or _is_cloned(server)) and _is_free(theirs, links):
+                    yield _apart(server, bringer)
+                continue
             if where and where not in addresses.values() and (together or _is_free(theirs, links)):
                 yield _unreached(server, where, name, address, _NEEDED[kind])
                 break
-            if where == address and _is_cloned(server) and not _is_cloned(bringer):
-                yield _everywhere(server, name, _NEEDED[kind])
+            if (
+                where == address
+                and _is_cloned(server)
+                and not (_is_cloned(bringer) or is_first(bringer, server, links))
+            ):
+                yield _everywhere(server, name, address, _NEEDED[kind])
                 continue
             if where == address and not together:
                 if not near:
@@ -97,16 +101,23 @@ def unconnected(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
 
 def _unreached(server: Element, where: str, name: str, address: str, parameter: str) -> CheckWarning:
     message = f"listens on {where}, where no other machine reaches it, and not on the address of {name}"
-    return CheckWarning(owner=server.get("id", ""), message=message, hint=f"{parameter}={address} makes it reachable")
+    value = f'"{_wildcards(address)[0]}"' if _is_cloned(server) else address
+    return CheckWarning(owner=server.get("id", ""), message=message, hint=f"{parameter}={value} makes it reachable")
+
+
+def _wildcards(address: str) -> tuple[str, ...]:
+    """A server that listens at one of these is reached at the address, once its node has that."""
+    return ("::",) if ":" in address else ("*", "0.0.0.0", "::")
 
 
 def _is_cloned(element: Element) -> bool:
     return next(element.iterancestors("clone", "master"), None) is not None
 
 
-def _everywhere(server: Element, name: str, parameter: str) -> CheckWarning:
+def _everywhere(server: Element, name: str, address: str, parameter: str) -> CheckWarning:
     message = f"is a clone, and listens on the address of {name}, which only one node has"
-    return CheckWarning(owner=server.get("id", ""), message=message, hint=f'{parameter}="*" lets it start on all')
+    hint = f'{parameter}="{_wildcards(address)[0]}" lets it start on all'
+    return CheckWarning(owner=server.get("id", ""), message=message, hint=hint)
 
 
 def _astray(server: Element, name: str, near: str, pair: str) -> CheckWarning:

@@ -68,6 +68,10 @@ SITE = f"{VIP}{SERVER}192.0.2.9"
         ),
         (f'{VIP}{SERVER}"*"\nclone all web\ncolocation c inf: vip all\norder o all vip', ""),
         (f"{SITE}\ngroup g vip web\nclone all g", ""),
+        (f"{SITE}\nclone all web\ncolocation c inf: all vip\norder o vip all", ""),
+        (f'{VIP}{SERVER}"*"', "needs the address of vip, and may run on another node"),
+        (f'{VIP}{SERVER}"*"\ngroup g web vip', ""),
+        (f'primitive vip IPaddr2 params ip=2001:db8::9\n{SERVER}"*"\ngroup g vip web', "listens on *"),
         (f"{VIP}primitive disk Filesystem\ncolocation c inf: disk vip", ""),
     ],
 )

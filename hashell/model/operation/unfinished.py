@@ -15,7 +15,7 @@ from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.document import shallow
-from hashell.model.operation.history import MIGRATIONS
+from hashell.model.operation.history import MIGRATIONS, was_active
 from hashell.model.values import integer_of
 
 if TYPE_CHECKING:
@@ -74,37 +74,42 @@ def carry_over(known: _Element, told: _Element) -> None:
     known: the state of that node in the CIB, which `told` is about to replace.
     """
     histories = {history.get("id"): history for history in told.iterfind(_HISTORIES)}
-    same_controller = not _keys(known).isdisjoint(_keys(told))
+    results = _result_keys(known)
+    is_anew = bool(results) and results.isdisjoint(_result_keys(told))
     for before in known.iterfind(_HISTORIES):
-        history = histories.get(before.get("id"))
-        if history is not None:
+        if (history := histories.get(before.get("id"))) is not None:
             _carry_over(before, history)
-        elif same_controller and (last := _last(before)) is not None and _is_start(last):
-            # Where nothing is probed, a start is the first that the node has of a resource.
-            for resources in told.iterfind("lrm/lrm_resources"):
-                resources.append(shallow(before))
-                resources[-1].append(shallow(last))
+        elif not is_anew:  # where nothing is probed, a start is the first that a controller has of a resource
+            _carry_over(before, history := shallow(before))
+            for resources in told.iterfind("lrm/lrm_resources") if len(history) else ():
+                resources.append(history)
 
 
 def _carry_over(before: _Element, history: _Element) -> None:
-    migrations = (record for record in history if record.get("operation") in MIGRATIONS)
-    last = _last(history)
-    last = next(migrations, None) if last is None else last
+    migration = next((record for record in history if record.get("operation") in MIGRATIONS), None)
+    last = migration if _last(history) is None else _last(history)
+    is_down = migration is None and not was_active(history)
     for record in before:
-        if _is_start(record) and _is_outstanding(record, history):
-            history[:] = [*(result for result in history if result is not last), shallow(record)]
+        task = record.get("operation", "") if _is_outstanding(record, history) else _still_marked(record, last)
+        if task == "start" or (task == "stop" and is_down):
+            history[:] = [*(result for result in history if result is not last), _as_start(record, history)]
             return
-        if last is not None and (task := _task_of(record, history, last)) in TASKS:
+        if last is not None and task in TASKS:
             # Under the id of a migration no later result would take the place of the mark.
             last.attrib.update({"id": f"{history.get('id')}_last_0", _MARK: task})
 
 
-def _keys(state: _Element) -> set[str | None]:
-    return {record.get("transition-key") for record in state.iter("lrm_rsc_op")}
+def _as_start(pending: _Element, history: _Element) -> _Element:
+    """The stop of what does not run yet is queued behind its start, and has taken the place of that one's record."""
+    start = shallow(pending)
+    if start.get("operation") == "stop":
+        start.attrib.update({"operation": "start", "operation_key": f"{history.get('id')}_start_0"})
+        start.attrib.update({"crm-debug-origin": AT_JOIN, _MARK: "stop"})
+    return start
 
 
-def _is_start(record: _Element) -> bool:
-    return (record.get("operation"), record.get("op-status")) == ("start", _PENDING)
+def _result_keys(state: _Element) -> set[str | None]:
+    return {record.get("transition-key") for record in state.iter("lrm_rsc_op") if record.get("op-status") != _PENDING}
 
 
 def _is_outstanding(record: _Element, told: _Element) -> bool:
@@ -116,13 +121,12 @@ def _is_outstanding(record: _Element, told: _Element) -> bool:
     )
 
 
-def _task_of(record: _Element, told: _Element, last: _Element) -> str:
-    """What is under way by a record of the CIB: it is pending, or has a mark and is still the last result."""
-    if _is_outstanding(record, told):
-        return record.get("operation", "")
+def _still_marked(record: _Element, last: _Element | None) -> str:
+    """The task of a mark from the join before, if the last result is the same as then."""
     task = record.get(_MARK, "") if record.get("crm-debug-origin") == AT_JOIN else ""
-    same = all(record.get(name) == last.get(name) for name in ("transition-key", "call-id"))
-    return task if same and not _has_ended(last, task) else ""
+    if last is None or any(record.get(name) != last.get(name) for name in ("transition-key", "call-id")):
+        return ""
+    return "" if _has_ended(last, task) else task
 
 
 def unfinished(cib: _Element) -> list[Unfinished]:

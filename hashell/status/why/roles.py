@@ -15,7 +15,7 @@ from hashell.status.why.failures import name_of
 from hashell.status.why.waiting import unrunnable_causes
 
 if TYPE_CHECKING:
-    from hashell.stack.pengine.state import Resource
+    from hashell.stack.pengine.state import Node, Resource
     from hashell.status.why.case import Case
 
 
@@ -185,20 +185,23 @@ def _not_promoted(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
                 because=tuple(scores),
             )
         ]
+    return [_outdone(case, clone, node)]
+
+
+def _outdone(case: Case, clone: Resource, node: Node) -> Cause:
+    """Other instances have the role."""
     id, _ = case.pair(clone, "promoted-max")
     most = clone.clone.promoted_max
-    winners = [
-        leaf.assigned_node.node.name
-        for leaf in clone.leaves()
-        if leaf.next_role == Role.PROMOTED and leaf.assigned_node is not None
-    ]
-    where = ", ".join(dict.fromkeys(winners))
+    promoted = (leaf.assigned_node for leaf in clone.leaves() if leaf.next_role == Role.PROMOTED)
+    winners = list(dict.fromkeys(entry.node for entry in promoted if entry is not None))
+    where = ", ".join(winner.name for winner in winners)
+    if winners and all(winner.maintenance for winner in winners):
+        text = f"promoted-max={most}, and the instance on {where} keeps the role while its node is in maintenance"
+        return Cause(kind="promoted-max", id=id, remedy=f"node ready {winners[0].name}", text=text)
     # A higher limit would give a database two primaries.
-    return [
-        Cause(
-            kind="promoted-max",
-            id=id,
-            remedy=f"resource move {clone.id} {node.name}" if most else f"resource meta {clone.id} set promoted-max 1",
-            text=f"promoted-max={most}, and the instance on {where} has the higher promotion score",
-        )
-    ]
+    return Cause(
+        kind="promoted-max",
+        id=id,
+        remedy=f"resource move {clone.id} {node.name}" if most else f"resource meta {clone.id} set promoted-max 1",
+        text=f"promoted-max={most}, and the instance on {where} has the higher promotion score",
+    )

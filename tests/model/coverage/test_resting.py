@@ -7,6 +7,7 @@ from lxml import etree
 
 from hashell.model.coverage import Questions
 from hashell.stack.crmd.graph import unpack
+from hashell.status.why.explain import explain_resource
 from tests.simulation.policy import decide
 from tests.stack.crmd.test_crosscheck import EVERYWHERE, GROUP, PROMOTABLE, R, clone, cluster, order, pairs
 from tests.stack.crmd.test_promotions import ELSEWHERE
@@ -15,13 +16,17 @@ AFTER = order("all", "x", 'first-action="promote" then-action="start"')
 BESIDE = '<rsc_colocation id="c" rsc="x" with-rsc="all" with-rsc-role="Promoted" score="INFINITY"/>'
 
 
-def changes(inner: str, most: int, constraints: str, on_n1: str, *, prepared: bool = True) -> set[str]:
-    """What is to be done with r and x, while n1 is in maintenance."""
+def resting_on_n1(inner: str, most: int, constraints: str, on_n1: str) -> etree._Element:
     done = EVERYWHERE | {"r@n1": on_n1}
     done |= {key.replace("r@", "s@"): last for key, last in done.items() if inner == GROUP}
     question = cluster(clone(inner, PROMOTABLE | {"promoted-max": str(most)}), ELSEWHERE + constraints, done, "r", "")
     resting = f'<instance_attributes id="rest">{pairs("rest", {"maintenance": "true"})}</instance_attributes>'
     question.find("configuration/nodes/node[@id='1']").append(etree.fromstring(resting))
+    return question
+
+
+def changes(question: etree._Element, *, prepared: bool = True) -> set[str]:
+    """What is to be done with r and x."""
     if prepared:
         Questions().prepare(question, ())
     actions = unpack(decide(question, 1)).actions.values()
@@ -40,8 +45,14 @@ def changes(inner: str, most: int, constraints: str, on_n1: str, *, prepared: bo
     ids=["what follows it starts", "what needs its node stays off", "one more fits", "a replica"],
 )
 def test_its_primary_counts(inner: str, most: int, constraints: str, on_n1: str, expected: set[str]) -> None:
-    assert changes(inner, most, constraints, on_n1) == expected
+    assert changes(resting_on_n1(inner, most, constraints, on_n1)) == expected
 
 
 def test_unasked_the_engine_decides_as_the_original() -> None:
-    assert "promote r n2" in changes(GROUP, 1, "", "promote", prepared=False)
+    assert "promote r n2" in changes(resting_on_n1(GROUP, 1, "", "promote"), prepared=False)
+
+
+@pytest.mark.parametrize("inner", [GROUP, R], ids=["group", "primitive"])
+def test_why_names_the_maintenance(inner: str) -> None:
+    told = repr(explain_resource(resting_on_n1(inner, 1, "", "promote"), "all"))
+    assert "node ready n1" in told and "resource move" not in told and "keeps the role" in told

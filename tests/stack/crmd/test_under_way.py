@@ -65,13 +65,30 @@ def test_what_has_come_by_a_migration_is_marked_too(task: str) -> None:
     assert marked(first, state(arrived)) == [task]
 
 
-@pytest.mark.parametrize("restarted", [False, True])
-def test_a_start_stays_pending_where_nothing_was_probed(restarted: bool) -> None:
+def test_the_stop_after_a_migration_stands_for_no_start() -> None:
+    """It would count as running twice, and be restarted where it has gone."""
+    left = operation("migrate_to", 1)
+    assert marked(state(left, operation("stop", 2, pending=True)), told := state(left)) == ["stop"]
+    assert [entry.get("operation") for entry in told.iter("lrm_rsc_op")] == ["migrate_to"]
+
+
+@pytest.mark.parametrize("ended", [[], [operation("stop", 1)]], ids=["never probed", "stopped"])
+def test_a_stop_that_is_queued_behind_the_start_stands_for_both(ended: list[Operation]) -> None:
+    assert marked(state(operation("stop", 3, pending=True)), first := state(*ended)) == ["stop"]
+    assert marked(first, second := state(*ended)) == ["stop"]
+    assert [(entry.get("operation"), entry.get("op-status")) for entry in second.iter("lrm_rsc_op")] == [
+        ("start", "-1")
+    ]
+    assert marked(second, state(operation("stop", 3))) == []
+
+
+@pytest.mark.parametrize(("others", "still", "kept"), [(1, 1, True), (0, 0, True), (1, 0, False)])
+def test_a_start_stays_pending_where_nothing_was_probed(others: int, still: int, kept: bool) -> None:
+    """But for a controller that has forgotten the other results: it is another one."""
     known, told = state(operation("start", 2, pending=True)), state(operation("start", 1))
-    (history,) = told.iter("lrm_resource")
-    history.set("id", "other")
-    known[0][0].append(copy_tree(history))
-    if restarted:
-        told[0][0].clear()
+    (other,) = told.iter("lrm_resource")
+    other.set("id", "other")
+    known[0][0].extend([copy_tree(other)] * others)
+    told[0][0][:] = [other] * still
     carry_over(known, told)
-    assert [history.get("id") for history in told.iter("lrm_resource")] == ([] if restarted else ["other", "r"])
+    assert ("r" in [history.get("id") for history in told.iter("lrm_resource")]) is kept

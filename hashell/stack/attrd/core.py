@@ -403,7 +403,8 @@ class AttrdCore:
 
     def _write_all(self) -> list[Effect]:
         effects: list[Effect] = []
-        for attribute in self.table:
+        # By the last one the DC tells that all are there.
+        for attribute in sorted(self.table, key=lambda attribute: attribute.name == FEATURE_SET_ATTRIBUTE):
             attribute.changed = True
             effects += self._write(attribute)
         return effects

@@ -24,6 +24,7 @@ from hashell.stack.crmd.lrmstate import CONNECTION, agent_of
 from hashell.stack.crmd.standing.core import StandingOrdersOfNode
 from hashell.stack.crmd.suspects import Suspects
 from hashell.stack.crmd.transitioner import Transitioner
+from hashell.stack.crmd.unwritten import UnwrittenAttributes
 from hashell.stack.effects import CancelTimer, SetTimer
 from hashell.stack.wire.access.verdicts import SHUTDOWN
 
@@ -52,6 +53,7 @@ class Scheduling:
         self.fencing = fencing
         self._bundles = Bundles()
         self._suspects = Suspects()
+        self._attributes = UnwrittenAttributes()
         self._query = 0
         self._awaited = ""
         self._waiting = False
@@ -61,6 +63,7 @@ class Scheduling:
     def stop(self) -> None:
         """We are DC no longer: an answer to come counts no more."""
         self._awaited, self._waiting = "", False
+        self._attributes = UnwrittenAttributes()
         self.ctx.emit(CancelTimer(RETRY_TIMER))
 
     def invoke(self) -> None:
@@ -96,6 +99,9 @@ class Scheduling:
         if rc or root is None:
             self.ctx.log("error", f"the CIB could not be read for scheduling (error {rc})")
             self._try_again()
+            return
+        if wait := self._attributes.wait(root, self.ctx.peers.active(), self.ctx.now):
+            self._try_again(wait)
             return
         cib = taken_out(root)
         cib.set("dc-uuid", str(self.ctx.node_id))

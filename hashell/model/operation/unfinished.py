@@ -75,7 +75,7 @@ def carry_over(known: _Element, told: _Element) -> None:
     """
     histories = {history.get("id"): history for history in told.iterfind(_HISTORIES)}
     results = _result_keys(known)
-    is_anew = bool(results) and results.isdisjoint(_result_keys(told))
+    is_anew = results.isdisjoint(_result_keys(told)) if results else known.get("join") != "member"
     for before in known.iterfind(_HISTORIES):
         if (history := histories.get(before.get("id"))) is not None:
             _carry_over(before, history)
@@ -88,7 +88,7 @@ def carry_over(known: _Element, told: _Element) -> None:
 def _carry_over(before: _Element, history: _Element) -> None:
     migration = next((record for record in history if record.get("operation") in MIGRATIONS), None)
     last = migration if _last(history) is None else _last(history)
-    is_down = migration is None and not was_active(history)
+    is_down = (migration is None or last is not migration) and not was_active(history)
     for record in before:
         task = record.get("operation", "") if _is_outstanding(record, history) else _still_marked(record, last)
         if task == "start" or (task == "stop" and is_down):

@@ -20,6 +20,7 @@ from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.options import Options
 from hashell.stack.crmd.peers import MAKE, MARK, MARKED, OURS, PeerTable
 from hashell.stack.crmd.remotenodes import RemoteNode, RemoteNodes
+from hashell.stack.crmd.unwritten import UnwrittenAttributes
 from hashell.stack.effects import AskCib, CancelTimer, Effect, LogLine, SendEvent, SendPeer, SetTimer
 from hashell.stack.wire.pacemaker import envelope
 from hashell.stack.wire.pacemaker.envelope import Envelope, make_reference
@@ -64,6 +65,7 @@ class Context:
         self.silent: frozenset[int] = frozenset()  #: the lost nodes that cannot speak at a floating address any more
         self.leases = False  #: this ring gives leases
         self.questions = Questions()
+        self.unwritten = UnwrittenAttributes()
         self.held = ""  #: the reference of our own message that must come back before anything is begun; '' = go on
         self._put_off: list[Callable[[], None]] = []
         self.peers = PeerTable()

@@ -156,6 +156,8 @@ class DcJoin:
         if host:
             self._spreads = host
             self.ctx.log("notice", f"join {self.join_id}: taking the CIB of {source} {self.best}")
+            note = self.ctx.unwritten.to_be_replaced
+            self.ctx.cib("cib_query", "status", None, 0, lambda rc, status: note(_states(rc, status), source))
         round_number = self.join_id
         self._sync_call = self.ctx.cib(
             "cib_sync", None, None, 0, lambda rc, _o: self._synced(rc, source, round_number), host=host
@@ -186,7 +188,8 @@ class DcJoin:
         self.check()
 
     def _status_read(self, rc: int, status: etree._Element | None) -> None:
-        states = list(status.iterchildren("node_state")) if status is not None and not rc else []
+        states = _states(rc, status)
+        self.ctx.unwritten.replaced(states)
         self._learn_nodes(states)
         theirs = {str(peer.node_id) for peer in self.ctx.peers.active() if not peer.takes_orders}
         self._unmarked = {id: copy_tree(state) for state in states if (id := state.get("id", "")) in theirs}
@@ -414,6 +417,10 @@ class Joiner:
             "join_confirm", "crmd", "dc", to=dc, payload=state, origin="do_cl_join_finalize_respond", extra=extra
         )
         self.ctx.send(confirm, to=dc)
+
+
+def _states(rc: int, status: etree._Element | None) -> list[etree._Element]:
+    return list(status.iterchildren("node_state")) if status is not None and not rc else []
 
 
 def _member(transaction: etree._Element, op: str, section: str, element: etree._Element | None, options: int) -> None:

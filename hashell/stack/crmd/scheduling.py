@@ -53,7 +53,6 @@ class Scheduling:
         self.fencing = fencing
         self._bundles = Bundles()
         self._suspects = Suspects()
-        self._attributes = UnwrittenAttributes()
         self._query = 0
         self._awaited = ""
         self._waiting = False
@@ -63,7 +62,7 @@ class Scheduling:
     def stop(self) -> None:
         """We are DC no longer: an answer to come counts no more."""
         self._awaited, self._waiting = "", False
-        self._attributes = UnwrittenAttributes()
+        self.ctx.unwritten = UnwrittenAttributes()
         self.ctx.emit(CancelTimer(RETRY_TIMER))
 
     def invoke(self) -> None:
@@ -100,7 +99,7 @@ class Scheduling:
             self.ctx.log("error", f"the CIB could not be read for scheduling (error {rc})")
             self._try_again()
             return
-        if wait := self._attributes.wait(root, self.ctx.peers.active(), self.ctx.now):
+        if wait := self.ctx.unwritten.wait(root, self.ctx.peers.active(), self.ctx.now):
             self._try_again(wait)
             return
         cib = taken_out(root)

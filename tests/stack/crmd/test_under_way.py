@@ -27,7 +27,7 @@ def state(*operations: Operation, origin: str = AT_JOIN) -> etree._Element:
     history = Resource("r", AGENT).element()
     history.extend(entry for op in operations for entry in record(op, "n1", origin, AgentTraits()))
     element = node_history("1", "n1", origin, history)
-    element.attrib.update({"in_ccm": "1", "crmd": "1"})
+    element.attrib.update({"in_ccm": "1", "crmd": "1", "join": "member"})
     return element
 
 
@@ -92,3 +92,12 @@ def test_a_start_stays_pending_where_nothing_was_probed(others: int, still: int,
     told[0][0][:] = [other] * still
     carry_over(known, told)
     assert ("r" in [history.get("id") for history in told.iter("lrm_resource")]) is kept
+
+
+def test_that_of_a_node_that_was_lost_meanwhile_is_dropped() -> None:
+    """The service would count as running twice, and be stopped where it has gone."""
+    known, told = state(operation("start", 2, pending=True)), state()
+    known.set("join", "down")
+    told[0][0].clear()
+    carry_over(known, told)
+    assert not list(told.iter("lrm_resource"))

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from hashell.stack.crmd import unwritten
+from hashell.stack.crmd.unwritten import UnwrittenAttributes
 from tests.simulation.test_switchovers import Stage
 
 
@@ -23,8 +25,11 @@ def back_with_the_newest_cib(stage: Stage, mute: float) -> None:
     assert stage.net.run_until(lambda: not cib.document.xpath("//node_state[@id='1']//nvpair"), 5.0)
 
 
-def test_a_primary_stays_while_its_score_is_missing(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("unused", ["to_be_replaced", "_lacks_last"])
+def test_a_primary_stays_while_its_score_is_missing(monkeypatch: pytest.MonkeyPatch, unused: str) -> None:
+    """Each of the two signs is enough."""
     stage = Stage(monkeypatch)
+    monkeypatch.setattr(unwritten if hasattr(unwritten, unused) else UnwrittenAttributes, unused, lambda *_: False)
     back_with_the_newest_cib(stage, mute=4.0)
     assert not stage.net.run_until(lambda: stage.primaries() != [stage.n1], 10.0)
     assert stage.n2.machine.active, "the cluster has gone on"

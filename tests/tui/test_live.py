@@ -183,7 +183,8 @@ async def test_what_is_stopped_by_shooting_its_node_is_not_told_as_done(
         await operator.run("-w configure primitive two ocf:my:stuck")
         await operator.run("-w configure location away one -inf: node1")
         await operator.run("-w configure location far two -inf: node1")
-        with pytest.raises(HashellError, match=r"stop of one failed on node\d .*, and node\d was fenced for that"):
+        fenced = "(was|is being) fenced for that"  # the DC may hear of the end before our own fencer does
+        with pytest.raises(HashellError, match=rf"stop of one failed on node\d .*, and node\d {fenced}"):
             await operator.carry_out(Action("stop", "one"))
-        with pytest.raises(HashellError, match="was fenced for that"):
+        with pytest.raises(HashellError, match=fenced):
             await operator.run("-w resource stop two")

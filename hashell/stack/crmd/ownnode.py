@@ -46,7 +46,8 @@ class LocalExecutor(NodeExecutor):
         """The node tells its history to a DC."""
         self.unsure.begin()
         self.groundless.joined()
-        self._told_pending = {op.transition_key for op in self.state.running.values() if op.action == "start"}
+        starts = ((token, op) for token, op in self.state.running.items() if op.action == "start")
+        self._told_pending = {self._taken_over.get(token, op.transition_key) for token, op in starts}
 
     def invoke(self, message: etree._Element) -> None:
         if message.get("crm_sys_from") == "tengine":

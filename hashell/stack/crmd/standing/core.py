@@ -34,6 +34,7 @@ class _Loss:
     version: str
     at: float
     orders: tuple[Order, ...] = ()
+    passed_on: bool = False  #: to the DC: this node begins nothing by itself any more
 
 
 class StandingOrdersOfNode:
@@ -92,18 +93,23 @@ class StandingOrdersOfNode:
         self.look()
 
     def look(self) -> None:
-        """Something was told of the members: see whether it is the loss for which there are orders."""
+        """Something was told of the members: see whether it is the loss for which there are orders.
+
+        Each ring daemon tells the silence by its own clock. Who hears it too late to act counts on the orders all the
+        same, since others may have been in time.
+        """
         loss, known = self._loss, self._known
         if loss is None or known is None or loss.orders or not self._fits(loss, known):
             return
         if loss.node_id in self.ctx.silent:  # else the ring may say so in a moment
             loss.orders, self.unserved = known.losses[loss.node_id].orders, None
-            self._carry_out(loss)
+            if not loss.passed_on and self.ctx.now - loss.at <= _TOGETHER:
+                self._carry_out(loss)
 
     def _fits(self, loss: _Loss, known: StandingOrders) -> bool:
         """Is this what the orders were made for, and has everybody told it?"""
         peers = self.ctx.peers.all()
-        if loss.node_id not in known.losses or self.ctx.now - loss.at > _TOGETHER:
+        if loss.node_id not in known.losses or self.ctx.now - loss.at > _RECORDED:
             return False
         basis = known.basis
         if basis.version != loss.version:
@@ -122,7 +128,7 @@ class StandingOrdersOfNode:
     def undecided(self) -> bool:
         """There may be orders for a loss, but not everybody has told it: that is a matter of milliseconds."""
         loss, known = self._loss, self._known
-        if loss is None or known is None or loss.orders or loss.node_id not in known.losses:
+        if loss is None or known is None or loss.orders or loss.passed_on or loss.node_id not in known.losses:
             return False
         return not self._leases_told and self.ctx.now - loss.at <= _TOGETHER
 
@@ -168,8 +174,8 @@ class StandingOrdersOfNode:
     def end(self) -> None:
         """The DC decides, or will be told now what runs here: what has not begun is done when it says so."""
         self._waiting = []
-        if self._loss is not None and not self._loss.orders:
-            self._loss = None
+        if self._loss is not None:
+            self._loss.passed_on = True
 
     # -- the DC's question -----------------------------------------------------------------------------------
 

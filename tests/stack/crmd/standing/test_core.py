@@ -387,12 +387,12 @@ def test_a_start_that_fails_is_for_the_dc() -> None:
     assert world.holders("web") == world.holders("vip") == [3 - first]
 
 
-def slow_cib_managers(world: PerfectWorld, *node_ids: int) -> None:
+def slow_cib_managers(world: PerfectWorld, *node_ids: int, seconds: float = 0.02) -> None:
     """What these nodes write arrives later than what the DC asks."""
     request = world.cib_request
 
     def later(node_id: int, asked: AskCib) -> None:
-        world.at(0.02 if node_id in node_ids else 0.0, lambda: request(node_id, asked))
+        world.at(seconds if node_id in node_ids else 0.0, lambda: request(node_id, asked))
 
     world.cib_request = later  # type: ignore[method-assign]
 
@@ -413,6 +413,24 @@ def test_a_wish_that_comes_with_the_loss_does_not_have_a_service_run_twice(lost:
     run_watched(world, 60)
     assert world.holders("web") == [dc]
     assert len(starts(world, "vip")) == 2, "by standing order, and where it is wanted now"
+
+
+@pytest.mark.parametrize("late", [0.1, 1.2])
+def test_a_dc_that_hears_of_the_silence_later_counts_on_what_others_have_begun(late: float) -> None:
+    """Meanwhile it has ordered something of itself, and the CIB says nothing of the heir's start."""
+    world = cluster(on=1)
+    wish = """<constraints><rsc_location id="wish" rsc="g" node="n3" score="{0}"/>
+    <rsc_location id="device" rsc="dev" node="n3" score="{0}"/></constraints>"""
+    world.configure("constraints", wish.format(-10))
+    world.run(10)
+    lose(world, 1, silent=False)
+    slow_cib_managers(world, 2, seconds=2.0)
+    world.at(0.002, lambda: world.hosts[2].do(lambda core: core.lease("held", [1], world.now)))
+    world.at(late, lambda: tell(world, 1))
+    world.run(0.003)
+    world.configure("constraints", wish.format(1000))
+    run_watched(world, 60)
+    assert world.holders("web") == [3] and starts(world, "vip") == ["n2", "n3"]
 
 
 def test_other_orders_than_those_of_our_dc_are_ignored() -> None:
@@ -465,3 +483,24 @@ def test_a_scheduler_that_is_busy_is_asked_again() -> None:
     assert told(world) == 1
     world.run(30)
     assert told(world) == 2
+
+
+@pytest.mark.parametrize("left", [0.9, 1.1, 1.3, 1.5])
+def test_a_start_that_the_dc_has_taken_over_and_that_ends_during_a_join_is_not_repeated(left: float) -> None:
+    """The DC is cut off for a moment when it has `left` seconds to go. It is told as pending, and its result late."""
+    world = cluster(5, on=1)
+    quick = world.operation_time
+    world.operation_time = lambda: 8.0  # type: ignore[method-assign]
+    lose(world, 1)
+    world.run(1)
+    world.operation_time = quick  # type: ignore[method-assign]
+    (heir,) = (host for host in world.hosts.values() if "vip_start_0" in host.operations)
+    assert logged(world, "vip_start_0 is under way already") == [heir.name] != ["n5"]
+    world.run(7 - left)
+    world.latency = lambda: 0.1  # type: ignore[method-assign]
+    world.hosts[5].do(lambda core: core.cpg_members([(5, "n5")], world.now, fallen=[2, 3, 4]))
+    world.thaw(world.freeze(5))
+    world.run(left - 0.01)
+    slow_cib_managers(world, heir.node_id, seconds=2.0)
+    world.run(30)
+    assert starts(world, "vip") == [heir.name]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
+from hashell.model.agentcodes import OcfCode
 from hashell.stack.crmd import lrmstate
 from hashell.stack.crmd.join import TAKES_ORDERS, DcJoin
 from hashell.status.why.explain import explain_resource
@@ -112,6 +113,21 @@ def test_so_it_does_on_a_node_that_tells_only_results(stage: Stage, monkeypatch:
     assert stage.serves(stage.n1, 2 * SLOW)
 
 
+def test_also_when_its_node_has_joined_before_the_dc_has_read_the_cib(
+    stage: Stage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    read = DcJoin._status_read
+
+    def again(join: DcJoin, rc: int, status: etree._Element | None) -> None:
+        if join._early:
+            read(join, rc, status)
+        else:
+            join._status_call = join.ctx.cib("cib_query", "status", None, 0, join._status_read)
+
+    monkeypatch.setattr(DcJoin, "_status_read", again)
+    test_so_it_does_on_a_node_that_tells_only_results(stage, monkeypatch)
+
+
 def test_a_replica_that_is_stopping_is_passed_over_and_why_says_so(stage: Stage) -> None:
     stage.n1.machine.takes[REPLICATED, "stop"] = SLOW
     stage.net.partition((2, 3))
@@ -122,7 +138,12 @@ def test_a_replica_that_is_stopping_is_passed_over_and_why_says_so(stage: Stage)
     assert "replica is still going down on n1" in told and "configure delete going" not in told
 
 
-def test_what_a_probe_finds_is_not_ignored_with_the_failures(stage: Stage) -> None:
+@pytest.mark.parametrize("code", [OcfCode.PROMOTED, OcfCode.FAILED_PROMOTED])
+def test_what_a_probe_finds_is_not_ignored_with_the_failures(
+    stage: Stage, monkeypatch: pytest.MonkeyPatch, code: OcfCode
+) -> None:
+    ended = stage.n1.machine.replica.ended
+    monkeypatch.setattr(stage.n1.machine.replica, "ended", lambda do, rc: code if do == "monitor" else ended(do, rc))
     defaults = f'<meta_attributes id="ops">{pairs("ops", on_fail="ignore")}</meta_attributes>'
     stage.cluster.configure(1, "configuration", f"<configuration><op_defaults>{defaults}</op_defaults></configuration>")
     stage.net.run(1.0)

@@ -169,6 +169,22 @@ def test_the_loss_of_the_writer_loses_no_value(net):
     assert net.written("a")[others[0][1:]] == "o"
 
 
+def test_the_feature_set_is_written_last_so_that_it_says_that_all_is_there(net, monkeypatch):
+    (writer,) = net.writers()
+    for name in ("!first", FEATURE_SET_ATTRIBUTE, "last"):
+        net[writer].set(name, "1")
+    commit, names = net.commit, []
+
+    def note(node, effect):
+        names.extend(pair.get("name") for pair in (effect.element.iter("nvpair") if effect.element is not None else ()))
+        commit(node, effect)
+
+    monkeypatch.setattr(net, "commit", note)
+    net[writer].ask('<x task="refresh"/>')
+    net.settle()
+    assert list(dict.fromkeys(names)) == ["!first", "last", FEATURE_SET_ATTRIBUTE]
+
+
 def test_a_node_that_joins_learns_everything_and_starts_clean(net):
     net["n1"].set("a", "1")
     net["n3"].set("a", "3")

@@ -10,6 +10,7 @@ from lxml import etree
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.coverage.chains import Chains
 from hashell.model.coverage.goingdown import build_on_none
+from hashell.model.coverage.resting import count_resting
 from hashell.model.document import copy_tree
 from hashell.model.ids import base_name
 from hashell.model.operation import PENDING
@@ -44,6 +45,7 @@ def after_loss(cib: etree._Element, lost: int, dc: int) -> etree._Element:
         for attributes in state.findall("transient_attributes"):
             state.remove(attributes)
     build_on_none(question)
+    count_resting(question)
     return question
 
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
+from hashell.model.coverage.question import Questions
 from hashell.stack.crmd.standing.orders import Basis, Order, Plan, StandingOrders
-from hashell.stack.crmd.standing.question import mark_started
+from hashell.stack.crmd.standing.question import after_loss, mark_started
 
 REQUEST = """<rsc_op id="3" operation="start" operation_key="web_start_0" on_node="n1" on_node_uuid="1"
  transition-key="3:0:0:standing-xxxx-xxxx-xxxx-xxxxxxxxxxxx">
@@ -42,3 +43,15 @@ def test_a_start_that_has_failed_counts_only_if_it_was_that_of_this_order(failed
     cib = etree.fromstring(CIB.replace('operation="monitor"', f'operation="start" transition-key="{key}"'))
     mark_started(cib, 1, "n1", _request("0.5.9"))
     assert [entry.get("operation") for entry in cib.iter("lrm_rsc_op")] == told
+
+
+def test_orders_are_asked_for_with_the_options_that_the_dc_would_add() -> None:
+    """Else an address would be sent after a second primary, which the DC does not promote."""
+    cib = etree.fromstring(
+        """<cib><configuration><crm_config/><resources><clone id="c"><group id="g"/></clone></resources>
+        <nodes><node id="1"><instance_attributes><nvpair name="maintenance"/></instance_attributes></node></nodes>
+        </configuration><status/></cib>"""
+    )
+    beforehand = after_loss(cib, 2, 1)
+    Questions().prepare(cib, ())
+    assert [pair.get("name") for pair in beforehand.iter("nvpair")] == [pair.get("name") for pair in cib.iter("nvpair")]

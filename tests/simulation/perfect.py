@@ -41,6 +41,7 @@ class PerfectWorld:
         self.remotes = RemoteMachines(self)
         self.hosts: dict[int, ControllerHost] = {}
         self.votes = count // 2 + 1
+        self.fence_time = 1.0  #: seconds
         self.primary: list[str] = []
         self.requests: list[tuple[int, AskCib]] = []
         self.trace: list[tuple[int, str | None, etree._Element]] = []
@@ -219,7 +220,7 @@ class PerfectWorld:
                 self.hosts[node_id].do(lambda core: core.fencing_notice(target, action, self.name(by), True, self.now))
             done(True)
 
-        self.at(1.0, finish)
+        self.at(self.fence_time, finish)
 
     # Judging
 

@@ -279,10 +279,10 @@ class Router:
         self.te.advance()
 
     def _invoke(self, message: etree._Element) -> None:
+        self.standing.end()
         if self.ctx.held:
             self._postponed.append(message)
         else:
-            self.standing.end()
             self._order(message)
 
     def _order(self, message: etree._Element) -> None:

@@ -117,7 +117,7 @@ class Scheduling:
         self.fencing.resting = _resting(cib)
         self._suspects = Suspects() if self.ctx.have_quorum else Suspects.of(cib)
         self.te.counts.decided(cib)
-        self.standing.mark(cib)
+        self.standing.expected.mark(cib)
         _forget_cured(cib)
         if self.ctx.had_quorum and not self.ctx.have_quorum:
             cib.set("no-quorum-panic", "1")
@@ -208,12 +208,15 @@ class Scheduling:
 
     def _decided(self, decision: Decision) -> None:
         self._first, self.te.counts.cost = None, self.ctx.now - self._asked_at
-        self.ctx.raise_input("PE_SUCCESS", decision)
+        if wait := self.standing.expected.put_off(decision.transition):
+            self._try_again(wait)
+        else:
+            self.ctx.raise_input("PE_SUCCESS", decision)
 
     def execute(self, decision: Decision) -> None:
         """Start the transition that was computed."""
         transition = decision.transition
-        self.standing.decided()
+        self.standing.decided(transition)
         self.te.start(transition, self._suspects.unstarted(transition.actions.values()), decision.second)
         if self._bundles.stopping:  # what is left of them then is only their history
             transition.abort(0, Completion.RESTART, "A deleted bundle was stopped")

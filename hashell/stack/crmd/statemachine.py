@@ -267,7 +267,7 @@ class StateMachine:
 
     def _confirm(self, message: etree._Element) -> None:
         """Tell the DC what runs here: from now on it decides."""
-        self.standing.end()
+        self.standing.joined()
         self.lrm.confirm()
         self.joiner.result(message)
         self.startup.joined()

@@ -38,9 +38,10 @@ class UnwrittenAttributes:
 
     def replaced(self, states: Iterable[etree._Element]) -> None:
         """This is what all have now."""
+        self._since = None
         if self._before:
             self._lost |= self._before - _named(states)
-            self._before, self._since = set(), None
+            self._before = set()
 
     def wait(self, cib: etree._Element, peers: Iterable[Peer], now: float) -> float:
         """Seconds after which to read the CIB again, 0 = a transition may be made from this one."""

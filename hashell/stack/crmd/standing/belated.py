@@ -78,7 +78,7 @@ class BelatedOrders:
         self.ctx.questions.ease(question, {lost})
         if running and worth_asking(question):
             reference = self.ctx.reference("pe_calc", _ASKER)
-            barred = unsteady(cib, self.te.graph.pending())
+            barred = unsteady(cib, self.te.graph.pending()) | self.standing.expected.barred()
             self._asked = _Question(reference, lost, Basis.of(self.ctx.peers, reference), running, barred)
             self.ctx.emit(InvokeScheduler(reference, question, unhurried=True))
 

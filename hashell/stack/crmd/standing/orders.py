@@ -15,6 +15,9 @@ from hashell.model.values import integer, integer_of
 from hashell.stack.crmd.graph import Action, Transition
 from hashell.stack.crmd.peers import PeerTable
 
+#: Seconds within which all news of one loss come; what comes later belongs to something else.
+TOGETHER = 1.0
+
 
 @dataclass(frozen=True, slots=True)
 class Order:

@@ -69,20 +69,26 @@ def depends_on_dc(cib: etree._Element) -> bool:
     return any(True for _ in cib.iterfind("configuration//expression[@attribute='#is_dc']"))
 
 
-def alone(cib: etree._Element) -> dict[int, frozenset[str]]:
-    """By node id the resources that run there and on no other node: nobody else can be starting or stopping them.
+def holders(cib: etree._Element, names: Iterable[str]) -> dict[str, set[int]]:
+    """For each of these resources the ids of the nodes whose history leaves open that it runs there.
 
-    Fence devices and connections to Pacemaker Remote nodes, which are known by their agents, are for the DC.
+    None for fence devices and connections to Pacemaker Remote nodes, which are known by their agents: they are for the
+    DC.
     """
-    where: dict[str, set[int]] = {name: set() for name in _plain(cib)}
+    where: dict[str, set[int]] = {name: set() for name in names}
     for state in cib.iterfind("status/node_state"):
         for resource in state.iterfind("lrm/lrm_resources/lrm_resource"):
             nodes = where.get(resource.get("id", ""))
             special = resource.get("class") == "stonith" or resource.get("type") == "remote"
             if nodes is not None and not special and was_active(resource):
                 nodes.add(integer_of(state, "id", -1))
+    return where
+
+
+def alone(cib: etree._Element) -> dict[int, frozenset[str]]:
+    """By node id the resources that run there and on no other node: nobody else can be starting or stopping them."""
     found: dict[int, set[str]] = {}
-    for name, nodes in where.items():
+    for name, nodes in holders(cib, _plain(cib)).items():
         if len(nodes) == 1:
             found.setdefault(next(iter(nodes)), set()).add(name)
     return {node: frozenset(names) for node, names in found.items()}

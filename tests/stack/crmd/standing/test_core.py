@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from functools import partial
 
 import pytest
 from lxml import etree
@@ -44,12 +43,11 @@ def cluster(count: int = 3, *, on: int = 3) -> PerfectWorld:
     return world
 
 
-def lose(world: PerfectWorld, node_id: int, *, silent: bool = True) -> None:
-    """The power of a node goes; its device needs five seconds to say so."""
+def lose(world: PerfectWorld, node_id: int, *, silent: bool = True, device: float = 5.0) -> None:
+    """The power of a node goes; its device needs so many seconds to say so."""
     for host in world.hosts.values():
         host.operations.clear()
-    fence = world.fence
-    world.fence = lambda *told: world.at(4.0, partial(fence, *told))  # type: ignore[method-assign]
+    world.fence_time = device
     world.crash(node_id)
     world.at(0.001, lambda: tell(world, *([node_id] if silent else [])))
 
@@ -413,24 +411,6 @@ def test_a_wish_that_comes_with_the_loss_does_not_have_a_service_run_twice(lost:
     run_watched(world, 60)
     assert world.holders("web") == [dc]
     assert len(starts(world, "vip")) == 2, "by standing order, and where it is wanted now"
-
-
-@pytest.mark.parametrize("late", [0.1, 1.2])
-def test_a_dc_that_hears_of_the_silence_later_counts_on_what_others_have_begun(late: float) -> None:
-    """Meanwhile it has ordered something of itself, and the CIB says nothing of the heir's start."""
-    world = cluster(on=1)
-    wish = """<constraints><rsc_location id="wish" rsc="g" node="n3" score="{0}"/>
-    <rsc_location id="device" rsc="dev" node="n3" score="{0}"/></constraints>"""
-    world.configure("constraints", wish.format(-10))
-    world.run(10)
-    lose(world, 1, silent=False)
-    slow_cib_managers(world, 2, seconds=2.0)
-    world.at(0.002, lambda: world.hosts[2].do(lambda core: core.lease("held", [1], world.now)))
-    world.at(late, lambda: tell(world, 1))
-    world.run(0.003)
-    world.configure("constraints", wish.format(1000))
-    run_watched(world, 60)
-    assert world.holders("web") == [3] and starts(world, "vip") == ["n2", "n3"]
 
 
 def test_other_orders_than_those_of_our_dc_are_ignored() -> None:

@@ -49,8 +49,9 @@ def is_member(state: _Element) -> bool:
 
 
 def is_joining(state: _Element) -> bool:
-    """Whether its controller is there, and has not joined the DC."""
-    return is_member(state) and _set(state, "crmd") and state.get("join") != "member"
+    """Whether it is in the ring and has not joined: its controller is there, or nobody knows how that has ended."""
+    awaited = _set(state, "crmd") or state.get("expected") is None
+    return is_member(state) and awaited and state.get("join") != "member"
 
 
 def _in_order(state: _Element) -> bool:

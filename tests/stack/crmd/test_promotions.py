@@ -43,6 +43,16 @@ def test_it_waits_for_the_join_of_a_node_that_may_have_the_role(last: str | None
     assert [action.id for action in contested(graph, outsiders(question))] == [promotion(graph)] * waits
 
 
+@pytest.mark.parametrize(("expected", "waits"), [(None, True), ("down", False)])
+def test_and_for_a_member_without_a_controller_of_which_nothing_is_known(expected: str | None, waits: bool) -> None:
+    question = replicas(None)
+    state = question.find("status/node_state[@id='1']")
+    state.attrib.pop("expected")
+    state.attrib.update({"crmd": "0", "join": "down", **({"expected": expected} if expected else {})})
+    graph = unpack(decide(question, 1))
+    assert [action.id for action in contested(graph, outsiders(question))] == [promotion(graph)] * waits
+
+
 def test_a_primary_is_known_by_its_monitor_after_a_reload() -> None:
     question = joining(replicas("start"))
     found = question.find("status/node_state[@id='1']//lrm_resource")

@@ -21,6 +21,7 @@ from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.graph import Completion, GraphError, Transition, unpack
 from hashell.stack.crmd.leavings import leavings
 from hashell.stack.crmd.lrmstate import CONNECTION, agent_of
+from hashell.stack.crmd.peers import JoinPhase
 from hashell.stack.crmd.standing.core import StandingOrdersOfNode
 from hashell.stack.crmd.suspects import Suspects
 from hashell.stack.crmd.transitioner import Transitioner
@@ -216,10 +217,15 @@ class Scheduling:
     def execute(self, decision: Decision) -> None:
         """Start the transition that was computed."""
         transition = decision.transition
-        self.standing.decided(transition)
+        unheard = self.standing.decided(transition)
         self.te.start(transition, self._suspects.unstarted(transition.actions.values()), decision.second)
         if self._bundles.stopping:  # what is left of them then is only their history
             transition.abort(0, Completion.RESTART, "A deleted bundle was stopped")
+        for peer in self.ctx.peers.active():
+            if peer.name in unheard and peer.phase is JoinPhase.CONFIRMED:
+                self.ctx.log("notice", f"nobody knows what {peer.name} has begun by order: it joins anew")
+                peer.phase = JoinPhase.NONE
+                self.ctx.raise_input("NODE_JOIN")
 
     def retry(self) -> None:
         """The retry timer fired."""

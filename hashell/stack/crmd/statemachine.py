@@ -275,7 +275,11 @@ class StateMachine:
 
     def _join_confirm(self, message: Any) -> None:
         if message.get("crm_task") == "join_confirm":
+            peer = self.ctx.peers.get(message.get("src", ""))
+            awaited = peer is not None and peer.phase is JoinPhase.FINALIZED
             self.join.confirm(message)
+            if peer is not None and awaited and peer.phase is JoinPhase.CONFIRMED:
+                self.standing.expected.told_by(peer.name)
 
     def _execute(self, decision: Any) -> None:
         if isinstance(decision, Decision):

@@ -98,7 +98,8 @@ class BelatedOrders:
             return True
         busy = {action.resource_id for action in self.te.graph.pending()}
         if orders := orders_of(graph, asked.running - busy, asked.barred):
-            sent = StandingOrders(asked.basis, {asked.lost: Plan(orders)}, belated=True).element()
+            losses = {asked.lost: Plan(orders)}
+            sent = StandingOrders(asked.basis, losses, belated=True, ring_id=self.ctx.ring_id).element()
             self.standing.count_on(StandingOrders.read(sent))  # the next question may come before they are back
             self.ctx.send(self.ctx.request(TASK, "dc", "crmd", payload=sent, origin="standing"))
         return True

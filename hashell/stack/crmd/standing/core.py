@@ -64,7 +64,8 @@ class StandingOrdersOfNode:
             self.look()
             return
         self.count_on(orders)
-        if self.ctx.have_quorum and Basis.of(self.ctx.peers, orders.basis.version) == orders.basis:
+        fits = orders.ring_id == self.ctx.ring_id and Basis.of(self.ctx.peers, orders.basis.version) == orders.basis
+        if fits and self.ctx.have_quorum:
             for node_id, plan in orders.losses.items():
                 self._carry_out(node_id, plan)
 
@@ -187,8 +188,8 @@ class StandingOrdersOfNode:
         self.end()
         self.expected.joined()
 
-    def decided(self, transition: Transition) -> None:
-        """We are DC, and this transition begins."""
+    def decided(self, transition: Transition) -> set[str]:
+        """We are DC, and this transition begins. Returns the nodes that have to tell anew what they do."""
         if self.unserved in self.ctx.counted_silent:
             self.unserved = None
-        self.expected.decided(transition)
+        return self.expected.decided(transition)

@@ -17,7 +17,7 @@ from hashell.stack.crmd.graph import Action, Transition
 from hashell.stack.crmd.standing.orders import TOGETHER, Order
 from hashell.stack.crmd.standing.question import holders, mark_started
 
-#: Seconds for which a start is expected across a join, in which its node tells of it unless it comes late.
+#: Seconds for which a start is expected by a new DC, to whom its node tells of it unless it joins late.
 _JOINING = 5.0
 
 
@@ -26,15 +26,20 @@ class _Start:
     order: Order
     lost: int
     at: float
-    lasts: bool  #: we have been DC since, and no join has told what the node does
+    lasts: bool  #: we have been DC since
     due: bool = False  #: the lost node was silent
     marked: bool = False  #: in the last question
-    follow: list[Action] | None = None  #: what the transition that counted with it has for its node
+    guessed: bool = False  #: there, without a record in the CIB
+    follow: list[Action] | None = None  #: the actions of the last transition that do away with the doubt
 
     @property
     def is_settled(self) -> bool:
         """Its node has heard from the DC what to do with it, or the CIB had all that there is to know."""
         return self.follow is not None and (not self.follow or any(action.executed for action in self.follow))
+
+    def is_answered_by(self, action: Action) -> bool:
+        """Whether its node hears by this what to do; where the question had no mark, whether this takes its place."""
+        return action.is_change and (action.node == self.order.node if self.marked else action.task == "start")
 
 
 class ExpectedStarts:
@@ -58,9 +63,13 @@ class ExpectedStarts:
                 del self._starts[resource]
 
     def joined(self) -> None:
-        """The nodes tell a DC what they do."""
+        """This node joins a DC. Where that is another one, the starts are for it to see to."""
         for start in self._starts.values():
-            start.lasts = False
+            start.lasts &= self.ctx.is_dc
+
+    def told_by(self, node: str) -> None:
+        """That node has joined us: its history has all that it has begun, and it begins no more by itself."""
+        self._starts = {id: start for id, start in self._starts.items() if start.order.node.lower() != node.lower()}
 
     def _open(self) -> list[_Start]:
         """Those of the nodes that are here."""
@@ -77,9 +86,9 @@ class ExpectedStarts:
 
     def mark(self, cib: etree._Element) -> None:
         """Write them into the next question. Not while the lost node may still speak: they would not wait for it."""
+        starts = self._open()
         for start in self._starts.values():
             start.marked = False
-        starts = self._open()
         where = holders(cib, {start.order.resource for start in starts}) if starts else {}
         for start in starts:
             heir, lost = self.ctx.peers.get(start.order.node), self.ctx.peers.by_id(str(start.lost))
@@ -87,7 +96,7 @@ class ExpectedStarts:
             if heir is None or nodes - {start.lost, heir.node_id}:  # a DC has started it: that would be twice
                 del self._starts[start.order.resource]
             elif start.due or (start.lost not in nodes and not (lost and lost.member)):
-                mark_started(cib, heir.node_id, heir.name, start.order.request)
+                start.guessed = mark_started(cib, heir.node_id, heir.name, start.order.request)
                 start.marked = True
 
     def put_off(self, transition: Transition) -> float:
@@ -104,12 +113,18 @@ class ExpectedStarts:
         )
         return max((0.0, *(start.at + TOGETHER - self.ctx.now for start in against)))
 
-    def decided(self, transition: Transition) -> None:
-        """This was made from the last question. It may be broken off before it comes to them."""
-        marked = {resource: start for resource, start in self._starts.items() if start.marked}
-        for start in marked.values():
-            start.follow = []
-        for action in transition.actions.values() if marked else ():
-            found = marked.get(action.resource_id)
-            if found and found.follow is not None and action.is_change and action.node == found.order.node:
-                found.follow.append(action)
+    def decided(self, transition: Transition) -> set[str]:
+        """This was made from the last question. It may be broken off before it comes to them.
+
+        Returns the nodes that have to be asked what they do: the transition rests on a guess and has nothing for them,
+        as in maintenance. The service might run nowhere for as long as the guess is kept, and twice without it.
+        """
+        follow: dict[str, list[Action]] = {resource: [] for resource in self._starts}
+        for action in transition.actions.values() if follow else ():
+            start = self._starts.get(action.resource_id)
+            if start is not None and start.is_answered_by(action):
+                follow[action.resource_id].append(action)
+        for resource, start in self._starts.items():
+            recorded = start.marked and not start.guessed
+            start.follow = follow[resource] if follow[resource] or recorded else None
+        return {start.order.node for start in self._starts.values() if start.marked and start.follow is None}

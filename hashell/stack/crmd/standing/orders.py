@@ -77,6 +77,7 @@ class StandingOrders:
     basis: Basis
     losses: Mapping[int, Plan]
     belated: bool = False  #: made after the loss, and to be carried out at once
+    ring_id: str = ""  #: of belated ones: a frozen DC is heard in a later ring, which may have the same members
 
     def added_to(self, former: StandingOrders | None) -> StandingOrders:
         """These, with what was told before on the same basis: each node has a message of its own."""
@@ -89,6 +90,7 @@ class StandingOrders:
         root = etree.Element("standing_orders", version=self.basis.version)
         if self.belated:
             root.set("belated", "1")
+            root.set("ring-id", self.ring_id)
         root.set("ring", _listed(self.basis.ring))
         root.set("controllers", _listed(self.basis.controllers))
         for lost, plan in self.losses.items():
@@ -103,7 +105,7 @@ class StandingOrders:
         """What was received."""
         basis = Basis(root.get("version", ""), _numbers(root, "ring"), _numbers(root, "controllers"))
         losses = {integer_of(loss, "node"): _plan(loss, basis.version) for loss in root.iterchildren("loss")}
-        return cls(basis, losses, root.get("belated") == "1")
+        return cls(basis, losses, root.get("belated") == "1", root.get("ring-id", ""))
 
 
 def is_over(until: int, epoch: float) -> bool:

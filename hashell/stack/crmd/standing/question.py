@@ -114,14 +114,14 @@ def _plain(cib: etree._Element) -> Iterator[str]:
                 yield primitive.get("id", "")
 
 
-def mark_started(cib: etree._Element, node_id: int, name: str, request: etree._Element) -> None:
-    """Write down that this node is starting a resource, unless its history there tells of that."""
+def mark_started(cib: etree._Element, node_id: int, name: str, request: etree._Element) -> bool:
+    """Write down that this node is starting a resource; False where its history there tells of that."""
     target = next(request.iterchildren("primitive"))
     op = requested(request, target)
     resource = Resource(op.resource, agent_of(target))
     state = next(cib.iterfind(f"status/node_state[@id='{node_id}']"), None)
     if state is None:
-        return
+        return False
     known = next((entry for entry in state.iter("lrm_resource") if entry.get("id") == op.resource), None)
     if known is None:
         known = resource.element()
@@ -136,9 +136,10 @@ def mark_started(cib: etree._Element, node_id: int, name: str, request: etree._E
     starts = [entry for entry in told if entry.get("operation") == "start"]
     begins = any(entry.get("op-status") == str(int(ExecStatus.PENDING)) for entry in starts)
     if starts and not begins:
-        return
+        return False
     forget_cured(known)
     if begins:
-        return
+        return False
     known[:] = [entry for entry in known if entry.get("id") != last]
     known.extend(record(replace(op, result=PENDING), name, "", AgentTraits()))
+    return True

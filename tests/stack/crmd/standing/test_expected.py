@@ -6,10 +6,15 @@ from dataclasses import replace
 
 import pytest
 
+from hashell.model.document import CallOption
+from hashell.stack.crmd.standing.preparing import TASK
+from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.stack.crmd.standing.test_core import (
     cluster,
+    logged,
     lose,
+    lost_after_a_change,
     run_watched,
     slow_cib_managers,
     starting_slowly,
@@ -153,3 +158,67 @@ def test_orders_that_nobody_carried_out_in_time_are_given_again() -> None:
     tell(world, 1)
     world.run(0.2)
     assert world.holders("web") and not world.holders("db")
+
+
+def maintenance(world: PerfectWorld, value: str, *, of_node: bool = False) -> None:
+    pair = f'<nvpair id="rest-1" name="maintenance" value="{value}"/>'
+    if of_node:
+        node = f'<node id="{HEIR}" uname="n{HEIR}"><instance_attributes id="rest">{pair}</instance_attributes></node>'
+        world.configure("nodes", f"<nodes>{node}</nodes>")
+    else:
+        group = f'<group id="g"><meta_attributes id="rest">{pair}</meta_attributes></group>'
+        world.configure("resources", f"<resources>{group}</resources>")
+
+
+def test_another_node_joins_while_the_transition_lasts() -> None:
+    world = planned(5)
+    busy(world, 6.0)
+    world.at(0.002, lambda: tell(world, 1))
+    heir_begins_unheard(world, 8.0, device=30)
+    world.run(0.5)
+    world.crash(4, machine=False)
+    world.at(0.3, lambda: (world.start(4), tell(world, 1)))
+    moves_in_order(world)
+
+
+def test_the_service_is_in_maintenance_for_a_moment() -> None:
+    world = planned()
+    busy(world, 1.0)
+    world.at(0.002, lambda: tell(world, 1))
+    heir_begins_unheard(world, 3.0)
+    world.at(0.3, lambda: maintenance(world, "true"))
+    world.at(1.3, lambda: maintenance(world, "false"))
+    moves_in_order(world)
+
+
+def test_an_heir_that_goes_into_maintenance_before_it_has_begun_keeps_the_service_from_nobody() -> None:
+    world = planned()
+    lose(world, 1, silent=False, device=3)
+    world.at(0.5, lambda: maintenance(world, "true", of_node=True))
+    world.at(1.5, lambda: tell(world, 1))
+    run_watched(world, 10)
+    assert world.holders("web") == [WANTED] and world.settled()
+
+
+def test_what_the_dc_has_started_after_the_fencing_is_expected_no_more() -> None:
+    world = planned()
+    lose(world, 1, silent=False, device=3)
+    world.run(300)
+    history = f"//node_state[@id='{HEIR}']//lrm_resource[@id='vip']"
+    world.cib_request(WANTED, AskCib(-1, "cib_delete", history, None, int(CallOption.XPATH)))
+    world.run(10)
+    assert starts(world, "vip") == ["n2"] and "vip_monitor_0" in world.hosts[HEIR].operations
+
+
+@pytest.mark.parametrize("same_ring", [True, False])
+def test_belated_orders_hold_only_in_the_ring_in_which_they_were_made(same_ring: bool) -> None:
+    world = lost_after_a_change()
+    send, kept = world.send_peer, []
+    world.send_peer = lambda *sent: kept.append(sent) if sent[1].get("crm_task") == TASK else send(*sent)  # type: ignore[method-assign, assignment]
+    world.run(0.3)
+    if not same_ring:
+        world._views()
+    (orders,) = kept
+    send(*orders)
+    world.run(0.01)
+    assert bool(logged(world, "standing orders for the loss of")) is same_ring

@@ -50,7 +50,7 @@ def is_member(state: _Element) -> bool:
 
 def is_joining(state: _Element) -> bool:
     """Whether it is in the ring and has not joined: its controller is there, or nobody knows how that has ended."""
-    awaited = _set(state, "crmd") or state.get("expected") is None
+    awaited = _set(state, "crmd") or (state.get("expected") is None and not _set(state, "remote_node"))
     return is_member(state) and awaited and state.get("join") != "member"
 
 

@@ -53,6 +53,12 @@ def test_and_for_a_member_without_a_controller_of_which_nothing_is_known(expecte
     assert [action.id for action in contested(graph, outsiders(question))] == [promotion(graph)] * waits
 
 
+def test_not_for_a_remote_node_which_never_joins() -> None:
+    question = replicas("start")
+    etree.SubElement(question.find("status"), "node_state", id="far", uname="far", remote_node="true", in_ccm="17")
+    assert outsiders(question) == []
+
+
 def test_a_primary_is_known_by_its_monitor_after_a_reload() -> None:
     question = joining(replicas("start"))
     found = question.find("status/node_state[@id='1']//lrm_resource")

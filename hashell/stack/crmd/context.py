@@ -20,6 +20,7 @@ from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.options import Options
 from hashell.stack.crmd.peers import MAKE, MARK, MARKED, OURS, PeerTable
 from hashell.stack.crmd.remotenodes import RemoteNode, RemoteNodes
+from hashell.stack.crmd.stragglers import Stragglers
 from hashell.stack.crmd.unwritten import UnwrittenAttributes
 from hashell.stack.effects import AskCib, CancelTimer, Effect, LogLine, SendEvent, SendPeer, SetTimer
 from hashell.stack.wire.pacemaker import envelope
@@ -61,6 +62,7 @@ class Context:
         self.shutting_down = False
         self.have_quorum = False
         self.had_quorum = False
+        self.stragglers = Stragglers()
         self.ring_id = ""
         self.silent: frozenset[int] = frozenset()  #: the lost nodes that cannot speak at a floating address any more
         self.leases = False  #: this ring gives leases

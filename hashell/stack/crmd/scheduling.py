@@ -79,7 +79,8 @@ class Scheduling:
             self._waiting = True
             self.ctx.emit(SetTimer(RETRY_TIMER, wait))
             return
-        if wait := max(self.ctx.peers.restarting(self.ctx.now, _RESTART_GRACE), self.te.backoff.wait(self.ctx.now)):
+        coming = max(self.ctx.peers.restarting(self.ctx.now, _RESTART_GRACE), self.ctx.stragglers.wait(self.ctx.now))
+        if wait := max(coming, self.te.backoff.wait(self.ctx.now)):
             self._try_again(wait)
             return
         self.ctx.emit(CancelTimer(RETRY_TIMER))

@@ -130,6 +130,12 @@ def test_a_loss_stays_as_it_was_when_a_fencing_device_is_deleted(hashell: Hashel
     for path, when in ((then, TEN + 1), (later, TEN + 60)):
         os.utime(path, (when, when))
     assert "nothing was started elsewhere" in look(hashell, stored, "failover")[1]
+    with Path(stored, "node1", "hashell.log").open("a") as log:
+        log.write(said.replace(":00,9", ":20,9").format("A new membership (1.9) was formed. Members joined: 2"))
+        log.write(said.replace(":00,9", ":50,9").format("A new membership (1.10) was formed. Members left: 2"))
+        log.write(said.replace(":00,9", ":50,9").format("Failed to receive the leave message. failed: 2"))
+    told = look(hashell, stored, "failover")[1]
+    assert "10:00:50" in told and "shows that one" not in told
 
 
 def test_what_holds_for_a_session_is_said_to_end_with_a_single_command(hashell: Hashell, stored: str) -> None:

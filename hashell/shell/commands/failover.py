@@ -27,13 +27,17 @@ def failover(session: Session, words: list[str]) -> None:
     if configuration is not None and name in {node.name for node in remote_nodes(configuration)}:
         raise failed(f"{name} is no member, and losses are told of members", f"history node {name}")
     loss, resources = _chosen(found, names, name)
-    if then := next((one for one in inputs if one.when >= loss.when), None):
-        as_it_was = names.beside(Names.of(read_input(then.path)))
-        if as_it_was != names:
-            loss, resources = _chosen(found, as_it_was, name)
+    if (as_it_was := _names_at(loss, found, names)) != names:
+        loss, resources = _chosen(found, as_it_was, name)
     session.out(drawn(loss, form, resources))
     if form == "text" and not loss.taken_over() and (moved := _moved_before(loss, found, names)):
         session.out(f"\n{moved} had moved at a loss shortly before: `history failover {moved}` shows that one")
+
+
+def _names_at(loss: Loss, found: Records, names: Names) -> Names:
+    """With what was configured then, and has been deleted since."""
+    then = next((one for one in found.inputs() if one.when >= loss.when), None)
+    return names.beside(Names.of(read_input(then.path))) if then else names
 
 
 def _moved_before(loss: Loss, found: Records, names: Names) -> str:
@@ -41,8 +45,10 @@ def _moved_before(loss: Loss, found: Records, names: Names) -> str:
     for other in losses(found.lines(), names):
         if other.when < loss.when - _SHORTLY:
             break
-        if other.when < loss.when and set(other.nodes) & set(loss.nodes) and (up := other.taken_over()):
-            return up[0].about
+        if other.when < loss.when and set(other.nodes) & set(loss.nodes) and other.taken_over():
+            as_it_was = losses(found.lines(), _names_at(other, found, names))
+            if up := next((one.taken_over() for one in as_it_was if one.when == other.when), None):
+                return up[0].about
     return ""
 
 

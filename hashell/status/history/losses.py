@@ -189,7 +189,8 @@ def losses(lines: list[LogLine], names: Names) -> Iterator[Loss]:
     """What happened at each loss that lines in order of time tell of, the last one first."""
     rings = sorted(_rings(lines, {*names.voters.values()}), key=lambda ring: ring.when)
     rings = [ring for ring in rings if not any(_cut_off(ring, other, lines, names) for other in rings)]
-    rings = [ring for ring in rings if not _was_away(ring, lines) and _concerns_servers(ring, lines, names)]
+    rings = [ring for ring in rings if _fell_apart(ring, rings, names) or not _was_away(ring, lines)]
+    rings = [ring for ring in rings if _concerns_servers(ring, lines, names)]
     until = math.inf
     while rings:
         outage = [rings.pop()]
@@ -303,6 +304,12 @@ def _concerns_servers(ring: _Ring, lines: list[LogLine], names: Names) -> bool:
         return True
     stayed = {*names.nodes.values()}.difference(names.of_ids(ring.ids))
     return bool(stayed) and not any(line.node in stayed for line in lines)
+
+
+def _fell_apart(ring: _Ring, rings: list[_Ring], names: Names) -> bool:
+    """Of rings that were not cut off: all whom this one has lost were left alone then, too, as when a switch fails."""
+    alone = {node for other in rings if abs(other.when - ring.when) < _TOLD for node in other.formed}
+    return set(names.of_ids(ring.ids)) <= alone
 
 
 def _was_away(ring: _Ring, lines: list[LogLine]) -> bool:
@@ -454,7 +461,7 @@ def _doubt(moments: list[tuple[float, LogLine]], ring: _Ring) -> tuple[float, fl
     for when, line in moments:
         if when > ring.when:
             break
-        if (formed := _FORMED.search(line.text)) and formed[1] != ring.name:
+        if line.node in ring.formed and (formed := _FORMED.search(line.text)) and formed[1] != ring.name:
             begin, missed = ring.when, 0.0  # whatever was missed before
         elif not missed and _DOUBT.search(line.text):
             away = _AWAY.search(line.text)

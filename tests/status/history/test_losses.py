@@ -245,6 +245,20 @@ def test_without_the_log_of_the_voter_that_one_is_cut_off_which_has_lost_more() 
     assert only(_said(*_lost("45:00", "node1", "1.a", "2 3"), *_lost("45:00", "node2", "2.a", "1"))).nodes == ("node1",)
 
 
+def test_all_were_lost_when_each_was_alone_though_they_came_back_together() -> None:
+    """The switch was off for a moment."""
+    events = []
+    for number, others in ((1, "2 3"), (2, "1 3"), (3, "1 2")):
+        node = f"node{number}"
+        events += [("45:00", node, "Token has not been received for 300 ms, forming new configuration")]
+        events += [*_lost("45:01", node, f"{number}.a", others), ("45:01", node, "quorum lost")]
+        events += [("45:02", node, f"A new membership (1.b) was formed. Members joined: {others}")]
+    events += [("45:03", "node1", "result of web-ip_start_0 on node1: rc=0 status=0")]
+    loss = only(_said(*events))
+    assert sorted(loss.nodes) == ["node1", "node2", "node3"]
+    assert len({loss.last_sign(node) for node in loss.nodes}) == 1
+
+
 def test_a_loss_that_only_the_voter_has_seen_counts_when_a_server_comes_just_then() -> None:
     came = ("45:00", "node2", "A new membership (2.a) was formed. Members joined: 3")
     fenced = ("45:07", "node2", "reboot of node1 by node2 for crmd.5@node2 succeeded")

@@ -28,6 +28,13 @@ def test_the_option_that_ended_the_leases_is_named(hashell: Hashell, monkeypatch
     )
 
 
+@pytest.mark.parametrize(
+    "lease", [LeaseView("held", "silent until there is a majority"), LeaseView("none", "maintenance-mode=true")]
+)
+def test_nothing_is_said_to_wait_for_a_fencing_where_it_does_not(lease: LeaseView) -> None:
+    assert lease.text().endswith(lease.reason) and "fenced" not in lease.text()
+
+
 def test_so_is_that_embedded_nodes_have_none(monkeypatch: pytest.MonkeyPatch, cib_file: Path) -> None:
     assert not health._lease(Session())
     monkeypatch.setattr("hashell.shell.lease._place", lambda session: LiveSource(Mock(embedded=True)))

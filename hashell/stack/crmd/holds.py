@@ -31,6 +31,8 @@ class Holds:
     def of(self, graph: Transition, second: Transition | None) -> list[tuple[Action, str]]:
         """Each action with what it waits for. second: the answer to `EarlierStops.second_question`."""
         held = [(action, "an action from before a join") for action in self.earlier_stops.hold(graph, second)]
-        held += [(action, "a node that may have that role to join") for action in contested(graph, self._outsiders)]
+        names = " and ".join(outsider.name for outsider in self._outsiders)
+        joining = f"{names} to join or to leave the ring, as the role may be there"
+        held += [(action, joining) for action in contested(graph, self._outsiders)]
         ends = premature(graph, [action for action, _ in held], self._failed) if held else ()
         return held + [(action, "what it makes way for") for action in ends]

@@ -26,6 +26,8 @@ _FAILURES = (IpcError, CorosyncError, TimeoutError, OSError)
 
 #: What the ring says where no lease is wanted: it does not know why.
 _UNWANTED = "an option is against it"
+#: What it says on a node that is cut off.
+_OUTVOTED = "silent until there is a majority"
 #: Values with which a cluster has leases, of the options that can be against them.
 _IN_FAVOUR = {"fencing-lease": "auto", "stonith-enabled": "true", "fencing-enabled": "true", "no-quorum-policy": "stop"}
 #: These are not switched on before there is a fencing device.
@@ -78,6 +80,10 @@ class LeaseView:
         why = f": {self.reason}" if self.reason else ""
         if self.state == "muted":
             return f"this node is mute at {' '.join(self.stale) or 'its floating addresses'}{why}"
+        if self.state == "held" and self.reason == _OUTVOTED:
+            return f"this node's lease has run out: its floating addresses are {self.reason}"
+        if self.reason == "maintenance-mode=true":
+            return f"this node has no lease, and nothing is started elsewhere if it is lost{why}"
         if not self.held:
             return f"this node has no lease, so all its services wait until it is fenced{why}"
         if not self.spare:

@@ -177,7 +177,9 @@ class _Ring:
 
     name: str
     ids: str  #: theirs
+    before: str  #: the name of the ring that had them all; "" if that is not known
     formed: dict[str, float] = field(default_factory=dict)  #: when, by the clock of each member
+    quorate: bool = True  #: unless a member says otherwise, and not the contrary later
 
     @property
     def when(self) -> float:
@@ -188,8 +190,11 @@ class _Ring:
 def losses(lines: list[LogLine], names: Names) -> Iterator[Loss]:
     """What happened at each loss that lines in order of time tell of, the last one first."""
     rings = sorted(_rings(lines, {*names.voters.values()}), key=lambda ring: ring.when)
-    rings = [ring for ring in rings if not any(_cut_off(ring, other, lines, names) for other in rings)]
-    rings = [ring for ring in rings if _fell_apart(ring, rings, names) or not _was_away(ring, lines)]
+
+    def is_own_view(ring: _Ring) -> bool:
+        return any(_cut_off(ring, other, lines, names) for other in rings) or _was_away(ring, lines)
+
+    rings = [ring for ring in rings if _fell_apart(ring, rings, names) or not is_own_view(ring)]
     rings = [ring for ring in rings if _concerns_servers(ring, lines, names)]
     until = math.inf
     while rings:
@@ -307,9 +312,12 @@ def _concerns_servers(ring: _Ring, lines: list[LogLine], names: Names) -> bool:
 
 
 def _fell_apart(ring: _Ring, rings: list[_Ring], names: Names) -> bool:
-    """Of rings that were not cut off: all whom this one has lost were left alone then, too, as when a switch fails."""
-    alone = {node for other in rings if abs(other.when - ring.when) < _TOLD for node in other.formed}
-    return set(names.of_ids(ring.ids)) <= alone
+    """It is one of the parts of a ring of which none had the quorum, as when a switch fails."""
+    parts = [part for part in rings if part.before == ring.before and abs(part.when - ring.when) < _FORMING]
+    parts = [part for part in parts if part.formed.keys() - names.voters.values()]  # a voter tells of no quorum
+    everybody = {*ring.formed, *names.of_ids(ring.ids)}
+    unheard = everybody.difference(*(part.formed for part in parts))
+    return 2 * len(unheard) < len(everybody) and not any(part.quorate for part in parts)
 
 
 def _was_away(ring: _Ring, lines: list[LogLine]) -> bool:
@@ -327,14 +335,16 @@ def _was_away(ring: _Ring, lines: list[LogLine]) -> bool:
 
 
 def _rings(lines: list[LogLine], voters: set[str]) -> list[_Ring]:
-    latest: dict[str, tuple[str, float]] = {}
+    latest: dict[str, tuple[str, float, str]] = {}
     found: dict[str, _Ring] = {}
     for line in lines:
         if formed := _FORMED.search(line.text):
-            latest[line.node] = formed[1], line.when
+            latest[line.node] = formed[1], line.when, latest.get(line.node, ("",))[0]
         elif (gone := _GONE.search(line.text)) and line.node in latest:
-            name, when = latest[line.node]
-            found.setdefault(name, _Ring(name, gone[1])).formed.setdefault(line.node, when)
+            name, when, before = latest[line.node]
+            found.setdefault(name, _Ring(name, gone[1], before)).formed.setdefault(line.node, when)
+        elif line.node in latest and latest[line.node][0] in found and (said := _QUORUM.search(line.text)):
+            found[latest[line.node][0]].quorate = said[1] != "lost"
     for line in lines if voters else ():
         # Who joins just as another one is lost does not miss that one, and may be all that is left to serve.
         ring = found.get(formed[1]) if (formed := _FORMED.search(line.text)) else None

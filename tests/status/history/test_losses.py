@@ -245,18 +245,36 @@ def test_without_the_log_of_the_voter_that_one_is_cut_off_which_has_lost_more() 
     assert only(_said(*_lost("45:00", "node1", "1.a", "2 3"), *_lost("45:00", "node2", "2.a", "1"))).nodes == ("node1",)
 
 
-def test_all_were_lost_when_each_was_alone_though_they_came_back_together() -> None:
-    """The switch was off for a moment."""
+def _split(*parts: str, winner: str = "") -> list[tuple[str, str, str]]:
+    """For a second; parts: the digits of their nodes."""
     events = []
-    for number, others in ((1, "2 3"), (2, "1 3"), (3, "1 2")):
-        node = f"node{number}"
-        events += [("45:00", node, "Token has not been received for 300 ms, forming new configuration")]
-        events += [*_lost("45:01", node, f"{number}.a", others), ("45:01", node, "quorum lost")]
-        events += [("45:02", node, f"A new membership (1.b) was formed. Members joined: {others}")]
-    events += [("45:03", "node1", "result of web-ip_start_0 on node1: rc=0 status=0")]
-    loss = only(_said(*events))
-    assert sorted(loss.nodes) == ["node1", "node2", "node3"]
-    assert len({loss.last_sign(node) for node in loss.nodes}) == 1
+    for part in parts:
+        others = " ".join(sorted(set("".join(parts)) - set(part)))
+        for node in (f"node{digit}" for digit in part):
+            events += [("45:00", node, "Token has not been received for 300 ms, forming new configuration")]
+            events += _lost("45:01", node, f"{part[0]}.a", others) + [("45:01", node, "quorum lost")] * (part != winner)
+            events += [("45:02", node, f"A new membership (1.b) was formed. Members joined: {others}")]
+    return events
+
+
+def _lost_in(found: list[LogLine], count: int) -> list[str]:
+    """The digits of the nodes of each loss."""
+    names = Names({str(number): f"node{number}" for number in range(1, count + 1)})
+    return ["".join(sorted(node[-1] for node in loss.nodes)) for loss in losses(found, names)]
+
+
+def test_all_were_lost_when_no_part_had_the_quorum_though_they_came_back_together() -> None:
+    """The switch was off for a moment."""
+    loss = only(_said(*_split("1", "2", "3")))
+    assert len(loss.nodes) == 3 and len({loss.last_sign(node) for node in loss.nodes}) == 1
+    assert _lost_in(_said(*_split("12", "34", "5")), 5) == ["12345"]
+    assert _lost_in([line for line in _said(*_split("1", "2", "3")) if line.node != "node3"], 3) == ["123"]
+    fenced = ("48:00", "node2", "reboot of node1 by node2 for crmd.5@node2 succeeded")
+    assert _lost_in(_said(*_split("1", "2", "3"), fenced), 3) == ["123"]
+
+
+def test_but_not_the_half_that_has_kept_it() -> None:
+    assert _lost_in(_said(*_split("12", "34", winner="12")), 4) == ["34"]
 
 
 def test_a_loss_that_only_the_voter_has_seen_counts_when_a_server_comes_just_then() -> None:

@@ -79,12 +79,16 @@ class Scheduling:
             self._waiting = True
             self.ctx.emit(SetTimer(RETRY_TIMER, wait))
             return
-        coming = max(self.ctx.peers.restarting(self.ctx.now, _RESTART_GRACE), self.ctx.stragglers.wait(self.ctx.now))
+        coming = max(self.ctx.peers.restarting(self.ctx.now, _RESTART_GRACE), self._for_stragglers())
         if wait := max(coming, self.te.backoff.wait(self.ctx.now)):
             self._try_again(wait)
             return
         self.ctx.emit(CancelTimer(RETRY_TIMER))
         self._query = self.ctx.cib("cib_query", None, None, 0, self._schedule)
+
+    def _for_stragglers(self) -> float:
+        down = (peer.node_id for peer in self.ctx.peers.all() if peer.expected == "down")
+        return self.ctx.stragglers.wait(self.ctx.now, down)
 
     def _changes_pending(self) -> bool:
         return any(call != self._query for call in self.ctx.pending_cib)
@@ -101,7 +105,7 @@ class Scheduling:
             self.ctx.log("error", f"the CIB could not be read for scheduling (error {rc})")
             self._try_again()
             return
-        if wait := self.ctx.unwritten.wait(root, self.ctx.peers.active(), self.ctx.now):
+        if wait := self._for_stragglers() or self.ctx.unwritten.wait(root, self.ctx.peers.active(), self.ctx.now):
             self._try_again(wait)
             return
         cib = taken_out(root)

@@ -26,9 +26,14 @@ class Stragglers:
         here = frozenset(members)
         if quorate and not self._quorate:
             self._missed, self._until = self._last, now + _PATIENCE
+        elif self._quorate and not quorate and now < self._until:
+            self._last |= self._missed  # a majority that did not last has decided nothing about them
         self._missed -= here
         self._quorate, self._last = quorate, here if quorate else self._last
 
-    def wait(self, now: float) -> float:
-        """Seconds for which nothing is to be decided; mostly 0. Stops for want of quorum do not wait."""
-        return max(0.0, self._until - now) if self._missed and self._quorate else 0.0
+    def wait(self, now: float, down: Iterable[int] = ()) -> float:
+        """Seconds for which nothing is to be decided; mostly 0. down: the ids of nodes that have no fencing to fear.
+
+        Stops for want of quorum do not wait.
+        """
+        return max(0.0, self._until - now) if self._quorate and self._missed.difference(down) else 0.0

@@ -59,6 +59,7 @@ class DcJoin:
         self._status_call = 0
         self._unmarked: dict[str, etree._Element] = {}  #: by id, the states in the CIB of joiners that mark nothing
         self._early: list[etree._Element] = []  #: their confirmations, until those states are read
+        self._former: list[etree._Element] = []  #: the states in our CIB, before another one has taken its place
         self._busy = busy
 
     def offer_all(self) -> None:
@@ -156,12 +157,16 @@ class DcJoin:
         if host:
             self._spreads = host
             self.ctx.log("notice", f"join {self.join_id}: taking the CIB of {source} {self.best}")
-            note = self.ctx.unwritten.to_be_replaced
-            self.ctx.cib("cib_query", "status", None, 0, lambda rc, status: note(_states(rc, status), source))
+            self.ctx.cib("cib_query", "status", None, 0, partial(self._to_be_replaced, source))
         round_number = self.join_id
         self._sync_call = self.ctx.cib(
             "cib_sync", None, None, 0, lambda rc, _o: self._synced(rc, source, round_number), host=host
         )
+
+    def _to_be_replaced(self, source: str, rc: int, status: etree._Element | None) -> None:
+        states = _states(rc, status)
+        self._former += states
+        self.ctx.unwritten.to_be_replaced(states, source)
 
     def _synced(self, rc: int, source: str, round_number: int) -> None:
         if not self.syncing or round_number != self.join_id or not self.ctx.is_dc:
@@ -191,6 +196,7 @@ class DcJoin:
         states = _states(rc, status)
         self.ctx.unwritten.replaced(states)
         self._learn_nodes(states)
+        self._doubt_goodbyes(states)
         theirs = {str(peer.node_id) for peer in self.ctx.peers.active() if not peer.takes_orders}
         self._unmarked = {id: copy_tree(state) for state in states if (id := state.get("id", "")) in theirs}
         early, self._early = self._early, []
@@ -217,8 +223,16 @@ class DcJoin:
                 peer = self.ctx.peers.ensure(name, int(node_id))
             if peer is None or peer.active or {peer.expected, state.get("expected")} != {"down", "member"}:
                 continue
-            left_some = any(was_active(resource) for resource in state.iter("lrm_resource"))
-            peer.expected = "member" if left_some else "down"
+            peer.expected = "member" if _left_some(state) else "down"
+
+    def _doubt_goodbyes(self, states: list[etree._Element]) -> None:
+        """The CIB of a node that has just started may have won. It does not know what was left behind; ours did."""
+        told = {state.get("id") for state in states if state.get("expected")}
+        former, self._former = self._former, []
+        for state in former:
+            peer = self.ctx.peers.by_id(state.get("id", "")) if state.get("id") not in told else None
+            if peer is not None and not peer.active and state.get("expected") == "member" and _left_some(state):
+                peer.expected = "member"
 
     def _answer(self, peer: Peer) -> None:
         accepted = peer.phase is JoinPhase.INTEGRATED
@@ -317,7 +331,7 @@ class Joiner:
         self.ctx = context
         self.executor = executor
         self._joined = False
-        self._query = 0
+        self.offers = 0  #: how many were accepted
 
     def begin(self) -> None:
         """Announce ourselves, at once and once more in a second.
@@ -349,13 +363,13 @@ class Joiner:
         self.ctx.led_by = leader.make if leader is not None else ""
         self.ctx.emit(CancelTimer(ANNOUNCE_TIMER))  # it knows of us; to hear it again would have it begin anew
         join_id = message.get("join_id", "")
-        self._query += 1
-        number = self._query
+        self.offers += 1
+        number = self.offers
         done = partial(self._request, dc=dc, join_id=join_id, number=number)
         self.ctx.cib("cib_query", None, None, CallOption.NO_CHILDREN, done)
 
     def _request(self, rc: int, root: etree._Element | None, dc: str, join_id: str, number: int) -> None:
-        if number != self._query or self.ctx.dc != dc:
+        if number != self.offers or self.ctx.dc != dc:
             return
         if rc or root is None:
             self.ctx.log("error", f"cannot join: own CIB could not be read (error {rc})")
@@ -421,6 +435,10 @@ class Joiner:
 
 def _states(rc: int, status: etree._Element | None) -> list[etree._Element]:
     return list(status.iterchildren("node_state")) if status is not None and not rc else []
+
+
+def _left_some(state: etree._Element) -> bool:
+    return any(was_active(resource) for resource in state.iter("lrm_resource"))
 
 
 def _member(transaction: etree._Element, op: str, section: str, element: etree._Element | None, options: int) -> None:

@@ -51,6 +51,7 @@ class Resource:
     parameters: Mapping[str, str] | None = None  #: with which it runs; None when nobody has seen it here
     traits: AgentTraits = field(default_factory=AgentTraits)
     container: str = ""  #: when both are removed from the configuration, nobody else knows what it belongs to
+    written: dict[str, etree._Element] = field(default_factory=dict)  #: on a remote node: its records, by their ids
 
     def element(self) -> etree._Element:
         """An `<lrm_resource>` without operations."""

@@ -6,6 +6,7 @@ Inputs of the machine are events such as a lost DC; an input moves the state and
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any
 
 from lxml import etree
@@ -256,8 +257,12 @@ class StateMachine:
         self.joiner.offered(message)
 
     def _join_answer(self, message: Any) -> None:
-        if message.get("crm_task") != "join_ack_nack":
-            return
+        if message.get("crm_task") == "join_ack_nack":
+            self.hosting.write_anew(partial(self._taken_in, message, self.joiner.offers))
+
+    def _taken_in(self, message: etree._Element, offers: int) -> None:
+        if offers != self.joiner.offers or self.ctx.state not in (State.PEN, State.INT, State.FIN):
+            return  # another round or an election has begun while the CIB was written
         if self.startup.leaves:
             self.router.inheritance.take_over(
                 lambda: self._request_shutdown(None), lambda: self.clearance.answered(message)

@@ -12,6 +12,7 @@ from hashell.model.operation import Operation
 from hashell.stack.crmd import inheritance
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.transitioner import Transitioner
+from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 from tests.stack.crmd.test_unmet_nodes import FENCE, fenced
@@ -56,6 +57,31 @@ def test_a_node_that_is_lost_before_it_could_stop_is_fenced() -> None:
         world.run(0.1)
         assert all(len(world.holders(name)) < 2 for name in NAMES)
     assert "n1" in fenced(world) and all(world.holders(name) for name in NAMES)
+
+
+def test_so_is_one_of_which_the_cib_that_wins_knows_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    """That of a node which has just started: more of the new DC's first writes change something there, and count."""
+    world = world_of()
+    world.hosts[3].do(lambda core: core.shutdown(world.now))
+    world.run(0.1)
+    send, apply = world.send_peer, world._apply
+
+    def boasting(node_id: int, element: etree._Element, to: str | None) -> None:
+        for generation in element.iter("generation_tuple") if node_id == 1 else ():
+            generation.set("num_updates", "9999")
+        send(node_id, element, to)
+
+    def forgetting(node_id: int, asked: AskCib, text: bytes | None) -> None:
+        if asked.op == "cib_sync":
+            world.cib.findall("status")[0].clear()
+        apply(node_id, asked, text)
+
+    monkeypatch.setattr(world, "send_peer", boasting)
+    monkeypatch.setattr(world, "_apply", forgetting)
+    world.hosts.pop(3).alive = False
+    world._views()
+    world.run(20)
+    assert fenced(world) == ["n3"] and all(len(world.holders(name)) == 1 for name in NAMES)
 
 
 def test_a_dc_that_stopped_in_order_is_not_fenced_by_one_that_came_after_its_wish() -> None:

@@ -252,6 +252,19 @@ class Hosting:
         if known is not None and not known.here and (heir := self._following.pop(known.name.lower(), "")):
             self._own.forget_failures(heir)
 
+    def write_anew(self, then: Callable[[], None]) -> None:
+        """A DC takes us in. The CIB that all have now may be of nodes that have not heard what we did on remote ones.
+
+        Mostly it changes nothing. Where a connection has ended, the next one has everything probed anyway.
+        """
+        status = etree.Element("status")
+        states = (executor.written() for executor in self.executors.values() if executor.connected)
+        status.extend(state for state in states if state.find("lrm/lrm_resources/*") is not None)
+        if len(status):
+            self.ctx.cib("cib_modify", "status", status, CallOption.CAN_CREATE, lambda _rc, _output: then())
+        else:
+            then()
+
     def _delete(self, name: str, what: str) -> None:
         path = f"//node_state[@uname={literal(name)}]/{what}"
         self.ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)

@@ -10,7 +10,9 @@ from collections.abc import Callable
 from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
+from hashell.model.document import copy_tree
 from hashell.model.operation import Operation, OperationResult
+from hashell.model.operation.history import record
 from hashell.model.values import integer_of
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
@@ -40,10 +42,10 @@ class RemoteExecutor(NodeExecutor):
         for entry in history.iter("lrm_resource") if history is not None else ():
             resource = Resource(entry.get("id", ""), agent_of(entry), traits=self.traits_of(agent_of(entry)))
             self.state.resources[resource.id] = resource
-            for record in entry.iterchildren("lrm_rsc_op"):
-                interval, key = integer_of(record, "interval"), record.get("transition-key", "")
-                if interval and record.get("id") == record.get("operation_key"):
-                    op = Operation(resource.id, record.get("operation", ""), interval, key)
+            for each in entry.iterchildren("lrm_rsc_op"):
+                interval, key = integer_of(each, "interval"), each.get("transition-key", "")
+                if interval and each.get("id") == each.get("operation_key"):
+                    op = Operation(resource.id, each.get("operation", ""), interval, key)
                     resource.recurring[op.key] = self.state.running[self.ctx.next_token()] = op
         early, self._early = self._early or [], None
         for done in early:
@@ -75,6 +77,25 @@ class RemoteExecutor(NodeExecutor):
         self.state.running.clear()
         self._askers.clear()
 
+    def _write(self, resource: Resource, op: Operation, origin: str) -> None:
+        super()._write(resource, op, origin)
+        resource.written |= {each.get("id", ""): each for each in record(op, self.ctx.name, origin, resource.traits)}
+
+    def reprobe(self, message: etree._Element) -> None:
+        for resource in self.state.resources.values():
+            resource.written.clear()
+        super().reprobe(message)
+
+    def written(self) -> etree._Element:
+        """A `<node_state>` with the records that we have made and not taken back."""
+        state = etree.Element("node_state", remote_node="true", id=self.node_id, uname=self.node)
+        resources = etree.SubElement(etree.SubElement(state, "lrm", id=self.node_id), "lrm_resources")
+        for resource in self.state.resources.values():
+            if records := [copy_tree(each) for id, each in resource.written.items() if _stands(id, each, resource)]:
+                resources.append(resource.element())
+                resources[-1].extend(records)
+        return state
+
     def order(self, effect: ExecutorEffect, agent: AgentId) -> None:
         if self.connected:
             self.ctx.emit(OnRemote(self.node, effect))
@@ -95,3 +116,9 @@ class RemoteExecutor(NodeExecutor):
         if not self.knows(agent) and agent.klass != "stonith":
             self._awaited.setdefault(agent, [])
             self._fetch(agent)
+
+
+def _stands(id: str, entry: etree._Element, resource: Resource) -> bool:
+    if id == f"{resource.id}_last_failure_0":
+        return resource.failed is not None
+    return not integer_of(entry, "interval") or id in resource.recurring

@@ -365,7 +365,8 @@ def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
         last, missed = _doubt(moments, ring)
         formed = [(last, Event.LAST), (missed, Event.MISSED)] if missed else []
         steps += [Step(when - begin, RING, event, about) for when, event in (*formed, (ring.when, Event.FORMED))]
-        away = {name: since for name, since in gone.items() if name not in ring.formed}  # one may be back by now
+        stayed = {name for part in rings if part is ring or part.before == ring.before != "" for name in part.formed}
+        away = {name: since for name, since in gone.items() if name not in stayed}  # one may be back by now
         heard = [(when, line) for when, line in moments if ring.when <= when < min(end, away.get(line.node, math.inf))]
         told = [(when, line) for when, line in heard if when <= rest or _BACK.search(line.text)]
         so_far.update(names.of_ids(ring.ids))

@@ -273,6 +273,15 @@ def test_all_were_lost_when_no_part_had_the_quorum_though_they_came_back_togethe
     assert _lost_in(_said(*_split("1", "2", "3"), fenced), 3) == ["123"]
 
 
+def test_what_each_of_them_did_is_told() -> None:
+    whole = [("40:00", f"node{n}", "A new membership (1.9) was formed. Members joined: 3") for n in (1, 2, 3)]
+    for first, second in (("node1", "node2"), ("node2", "node1"), ("node3", "node1")):
+        stop = ("45:03", first, f"result of a_stop_0 on {first}: rc=0 status=0")
+        start = ("45:04", second, f"result of a_start_0 on {second}: rc=0 status=0")
+        loss = only(_said(*whole, *_split("1", "2", "3"), stop, start))
+        assert [(step.who, step.about) for step in loss.taken_over()] == [(second, "a")]
+
+
 def test_but_not_the_half_that_has_kept_it() -> None:
     assert _lost_in(_said(*_split("12", "34", winner="12")), 4) == ["34"]
 

@@ -121,7 +121,7 @@ class DcRole:
             self.ctx.dc = None
         self.te.stop()
         self.fencing.stop()
-        self.join.syncing = self.join.finalize_due = False
+        self.join.stop()
         self.scheduling.stop()
         self.ctx.emit(CancelTimer(QUORUM_TIMER))
         self.ctx.raise_input("RELEASE_SUCCESS")

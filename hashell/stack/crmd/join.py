@@ -90,6 +90,11 @@ class DcJoin:
         if ourselves is not None and ourselves.phase is not JoinPhase.WELCOMED:
             self._offer(ourselves)
 
+    def stop(self) -> None:
+        """We are DC no longer."""
+        self.syncing = self.finalize_due = False
+        self._former = []
+
     def _forget_best(self) -> None:
         """At the start of a round and once a CIB was spread; not between, or a better CIB of the round is lost."""
         self.best, self.best_node = None, ""
@@ -165,7 +170,7 @@ class DcJoin:
 
     def _to_be_replaced(self, source: str, rc: int, status: etree._Element | None) -> None:
         states = _states(rc, status)
-        self._former += states
+        self._former += states if self.ctx.is_dc else []
         self.ctx.unwritten.to_be_replaced(states, source)
 
     def _synced(self, rc: int, source: str, round_number: int) -> None:

@@ -255,13 +255,24 @@ class Hosting:
     def write_anew(self, then: Callable[[], None]) -> None:
         """A DC takes us in. The CIB that all have now may be of nodes that have not heard what we did on remote ones.
 
-        Mostly it changes nothing. Where a connection has ended, the next one has everything probed anyway.
+        Where a connection has ended, the next one has everything probed anyway.
         """
-        status = etree.Element("status")
-        states = (executor.written() for executor in self.executors.values() if executor.connected)
-        status.extend(state for state in states if state.find("lrm/lrm_resources/*") is not None)
-        if len(status):
-            self.ctx.cib("cib_modify", "status", status, CallOption.CAN_CREATE, lambda _rc, _output: then())
+
+        def held() -> list[RemoteExecutor]:
+            return [self._executor(name) for name, each in self.connections.items() if each.phase is Phase.UP]
+
+        def compare(rc: int, known: etree._Element | None) -> None:
+            states = {state.get("id"): state for state in known} if known is not None else {}
+            missing = (executor.missing_in(states.get(executor.node_id)) for executor in (() if rc else held()))
+            status = etree.Element("status")
+            status.extend(state for state in missing if state is not None)
+            if len(status):
+                self.ctx.cib("cib_modify", "status", status, CallOption.CAN_CREATE, lambda _rc, _output: then())
+            else:
+                then()
+
+        if held():
+            self.ctx.cib("cib_query", "status", None, 0, compare)
         else:
             then()
 

@@ -86,15 +86,20 @@ class RemoteExecutor(NodeExecutor):
             resource.written.clear()
         super().reprobe(message)
 
-    def written(self) -> etree._Element:
-        """A `<node_state>` with the records that we have made and not taken back."""
+    def missing_in(self, known: etree._Element | None) -> etree._Element | None:
+        """A `<node_state>` with the records that we have made and not taken back, and that a state of the CIB lacks."""
         state = etree.Element("node_state", remote_node="true", id=self.node_id, uname=self.node)
         resources = etree.SubElement(etree.SubElement(state, "lrm", id=self.node_id), "lrm_resources")
+        there = {each.get("id"): each for each in known.iter("lrm_rsc_op")} if known is not None else {}
         for resource in self.state.resources.values():
-            if records := [copy_tree(each) for id, each in resource.written.items() if _stands(id, each, resource)]:
+            last = f"{resource.id}_last_0"
+            if last not in resource.written and last not in there:
+                continue  # a former host has started it: with a piece of a history it would not be probed
+            ours = (each for id, each in resource.written.items() if _stands(id, each, resource))
+            if records := [copy_tree(each) for each in ours if _is_newer(each, there.get(each.get("id")))]:
                 resources.append(resource.element())
                 resources[-1].extend(records)
-        return state
+        return state if len(resources) else None
 
     def order(self, effect: ExecutorEffect, agent: AgentId) -> None:
         if self.connected:
@@ -122,3 +127,13 @@ def _stands(id: str, entry: etree._Element, resource: Resource) -> bool:
     if id == f"{resource.id}_last_failure_0":
         return resource.failed is not None
     return not integer_of(entry, "interval") or id in resource.recurring
+
+
+def _is_newer(ours: etree._Element, theirs: etree._Element | None) -> bool:
+    """Of two records with one id. Other hosts write some, and the DC one for an action that it gives up."""
+    if theirs is None:
+        return True
+    if ours.get("transition-key") == theirs.get("transition-key"):
+        return integer_of(ours, "call-id") >= 0 and ours.get("transition-magic") != theirs.get("transition-magic")
+    is_ours = ours.get("on_node") == theirs.get("on_node")
+    return is_ours or 0 <= integer_of(theirs, "call-id") < integer_of(ours, "call-id")

@@ -65,3 +65,47 @@ def test_an_ordinary_join_changes_nothing_there() -> None:
     assert "d_last_failure_0" in records(world, "r1", "d")
     join_anew(world)
     assert (etree.tostring(state(world)), remote.operations) == (before, done)
+
+
+def move_to(world: PerfectWorld, host: str) -> None:
+    world.configure(
+        "constraints", f'<constraints><rsc_location id="l3" rsc="r1" node="{host}" score="5000"/></constraints>'
+    )
+
+
+def test_a_former_host_does_not_write_its_old_failure_over_a_new_one() -> None:
+    world, remote = cluster(2)
+    world.remotes.resource_dies(remote, "d")
+    world.run(5)
+    move_to(world, "n1")
+    world.run_until(lambda: "n1" in remote.links, 10)
+    world.crash(3)
+    world.remotes.resource_dies(remote, "d")
+    world.run(100)
+    assert "d" in remote.active or world.holders("d")
+
+
+def test_a_piece_of_a_history_does_not_take_the_place_of_a_probe() -> None:
+    world, remote = cluster()
+    move_to(world, "n2")
+    world.run(10)
+    interval = '<operations><op id="d-m" interval="7s"/></operations>'
+    world.configure("resources", f'<resources><primitive id="d">{interval}</primitive></resources>')
+    world.run(10)
+    state(world).remove(state(world).findall("lrm")[0])
+    join_anew(world)
+    assert "d_last_0" in records(world, "r1", "d") and list(remote.active) == ["d"]
+
+
+def test_a_start_that_the_dc_has_given_up_is_not_pending_again() -> None:
+    world, remote = cluster()
+    start = '<operations><op id="d-x" name="start" interval="0" timeout="20s" on-fail="block"/></operations>'
+    world.configure("resources", f'<resources><primitive id="d">{start}</primitive></resources>')
+    world.configure("resources", _ROLE.format("Stopped"))
+    world.run(5)
+    remote.slow = True
+    world.configure("resources", _ROLE.format("Started"))
+    world.run(100)
+    before, done = records(world, "r1", "d"), list(remote.operations)
+    join_anew(world)
+    assert (records(world, "r1", "d"), remote.operations) == (before, done)

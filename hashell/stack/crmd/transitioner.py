@@ -223,6 +223,7 @@ class Transitioner:
     def _mark(self, action: Action) -> None:
         """Most events only mark that something is reached. Two of them concern remote nodes and have to be told."""
         if action.task == "stonith":
+            self.fenced(action.node)  # a guest: the end of its history is no news that could abort its recovery
             self._fence(action)
         elif action.task == "maintenance_nodes":
             self.ctx.send(self._invocation(action.task, "crmd", action, copy_tree(action.element)))

@@ -165,3 +165,13 @@ def test_a_service_that_is_taken_out_of_its_bundle_waits_for_that() -> None:
         assert not (world.holders("s") and any(node.active for node in nodes))
     world.run(30)
     assert len(world.holders("s")) == 1 and fenced(world) == []
+
+
+def test_the_dc_does_not_abort_the_recovery_of_a_guest_for_having_deleted_its_history() -> None:
+    """It would wait for all that is under way, and for ever so slow a start of something else."""
+    world, _ = cluster()
+    lost = world.holders("vm")[0]
+    world.crash(lost)
+    world.run(30)
+    assert world.holders("vm") not in ([], [lost])
+    assert not [line for host in world.hosts.values() for line in host.log if "Resource operation removal" in line]

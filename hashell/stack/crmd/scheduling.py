@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from lxml import etree
 
+from hashell.model.coverage.nodes import is_member
 from hashell.model.coverage.takeover import starting
 from hashell.model.document import CallOption, taken_out
 from hashell.model.operation.history import forget_cured
@@ -120,6 +121,7 @@ class Scheduling:
             self.ctx.log("notice", f"{resource} is not configured any more: its failures on {node} are forgotten")
             self.ctx.emit(AttrdClearFailures(node, resource, remote=self.ctx.remote(node) is not None))
         self._keep_who_stays(cib)
+        self._leave_majority_alone(cib)
         self.fencing.resting = _resting(cib)
         self._suspects = Suspects() if self.ctx.have_quorum else Suspects.of(cib)
         self.te.counts.decided(cib)
@@ -167,6 +169,17 @@ class Scheduling:
                 for resource in history.findall("lrm_resource[@type='remote']"):
                     if agent_of(resource) == CONNECTION and resource.get("id") not in known:
                         history.remove(resource)
+
+    def _leave_majority_alone(self, cib: etree._Element) -> None:
+        """Those who are lost to a DC without quorum count as lost, whatever the CIB says of them.
+
+        Our CIB manager may be among them again before we hear of it, and have their word that they are members.
+        All that they run would be stopped for want of a quorum that they have.
+        """
+        for state in () if self.ctx.have_quorum else filter(is_member, cib.iterfind("status/node_state")):
+            peer = self.ctx.peers.by_id(state.get("id", ""))
+            if peer is not None and not peer.member:
+                state.attrib.update({"in_ccm": "0", "crmd": "0"})
 
     def _keep_who_stays(self, cib: etree._Element) -> None:
         """Undo the attribute by which the scheduler has a node stopped, where the node's controller did not ask for it.

@@ -84,6 +84,19 @@ def test_so_is_one_of_which_the_cib_that_wins_knows_nothing(monkeypatch: pytest.
     assert fenced(world) == ["n3"] and all(len(world.holders(name)) == 1 for name in NAMES)
 
 
+def test_a_dc_without_quorum_stops_nothing_on_lost_nodes_that_its_cib_calls_members(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    world = world_of()
+    monkeypatch.setattr("hashell.stack.crmd.nodestates.NodeStates.write_loss", lambda *_: None)
+    world.trace.clear()
+    world.hosts.pop(1).alive = False
+    world.freeze(2)
+    world.run(10)
+    assert not world.machines[3].active
+    assert not [to for _, to, message in world.trace if to != "n3" and message.get("crm_task") == "lrm_invoke"]
+
+
 def test_a_dc_that_stopped_in_order_is_not_fenced_by_one_that_came_after_its_wish() -> None:
     world = world_of()
     dc = world.hosts[3]

@@ -80,8 +80,7 @@ class Scheduling:
             self._waiting = True
             self.ctx.emit(SetTimer(RETRY_TIMER, wait))
             return
-        coming = max(self.ctx.peers.restarting(self.ctx.now, _RESTART_GRACE), self._for_stragglers())
-        if wait := max(coming, self.te.backoff.wait(self.ctx.now)):
+        if wait := max(self.ctx.peers.restarting(self.ctx.now, _RESTART_GRACE), self.te.backoff.wait(self.ctx.now)):
             self._try_again(wait)
             return
         self.ctx.emit(CancelTimer(RETRY_TIMER))

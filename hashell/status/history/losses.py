@@ -189,12 +189,12 @@ class _Ring:
 
 def losses(lines: list[LogLine], names: Names) -> Iterator[Loss]:
     """What happened at each loss that lines in order of time tell of, the last one first."""
-    rings = sorted(_rings(lines, {*names.voters.values()}), key=lambda ring: ring.when)
+    seen = sorted(_rings(lines, {*names.voters.values()}), key=lambda ring: ring.when)
 
     def is_own_view(ring: _Ring) -> bool:
-        return any(_cut_off(ring, other, lines, names) for other in rings) or _was_away(ring, lines)
+        return any(_cut_off(ring, other, lines, names) for other in seen) or _was_away(ring, lines)
 
-    rings = [ring for ring in rings if _fell_apart(ring, rings, names) or not is_own_view(ring)]
+    rings = [ring for ring in seen if _fell_apart(ring, seen, names) or not is_own_view(ring)]
     rings = [ring for ring in rings if _concerns_servers(ring, lines, names)]
     until = math.inf
     while rings:

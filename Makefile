@@ -9,8 +9,8 @@ BUILDS := $(VENV)/.builds
 # Tests start Python hundreds of times: without bytecode on the disk half of the time would go into compiling.
 PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest
 
-.PHONY: demo test stalls check pages site wheel packages film fuzz lab lab-smoke soak speakers noise bench conformance simulation simulation-noise simulation-portion simulation-ring planted \
-    setup clean help
+.PHONY: demo test stalls check pages site wheel packages film fuzz lab lab-smoke lab-vm lab-vm-smoke \
+    soak speakers noise bench conformance simulation simulation-noise simulation-portion simulation-ring planted setup clean help
 
 setup: $(STAMP)
 
@@ -59,8 +59,8 @@ site: $(SITE)
 film: setup
 	@$(BIN)/python -m tests.tui.film
 
-test: setup $(if $(CI),,pages)
-	$(PYTEST) -q -n 4 --dist loadfile --no-loadscope-reorder --ignore=tests/lab --ignore=tests/benchmarks
+test: setup
+	$(PYTEST) -q -n 4 --dist loadfile --no-loadscope-reorder --ignore=tests/lab --ignore=tests/vm --ignore=tests/benchmarks
 
 # Tests with stalls and late threads: what fails once in a hundred runs fails here. Others: HASHELL_PARTS=tests/client
 stalls: setup
@@ -106,10 +106,17 @@ lab: setup
 lab-smoke: setup
 	$(PYTEST) -v --timeout=900 -m smoke tests/lab
 
+# Virtual machines with their own kernels, for watchdogs and shared file systems.
+lab-vm: setup
+	$(PYTEST) -v tests/vm
+
+lab-vm-smoke: setup
+	$(PYTEST) -v -m smoke tests/vm
+
 # Long runs: the race of two nodes for each other, and random trouble, each round from a seed of its own.
 soak: setup
 	HASHELL_ROUNDS=$${HASHELL_ROUNDS:-50} HASHELL_SEED=$${HASHELL_SEED:-$$(date +%s)} \
-	    $(PYTEST) -v -s --timeout=900 tests/lab/test_fence_race.py tests/lab/test_trouble_random.py
+	    $(PYTEST) -v -s --timeout=900 tests/lab/fencing/test_fence_race.py tests/lab/recovery/test_trouble_random.py
 
 # Trouble of every kind for the host that has the floating address, and a listener that hears whether two ever speak for
 # it; and noise in which nothing is broken. Both add what they count to a record that is committed, as hours add up over
@@ -118,11 +125,11 @@ soak: setup
 speakers noise: export HASHELL_RECORDS ?= tests/lab/records
 speakers: setup
 	HASHELL_ROUNDS=$${HASHELL_ROUNDS:-50} HASHELL_SEED=$${HASHELL_SEED:-$$(date +%s)} \
-	    $(PYTEST) -v -s tests/lab/test_speakers.py
+	    $(PYTEST) -v -s tests/lab/lease/test_speakers.py
 
 noise: setup
 	HASHELL_MINUTES=$${HASHELL_MINUTES:-60} HASHELL_SEED=$${HASHELL_SEED:-$$(date +%s)} \
-	    $(PYTEST) -v -s tests/lab/test_noise.py
+	    $(PYTEST) -v -s tests/lab/lease/test_noise.py
 
 bench: setup
 	@$(BIN)/python -m tests.benchmarks

@@ -23,7 +23,7 @@ from tests.benchmarks import (
     wire,
 )
 from tests.benchmarks.figures import kept
-from tests.lab import peerlab
+from tests.lab.harness import peerlab
 
 
 def main() -> int:

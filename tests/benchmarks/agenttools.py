@@ -18,7 +18,7 @@ from hashell.ra.bundled import TOOLS
 from hashell.ra.environment import tools_socket
 from hashell.settings import NodeSettings
 from hashell.stack.lrmd.toolserver import serve_tools
-from tests.lab.peerlab import PEERLAB, missing
+from tests.lab.harness.peerlab import PEERLAB, missing
 
 _TOOL, _WORDS = "attrd_updater", ("--help",)
 _RUNS = 20

@@ -26,8 +26,8 @@ from hashell.stack.embedded import EmbeddedCluster
 from hashell.stack.supervisor.marked import NODE_VARIABLE, marked_processes
 from hashell.status.board.build import read_board
 from tests.benchmarks import memory
-from tests.lab import peerlab
-from tests.lab.peerlab import HOME, Host, wait_for
+from tests.lab.harness import peerlab
+from tests.lab.harness.peerlab import HOME, Host, wait_for
 
 T = TypeVar("T")
 CONFIG = """property stonith-enabled=false

@@ -21,8 +21,8 @@ from hashell.stack.embedded import EmbeddedCluster, layout
 from hashell.stack.interpreter import python_command, with_our_code
 from hashell.stack.supervisor.marked import marked_processes
 from tests.benchmarks import memory
-from tests.lab import peerlab
-from tests.lab.peerlab import HOST_LIB, NET, PEERLAB, Host, wait_for
+from tests.lab.harness import peerlab
+from tests.lab.harness.peerlab import HOST_LIB, NET, PEERLAB, Host, wait_for
 
 _COUNT = 3
 _LIMIT = 900.0

@@ -25,7 +25,7 @@ from pathlib import Path
 from tests.benchmarks import memory
 from tests.benchmarks.remotemembers import Embedded, Members, Pacemakers
 from tests.benchmarks.web import processor_seconds
-from tests.lab import peerlab
+from tests.lab.harness import peerlab
 
 #: Seconds between two monitors of a connection, and by how many one has to be late to count.
 _INTERVAL, _LATE = 10.0, 1.0

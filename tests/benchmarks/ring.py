@@ -11,9 +11,9 @@ import statistics
 import time
 from dataclasses import dataclass, field
 
-from tests.lab import peerlab
-from tests.lab.peerlab import wait_for
-from tests.lab.ring import Ring, RingConf, RingHost, finished, up
+from tests.lab.harness import peerlab
+from tests.lab.harness.peerlab import wait_for
+from tests.lab.harness.ring import Ring, RingConf, RingHost, finished, up
 
 CASTS = {"Corosync": "rrr", "mixed": "roo", "hashell": "ooo"}
 SIZES = {100: 6000, 1000: 4000, 65536: 150}  #: message size in bytes: messages of each node

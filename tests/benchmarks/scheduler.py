@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests.benchmarks.generated import STATES
-from tests.lab.peerlab import PEERLAB, missing
+from tests.lab.harness.peerlab import PEERLAB, missing
 
 _SIZES = ((100, 4), (1000, 16), (5000, 32))
 _SMALL_RUNS = 9

@@ -20,7 +20,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.lab.peerlab import PEERLAB, missing
+from tests.lab.harness.peerlab import PEERLAB, missing
 
 _EMPTY = """<cib crm_feature_set="3.20.0" validate-with="pacemaker-4.0" epoch="5" num_updates="0" admin_epoch="0">
 <configuration><crm_config><cluster_property_set id="cib-bootstrap-options"><nvpair name="stonith-enabled" value="false"

@@ -21,9 +21,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from tests.benchmarks.noticed import noticed
-from tests.lab import peerlab
-from tests.lab.hogs import hogs
-from tests.lab.visited import COLD, WARM, Ring, Takeover, VisitedLab, load
+from tests.lab.harness import peerlab
+from tests.lab.harness.hogs import hogs
+from tests.lab.harness.visited import COLD, WARM, Ring, Takeover, VisitedLab, load
 
 SERVICES = {"warm": WARM, "cold": COLD}
 STACKS = {"hashell": False, "Corosync + Pacemaker": True}

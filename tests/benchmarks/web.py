@@ -20,8 +20,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from tests.benchmarks import memory
-from tests.lab import peerlab
-from tests.lab.peerlab import HOME, Host, wait_for
+from tests.lab.harness import peerlab
+from tests.lab.harness.peerlab import HOME, Host, wait_for
 
 ADDRESS = "10.78.0.100"
 NODES = 3

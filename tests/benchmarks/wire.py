@@ -14,8 +14,8 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from tests.lab import peerlab
-from tests.lab.peerlab import Host, wait_for
+from tests.lab.harness import peerlab
+from tests.lab.harness.peerlab import Host, wait_for
 
 _CONFIG = "property stonith-enabled=false\n" + "".join(
     f"primitive d{number} ocf:pacemaker:Dummy op monitor interval=30s\n" for number in range(20)

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from lxml import etree
 
-from tests.lab.simulate_peer import Peer
+from tests.lab.harness.simulate_peer import Peer
 
 CASES = Path(__file__).resolve().parent / "scheduler"
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab.fuzz_scheduler import KINDS, own_outputs, sides_of
+from tests.lab.harness.fuzz_scheduler import KINDS, own_outputs, sides_of
 
 _CASES = Path(__file__).resolve().parent / "scheduler"
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.lab.fuzz_scheduler import own_outputs
+from tests.lab.harness.fuzz_scheduler import own_outputs
 
 _CIB = """<cib crm_feature_set="3.20.0" validate-with="pacemaker-3.10" epoch="1" num_updates="0" admin_epoch="0"
  have-quorum="1" dc-uuid="1" execution-date="1700000000"><configuration><crm_config/>

@@ -13,7 +13,7 @@ import pytest
 from hashell.grammar.parser import CrmParser
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.commandtypes import Command, Level
-from tests.lab import guide
+from tests.lab.harness import guide
 from tests.readme.reader import PAGES as TYPED
 from tools.site.contents import CONTENTS, REPO, resolved
 

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.lab import peerlab
+from tests.lab.harness import peerlab
 
 HERE = Path(__file__).parent
 

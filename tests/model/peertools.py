@@ -6,7 +6,7 @@ import subprocess
 from functools import cache
 from pathlib import Path
 
-from tests.lab import peerlab
+from tests.lab.harness import peerlab
 
 
 @cache

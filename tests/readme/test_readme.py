@@ -50,7 +50,7 @@ def files_of_the_package() -> set[str]:
 
 
 def test_in_a_checkout(tmp_path: Path) -> None:
-    """What is typed is there after `make`. That it works there as well: tests/lab/test_readme_checkout.py."""
+    """What is typed is there after `make`. That it works there as well: tests/lab/docs/test_readme_checkout.py."""
     for path in REPO.iterdir():
         if path.name != ".venv":
             (tmp_path / path.name).symlink_to(path)

@@ -1,6 +1,6 @@
 """The administrator's guide, without machines: its commands exist, and its steps are read as they are printed.
 
-The lab types all of it on real hosts (tests/lab/test_guide.py).
+The lab types all of it on real hosts (tests/lab/docs/test_guide.py).
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import pytest
 
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.commandtypes import Level
-from tests.lab.guide import GUIDE, REPO, Step, steps
+from tests.lab.harness.guide import GUIDE, REPO, Step, steps
 
 _PROGRAMS = ("monitor", "exporter", "simulate", "demo")
 

@@ -15,7 +15,7 @@ from hashell.shell.commandtable.root import root_level
 from hashell.shell.commandtypes import Command, shown_levels
 from hashell.shell.programs import PROGRAMS
 from tests.hashellcommand import CIB, Hashell
-from tests.lab.examples import WALK, machine_examples
+from tests.lab.harness.examples import WALK, machine_examples
 from tools.pages.man import man_pages
 from tools.pages.manual import page
 

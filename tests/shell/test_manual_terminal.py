@@ -22,7 +22,7 @@ EXAMPLES = {
     for command in level.commands
     if command.needs == "terminal"
 }
-#: Takes half a minute and the demo's own addresses: tests/lab/test_demo.py.
+#: Takes half a minute and the demo's own addresses: tests/lab/docs/test_demo.py.
 ELSEWHERE = {"demo"}
 PROGRAM = (sys.executable, "-m", "hashell.cli")
 Type = Callable[[str], Terminal]

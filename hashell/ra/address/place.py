@@ -1,6 +1,6 @@
 """Where an address belongs: the card, the prefix length and what else follows from its network. Pure.
 
-`IPaddr2` chooses so, too (observed in Debian 13, resource-agents 4.16; tests/lab/test_address_peer.py compares).
+`IPaddr2` chooses so, too (observed in Debian 13, resource-agents 4.16; tests/lab/agents/test_address_peer.py compares).
 """
 
 from __future__ import annotations

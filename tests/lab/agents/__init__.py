@@ -1,0 +1,1 @@
+"""Resource agents, alert agents and the executor."""

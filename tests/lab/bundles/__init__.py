@@ -1,0 +1,1 @@
+"""Bundles on podman and docker."""

@@ -1,0 +1,164 @@
+"""Bundles on members with our stack: containers of podman in which our light executor runs, with a promotable service.
+
+What is asked of all: one instance is promoted at any time, and no member is fenced for what befalls a container.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+import pytest
+
+from tests.lab.bundles import containers
+from tests.lab.harness import extras, peerlab
+from tests.lab.harness.fencing import FencedLab, mon
+from tests.lab.harness.peerlab import NET, Host, wait_for
+from tests.lab.harness.redfish import SYSTEMS
+from tests.lab.harness.remotes import KEY
+from tests.lab.harness.website import EXAMPLES
+
+pytestmark = pytest.mark.timeout(900)
+
+_DEVICE = "primitive power{n} stonith:fence_redfish params {common} systems_uri={systems}/{n} pcmk_host_list=node{n}\n"
+_BUNDLE = f"""primitive db ocf:pacemaker:Stateful params state=/run/db.state \\
+ op monitor interval=5s role=Promoted op monitor interval=6s role=Unpromoted
+bundle dbs podman image={containers.IMAGE} replicas=2 promoted-max=1 run-command=/usr/local/bin/hashell-remoted \\
+ network ip-range-start={NET}.150 host-interface=eth0 host-netmask=24 port-mapping port=80 \\
+ storage storage-mapping source-dir=/srv target-dir=/srv options=rw primitive db
+"""
+
+
+_REDIS = "/etc/redis/redis.conf"
+_CONFIGURED = """bind * -::*
+protected-mode no
+logfile ""
+dir /var/lib/redis
+appendonly yes
+appendfsync always
+"""
+
+
+class BundleLab(FencedLab):
+    """Members on which podman runs, with the image of the bundle `name`."""
+
+    name = "dbs"
+
+    def _boot(self, number: int) -> None:
+        host = Host(number)
+        image = f"{extras.redis_layer()}:{extras.podman_layer()}:{extras.fence_agents()}"
+        peerlab.make_ours(host, len(self.hosts), image=image)
+        host.write(_REDIS, _CONFIGURED)
+        folders = "/srv/redis/database-0 /srv/redis/database-1"
+        host.run("sh", "-ec", f"mkdir -p {folders}; chown redis {folders}", check=True)
+        containers.prepare(host)
+        host.write(KEY, "k" * 255 + "\n")
+        host.run("sh", "-c", f"chgrp haclient {KEY} && chmod 640 {KEY}", check=True)
+        peerlab.start_ours(host)
+
+    def replicas(self) -> dict[str, tuple[str, Host]]:
+        """The role of each running replica, and on which member its container is."""
+        lines = re.findall(rf"{self.name}-(\d) \(\S+\).*:\s+(\w+) (node\d)", mon(self.alive()))
+        return {number: (role, Host(int(node[4:]))) for number, role, node in lines}
+
+    def promoted(self) -> str:
+        """The replica that is promoted, when both run; '' else."""
+        found = self.replicas()
+        leading = [number for number, (role, _) in found.items() if role == "Promoted"]
+        return leading[0] if len(found) == 2 and len(leading) == 1 else ""
+
+    def wait_promoted(self) -> str:
+        return wait_for("both replicas run, one promoted", self.promoted, 300)
+
+    def fenced(self) -> list[int]:
+        return sorted({seen.system for seen in self.controller.seen if seen.order})
+
+
+@pytest.fixture(scope="module")
+def cluster(lab: None) -> Iterator[BundleLab]:
+    with BundleLab.up(3) as found:
+        common = found.parameters()
+        devices = "".join(_DEVICE.format(n=host.number, common=common, systems=SYSTEMS) for host in found.hosts)
+        found.configure("property stonith-enabled=true stonith-timeout=60s\n" + devices + _BUNDLE)
+        found.wait_promoted()
+        yield found
+
+
+def test_a_killed_container_is_started_again(cluster: BundleLab) -> None:
+    """Pass: the other replica is promoted meanwhile, or the same one again; no member is fenced."""
+    number = cluster.wait_promoted()
+    host = cluster.replicas()[number][1]
+    before = host.run("podman", "ps", "-q", "--no-trunc", "-f", f"name=dbs-podman-{number}", check=True).stdout.strip()
+    host.run("podman", "kill", "-s", "KILL", before, check=True)
+
+    def anew() -> bool:
+        there = "".join(
+            h.run("podman", "ps", "-q", "--no-trunc", "-f", f"name=dbs-podman-{number}").stdout for h in cluster.hosts
+        )
+        return bool(there.strip()) and before not in there
+
+    wait_for("another container", anew, 300)
+    cluster.wait_promoted()
+    assert cluster.fenced() == []
+
+
+def test_a_failed_service_in_a_container_is_recovered_there(cluster: BundleLab) -> None:
+    number = cluster.wait_promoted()
+    host = cluster.replicas()[number][1]
+    host.run("podman", "exec", f"dbs-podman-{number}", "rm", "/run/db.state", check=True)
+    wait_for("its failure counted", lambda: "fail-count=1" in cluster.alive().run("crm_mon", "-1f").stdout)
+    cluster.wait_promoted()
+    assert cluster.fenced() == []
+
+
+def test_a_member_that_is_lost_takes_its_container_with_it(cluster: BundleLab) -> None:
+    number = cluster.wait_promoted()
+    host = cluster.replicas()[number][1]
+    host.kill()
+
+    def elsewhere() -> bool:
+        found = cluster.replicas()
+        return number in found and found[number][1] != host
+
+    wait_for("its container elsewhere", elsewhere, 300)
+    cluster.wait_promoted()
+    cluster.wait_online()
+    assert cluster.fenced() == [host.number]
+
+
+def test_a_bundle_that_is_deleted_while_it_runs_is_stopped_in_order(cluster: BundleLab) -> None:
+    """Pass: no container is left, and nobody was fenced, though the original's tool asks no questions."""
+    cluster.wait_promoted()
+    cluster.controller.seen.clear()
+    alive = cluster.alive()
+    alive.run("cibadmin", "-D", "-o", "resources", "-X", '<bundle id="dbs"/>', check=True)
+    wait_for("the bundle gone", lambda: "dbs" not in mon(alive), 300)
+    assert not any(host.run("podman", "ps", "-q").stdout.strip() for host in cluster.hosts)
+    assert cluster.fenced() == []
+    assert "pending" not in alive.run("stonith_admin", "-H", "*", "-V").stdout
+
+
+def test_the_example_of_a_database_loses_nothing_with_its_container(cluster: BundleLab) -> None:
+    """Pass: what was written at the promoted replica is there when the other one is promoted."""
+    alive = cluster.alive()
+    cluster.configure((EXAMPLES / "database-bundle.crm").read_text().replace("192.0.2.", f"{NET}."))
+    cluster.name = "database"
+    first = cluster.wait_promoted()
+
+    def ask(replica: str, *words: str) -> str:
+        return alive.run("timeout", "3", "redis-cli", "-h", f"{NET}.15{replica}", *words).stdout.strip()
+
+    assert ask(first, "set", "colour", "red") == "OK"
+    other = "1" if first == "0" else "0"
+    wait_for("a copy", lambda: ask(other, "get", "colour") == "red")
+    host = cluster.replicas()[first][1]
+    host.run("podman", "kill", "-s", "KILL", f"database-podman-{first}", check=True)
+    leader = wait_for("one promoted again", lambda: ask(first, "ping") and cluster.promoted(), 300)
+    wait_for("it can be written", lambda: ask(leader, "set", "size", "small") == "OK")
+    assert ask(leader, "get", "colour") == "red"
+    assert cluster.fenced() == []
+
+
+def test_nothing_unforeseen_was_met(cluster: BundleLab) -> None:
+    for host in cluster.hosts:
+        assert not re.findall(r".*(?:Traceback|internal error).*", host.read("/var/log/hashell/hashell.log"))

@@ -1,0 +1,1 @@
+"""Cluster setup, joining and removing nodes, and packages."""

@@ -1,0 +1,107 @@
+"""A join and a removal that were killed half-way: whoever looks at the cluster is told, and the same command ends them.
+
+Killed processes leave files that differ from the running ring. The tests write such files, because a kill hits that
+moment only now and then.
+"""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from hashell.stack.corosyncconf.editor import CorosyncEditor
+from tests.lab.harness import admin
+from tests.lab.harness.peerlab import Host, wait_for
+
+pytestmark = pytest.mark.timeout(1200)
+CONF = "/etc/corosync/corosync.conf"
+KEY = "/etc/corosync/authkey"
+
+
+@pytest.fixture(scope="module")
+def hosts(lab: None) -> list[Host]:
+    """A cluster of the first two, and one machine more."""
+    hosts = admin.boot(3)
+    shell(hosts[0], "cluster", "init", "-y", "-n", "office", "-i", "192.0.2.11", "-N", "node2")
+    return hosts
+
+
+def shell(host: Host, *words: str) -> str:
+    """A command of our shell that succeeds; what it printed."""
+    result = host.run("hashell", *words, timeout=400)
+    assert result.returncode == 0, f"{host.name}: {words}: {result.returncode}\n{result.stdout}{result.stderr}"
+    return result.stdout + result.stderr
+
+
+def told(host: Host) -> str:
+    """What `status` and `cluster health` say of node3."""
+    said = (host.run("hashell", *words, timeout=100).stdout for words in (("status",), ("cluster", "health")))
+    return "\n".join(line for text in said for line in text.splitlines() if "node3" in line and "`" in line)
+
+
+def expected_votes(host: Host) -> int:
+    return int(json.loads(shell(host, "corosync", "status", "--output-as=json"))["votes"]["expected"])
+
+
+def begin_join(hosts: list[Host]) -> None:
+    """What `cluster join` on node3 has done when it is killed before the ring reads the file."""
+    text = CorosyncEditor(hosts[0].read(CONF))
+    text.add_node("node3", "192.0.2.13")
+    for host in hosts:
+        host.write(CONF, str(text))
+
+
+def test_a_join_that_was_broken_off_is_told_and_ended_by_the_same_command(hosts: list[Host]) -> None:
+    assert not told(hosts[0])
+    begin_join(hosts)
+    for host in hosts[:2]:
+        said = told(host)
+        assert said.count("node3 has not joined") == 2 and said.count("`hashell cluster remove node3`") == 2, said
+    shell(hosts[2], "cluster", "join", "-y", "-c", "node1")
+    wait_for("nothing to tell", lambda: not told(hosts[1]), 60)
+    assert expected_votes(hosts[0]) == 3
+
+
+def test_a_removal_that_was_broken_off_is_told_and_ended_by_the_same_command(hosts: list[Host]) -> None:
+    shell(hosts[2], "-y", "cluster", "stop")
+    text = CorosyncEditor(hosts[0].read(CONF))
+    text.remove_node("node3")
+    for host in hosts[:2]:
+        host.write(CONF, str(text))
+    said = told(hosts[0])
+    assert said.count("`hashell cluster remove node3` finishes its removal") == 2 and "cluster start" not in said, said
+    shell(hosts[0], "cluster", "remove", "-y", "node3")
+    assert not told(hosts[1]) and expected_votes(hosts[0]) == 2 and not hosts[2].place(CONF).exists()
+
+
+def test_a_join_that_was_broken_off_is_taken_back(hosts: list[Host]) -> None:
+    begin_join(hosts)
+    shell(hosts[0], "cluster", "remove", "-y", "node3")
+    assert not told(hosts[1]) and "node3" not in hosts[1].read(CONF) and expected_votes(hosts[0]) == 2
+
+
+def test_a_machine_with_another_corosync_conf_is_named(hosts: list[Host]) -> None:
+    """Half of the machines have the new name of the cluster, until it is given once more."""
+    hosts[0].write(CONF, hosts[0].read(CONF).replace("cluster_name: office", "cluster_name: shop"))
+    said = hosts[0].run("hashell", "cluster", "health", timeout=100).stdout
+    assert "corosync.conf on node2 is not the one of this machine" in said, said
+    shell(hosts[0], "cluster", "rename", "shop")
+    assert "the nodes have one corosync.conf" in hosts[0].run("hashell", "cluster", "health", timeout=100).stdout
+
+
+def test_a_machine_that_was_removed_while_it_was_off_gives_its_files_to_nobody(hosts: list[Host]) -> None:
+    shell(hosts[2], "cluster", "join", "-y", "-c", "node1")
+    former = hosts[2].read(CONF)
+    shell(hosts[0], "cluster", "remove", "-y", "node3")
+    hosts[2].write(CONF, former)
+    hosts[2].write(KEY, "a key of the past")
+    now = hosts[0].read(CONF)
+    for words in (f"cluster copy {KEY}", f"cluster copy {CONF}", "cluster remove -y node2"):
+        said = hosts[2].run("hashell", *words.split(), timeout=200)
+        assert said.returncode and "was removed" in said.stderr, said
+    hosts[2].place(KEY).write_bytes(hosts[0].place(KEY).read_bytes())
+    for words in ("corosync push", "cluster rename past"):
+        said = hosts[2].run("hashell", *words.split(), timeout=200)
+        assert said.returncode and "without node3" in said.stderr, said
+    assert hosts[0].read(CONF) == hosts[1].read(CONF) == now

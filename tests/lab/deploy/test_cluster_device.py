@@ -1,0 +1,110 @@
+"""A cluster made with a quorum device at the original's corosync-qnetd, and a second node that joins it."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.lab.deploy.test_cluster_join import CONF, online, shell, votes
+from tests.lab.harness import admin
+from tests.lab.harness.peerlab import Host, wait_for
+from tests.lab.harness.ring import NET
+
+pytestmark = pytest.mark.timeout(900)
+
+
+@pytest.fixture(scope="module")
+def hosts(lab: None) -> list[Host]:
+    """node1 and node2 without a cluster, node3 with the quorum server."""
+    made = admin.boot(3)
+    command = "mkdir -p /run/corosync-qnetd; setsid corosync-qnetd -f -s req >/root/qnetd.out 2>&1 </dev/null &"
+    made[2].run("sh", "-c", command, check=True)
+    wait_for("the quorum server", lambda: made[2].run("corosync-qnetd-tool", "-s").returncode == 0, 30)
+    return made
+
+
+def secured(server: Host) -> int:
+    """How many nodes have shown a certificate that the server signed."""
+    return server.run("corosync-qnetd-tool", "-l", "-v").stdout.count("Yes (client certificate verified)")
+
+
+def heuristics(server: Host) -> str:
+    """What the server knows of those of node1."""
+    shown = server.run("corosync-qnetd-tool", "-l", "-v").stdout
+    return shown.partition("Node ID 1:")[2].partition("Heuristics:")[2].strip().partition(" ")[0]
+
+
+def test_the_first_node_gets_a_quorum_device(hosts: list[Host]) -> None:
+    """With heuristics, whose verdict the server hears at once and when it changes."""
+    one, _, server = hosts
+    one.write("/root/well", "")
+    shell(
+        one,
+        "cluster",
+        "init",
+        "-y",
+        "-n",
+        "berlin",
+        "-i",
+        f"{NET}.1",
+        "--qnetd-hostname",
+        server.name,
+        "--qdevice-heuristics",
+        "/usr/bin/test -f /root/well;/bin/true",
+        "--qdevice-heuristics-mode",
+        "on",
+    )
+    wait_for("the vote of the device", lambda: votes(one).get("Total votes") == "2", 90)
+    assert votes(one)["Expected votes"] == "2" and votes(one)["Quorate"] == "Yes"
+    assert "votes here: yes" in shell(one, "corosync", "status", "qdevice")
+    assert 'Cluster "berlin"' in shell(one, "corosync", "status", "qnetd")
+    wait_for("passed heuristics", lambda: heuristics(server) == "Pass", 60)
+    one.run("rm", "/root/well", check=True)
+    wait_for("failed heuristics", lambda: heuristics(server) == "Fail", 90)
+
+
+def test_a_cluster_gets_a_quorum_device(hosts: list[Host]) -> None:
+    one, two, server = hosts
+    device = ("--qnetd-hostname", server.name)
+    shell(one, "cluster", "remove", "--qdevice", "-y")
+    shell(two, "cluster", "join", "-y", "-c", "node1")
+    assert "the cluster is restarted" in shell(two, "cluster", "init", "qdevice", *device)
+    assert one.read(CONF) == two.read(CONF) and "two_node" not in two.read(CONF)
+    assert "already" in shell(two, "cluster", "init", "qdevice", *device, code=1)
+    online(two, "node1", "node2")
+    wait_for("the vote of the device", lambda: votes(two).get("Total votes") == "3", 90)
+    assert votes(two)["Expected votes"] == "3"
+    assert 'Cluster "berlin"' in server.run("corosync-qnetd-tool", "-l").stdout
+    assert secured(server) == 2
+
+
+def test_its_vote_keeps_quorum(hosts: list[Host]) -> None:
+    one, two, _ = hosts
+    shell(one, "cluster", "stop")
+    wait_for("quorum by the device", lambda: votes(two).get("Total votes") == "2", 90)
+    assert votes(two)["Quorate"] == "Yes"
+    shell(one, "cluster", "start")
+    online(two, "node1", "node2")
+
+
+def test_a_device_is_taken_out(hosts: list[Host]) -> None:
+    one, two, server = hosts
+    shell(one, "cluster", "remove", "--qdevice")
+    online(two, "node1", "node2")
+    assert "two_node: 1" in two.read(CONF)
+    wait_for("no client", lambda: "berlin" not in server.run("corosync-qnetd-tool", "-l").stdout, 60)
+    shell(one, "cluster", "remove", "-y", "node2")
+    online(one, "node1")
+
+
+def test_a_cluster_of_two_is_made_from_one_machine(hosts: list[Host]) -> None:
+    """With -N, and the device from the beginning."""
+    one, two, server = hosts
+    shell(one, "-F", "cluster", "remove", "node1")
+    shell(one, "cluster", "init", "-y", "-n", "bonn", "-i", f"{NET}.1", "-N", "node2", "--qnetd-hostname", server.name)
+    online(two, "node1", "node2")
+    wait_for("the vote of the device", lambda: votes(two).get("Total votes") == "3", 90)
+    assert secured(server) == 2
+    shell(two, "cluster", "remove", "--qdevice")
+    one.run("mv", "/etc/corosync/qnetd", "/root/", check=True)
+    refused = shell(two, "cluster", "init", "qdevice", "--qnetd-hostname", "node1", code=1)
+    assert "corosync-qnetd does not run on node1" in refused

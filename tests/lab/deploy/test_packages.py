@@ -1,0 +1,123 @@
+"""The packages on three Debian 13 hosts while a website is visited: installed, upgraded, downgraded, removed, purged.
+
+The hosts have Debian's Corosync and Pacemaker as well, which run a node for a while. The tests go on from each other.
+"""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+import time
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from tests.lab.harness.packaged import NEXT, PackagedLab, apt, offer, repository
+from tests.lab.harness.peerlab import Host
+from tests.lab.harness.visited import WARM, Ring
+
+pytestmark = pytest.mark.timeout(1800)
+_DAEMONS = ("nginx", "hashelld", "corosync", "pacemakerd")
+
+
+@pytest.fixture(scope="module")
+def site(lab: None) -> Iterator[PackagedLab]:
+    with PackagedLab.up(Ring(), WARM) as site:
+        yield site
+
+
+def _processes(host: Host) -> dict[str, str]:
+    return {name: host.run("pgrep", "-o", "-x", name).stdout.strip() for name in _DAEMONS}
+
+
+def _exchange(site: PackagedLab, hosts: Sequence[Host], *words: str) -> None:
+    """Pass: apt's command gives the hosts another release, which runs their nodes then, and no visitor noticed."""
+    site.wait_calm()
+    began, active = time.monotonic(), site.active()
+    before = [_processes(host) for host in hosts]
+    with ThreadPoolExecutor() as pool:
+        print("\n".join(pool.map(lambda host: apt(host, *words), hosts)))
+    site.wait_calm()
+    assert not [gap for gap in site.gaps(began) if gap.moved]
+    assert not [one for one in site.failures() if one.asked >= began]
+    assert site.active() is active
+    for host, old in zip(hosts, before):
+        new = _processes(host)
+        assert new["nginx"] == old["nginx"] and "" != new["hashelld"] != old["hashelld"]
+        assert (NEXT in host.run("hashell", "--version").stdout) is ("upgrade" in words)
+
+
+@pytest.mark.skipif(not shutil.which("lintian"), reason="there is no lintian here")
+def test_lintian_has_nothing_to_warn_of() -> None:
+    packages = [str(path) for path in (repository("") / "pool").glob("*/*.deb")]
+    done = subprocess.run(["lintian", "--fail-on=error,warning", *packages], capture_output=True, text=True)
+    assert done.returncode == 0 and packages, done.stdout
+
+
+def test_an_upgrade_of_all_hosts_at_once_moves_nothing(site: PackagedLab) -> None:
+    for host in site.hosts:
+        offer(host, NEXT)
+    _exchange(site, site.hosts, "upgrade")
+
+
+def test_nor_does_the_way_back_to_the_former_release(site: PackagedLab) -> None:
+    _exchange(site, site.hosts[:1], "install", "--allow-downgrades", "hashell=1.*", "hashelld=1.*")
+
+
+def test_who_keeps_the_former_release_is_told_how_to_go_on(site: PackagedLab) -> None:
+    host = site.hosts[0]
+    host.write("/etc/default/hashell", "HASHELL_ON_UPGRADE=keep\n")
+    before = _processes(host)
+    assert "until you type: hashell cluster upgrade --restart" in apt(host, "upgrade")
+    assert _processes(host) == before
+    done = host.run("hashell", "cluster", "upgrade", "-y", "--restart", timeout=400)
+    assert done.returncode == 0 and "done, and all is well" in done.stdout + done.stderr
+    assert _processes(host)["hashelld"] != before["hashelld"]
+
+
+def test_a_host_gives_its_release_to_one_whose_copy_of_the_repository_is_old(site: PackagedLab) -> None:
+    newer, former = site.hosts[:2]
+    offer(newer, NEXT)
+    apt(newer, "upgrade")
+    site.wait_calm()
+    if NEXT in former.run("hashell", "--version").stdout:
+        apt(former, "install", "--allow-downgrades", "hashell=1.*", "hashelld=1.*")
+        site.wait_calm()
+    offer(former)
+    assert "`hashell cluster upgrade --install`" in newer.run("hashell", "cluster", "health", timeout=100).stdout
+    before = _processes(former)
+    done = newer.run("hashell", "cluster", "upgrade", "-y", "--install", timeout=900)
+    assert done.returncode == 0, done.stdout + done.stderr
+    site.wait_calm()
+    assert NEXT in former.run("hashell", "--version").stdout
+    assert _processes(former)["hashelld"] != before["hashelld"]
+    assert f"one release of hashell: {NEXT}" in newer.run("hashell", "cluster", "health", timeout=100).stdout
+
+
+def test_pacemaker_takes_a_node_and_nobody_minds_our_packages(site: PackagedLab) -> None:
+    """Pass: they are purged and installed again below a node of Pacemaker, which does not notice."""
+    host = site.hosts[2]
+    assert site.migrate("--to", "pacemaker", host.name).returncode == 0
+    site.wait_calm()
+    before = _processes(host)
+    said = apt(host, "purge", "hashell", "hashelld")
+    assert "left as it is" in said and "/etc/corosync /var/lib/corosync /var/lib/pacemaker" in said
+    assert not host.place("/var/log/hashell").exists() and not host.place("/usr/lib/hashell").exists()
+    settings = host.run("find", "/etc", "-newer", "/etc/corosync/corosync.conf", "-name", "*hashell*").stdout.split()
+    assert settings == ["/etc/apt/sources.list.d/hashell.list"]
+    apt(host, "install", "hashell")
+    assert "Online: [ node1 node2 node3 ]" in host.run("hashell", "status").stdout
+    apt(host, "install", "hashelld")
+    assert _processes(host) == before and before["pacemakerd"] and not before["hashelld"]
+
+
+def test_a_node_whose_package_is_removed_leaves_in_order(site: PackagedLab) -> None:
+    host = site.hosts[1]
+    site.move(host)
+    site.wait_calm()
+    began = time.monotonic()
+    apt(host, "remove", "hashelld")
+    site.wait_served()
+    site.check_silence(began)
+    assert site.active() is not host and not _processes(host)["hashelld"] and not site.power.asked

@@ -1,0 +1,1 @@
+"""The same input given to hashell and to Pacemaker or crmsh, with the results compared."""

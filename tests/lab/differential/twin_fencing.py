@@ -1,0 +1,124 @@
+"""Twins whose nodes have a power switch: who is fenced, by which device, with which action, and how often.
+
+Further steps: `power off NODE`, `power on NODE`, `device NAME fails TIMES SECONDS` or `device NAME works TIMES SECONDS`
+for a slow one, and for the next such action of an agent `plan NODE RESOURCE ACTION CODE`.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from lxml import etree
+
+from tests.lab.differential.twin_power import Mood, Outlet, Switch
+from tests.lab.differential.twins import STATE, Sight, Twin, twins
+from tests.lab.harness.fencing import wire_the_machine
+from tests.lab.harness.peerlab import NET, Host, wait_for
+
+AGENT = Path(__file__).with_name("fence_twin.sh")
+#: Only ours says in its history why a device failed.
+_TOLD = ("action", "target", "origin", "status", "delegate")
+
+
+class FencedTwin(Twin):
+    def __init__(self, name: str, hosts: list[Host]) -> None:
+        super().__init__(name, hosts)
+        self.on = {"node1", "node2"}
+        self.outlet = Outlet(self._off, self._on)
+        self._read_orders = 0
+
+    def _off(self, node: str) -> None:
+        self.on.discard(node)
+        self.hosts[node == "node2"].kill()
+
+    def _on(self, node: str) -> None:
+        """The host boots while its switch has long answered."""
+        if node not in self.on:
+            self.on.add(node)
+            threading.Thread(target=self.boot, args=(node == "node2",), daemon=True).start()
+
+    def with_power(self) -> list[Host]:
+        return [host for name, host in zip(("node1", "node2"), self.hosts, strict=True) if name in self.on]
+
+    def speaker(self) -> Host:
+        return self.with_power()[0]
+
+    def wait_online(self) -> None:
+        """All nodes that have power are online, and say so: the others may not have noticed yet that one was away."""
+
+        def reached() -> bool:
+            wanted = f"Online: [ {' '.join(sorted(self.on))} ]"
+            return all(wanted in host.run("crm_mon", "-1").stdout for host in self.with_power())
+
+        wait_for(f"{self.name} online", reached, 100)
+
+    def wait_idle(self) -> None:
+        orders = -1
+        while orders != len(self.outlet.orders):
+            orders = len(self.outlet.orders)
+            super().wait_idle()  # a node that was just switched off may still be called online
+            self.wait_online()
+            super().wait_idle()
+
+    def act(self, words: str) -> str:
+        match words.split():
+            case ["power", "off", node]:
+                self._off(node)
+            case ["power", "on", node]:
+                self._on(node)
+            case ["plan", node, resource, action, code]:
+                self.hosts[node == "node2"].write(f"{STATE}/{resource}.{action}", code)
+            case ["device", device, how, times, seconds]:
+                self.outlet.moods[device] = Mood(int(times), float(seconds), how == "fails")
+            case _:
+                return super().act(words)
+        return ""
+
+    def look(self, told: str = "") -> Sight:
+        sight = super().look(told)
+        orders = self.outlet.orders
+        sight.parts["orders"] = orders[self._read_orders :]
+        self._read_orders = len(orders)
+        for node in ("node1", "node2"):
+            history = etree.fromstring(self.run(f"stonith_admin --history {node} --verbose --output-as xml").stdout)
+            events = sorted(history.iter("fence_event"), key=lambda event: event.get("completed", ""))
+            sight.parts[f"history of {node}"] = [_told(event) for event in events]
+        return sight
+
+    def forget(self) -> None:
+        for node in ("node1", "node2"):
+            self._on(node)
+        self.outlet.moods.clear()
+        self.wait_online()
+        self.run("stonith_admin --cleanup --history '*'")
+        super().forget()
+
+
+def _told(event: etree._Element) -> str:
+    """An operation in the fencer's history, without what differs from run to run: times and numbers of processes."""
+    return " ".join(f"{name}={str(event.get(name)).partition('.')[0]}" for name in _TOLD)
+
+
+@contextmanager
+def fenced_twins() -> Iterator[list[FencedTwin]]:
+    """Both clusters, with the agent `fence_twin`, and fencing enabled."""
+    address = f"{NET}.254"
+    with twins(FencedTwin) as made:
+        wire_the_machine(address)
+        places = [
+            (twin, node, host) for twin in made for node, host in zip(("node1", "node2"), twin.hosts, strict=True)
+        ]
+        switch = Switch(address, {f"{NET}.{host.number}": (twin.outlet, node) for twin, node, host in places})
+        try:
+            for _, _, host in places:
+                host.write("/etc/fence_twin", switch.where)
+                host.write("/usr/sbin/fence_twin", AGENT.read_text())
+                host.run("chmod", "755", "/usr/sbin/fence_twin", check=True)
+            for twin in made:
+                twin.run("crm_attribute -n stonith-enabled -v true")
+            yield made
+        finally:
+            switch.close()

@@ -1,0 +1,1 @@
+"""The commands of the documentation and the examples, run on lab hosts."""

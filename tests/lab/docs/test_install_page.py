@@ -1,0 +1,76 @@
+"""docs/INSTALL.md on two bare hosts, in order and as printed, from a repository that is signed."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.lab.harness import admin, extras, peerlab
+from tests.lab.harness.guide import perform, steps
+from tests.lab.harness.packaged import PLACE, offer, repository, unpacked_rpms
+from tests.lab.harness.peerlab import REPO, Host
+
+pytestmark = pytest.mark.timeout(1800)
+PAGE = REPO / "docs" / "INSTALL.md"
+
+
+@pytest.fixture
+def signed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+    """The repository, with a key that was made for it."""
+    home = tmp_path / "gnupg"
+    home.mkdir(mode=0o700)
+    monkeypatch.setenv("GNUPGHOME", str(home))
+    words = ("gpg", "--batch", "--quiet", "--passphrase", "", "--quick-generate-key", "lab@hashell.invalid", "ed25519")
+    subprocess.run(words, check=True)
+    try:
+        yield repository("", "lab@hashell.invalid")
+    finally:
+        subprocess.run(["gpgconf", "--kill", "all"], check=True)
+
+
+def test_the_files_of_the_rpms_run_a_node(lab: None) -> None:
+    """As they lie on a machine after `rpm -i`, without what its scripts do."""
+    host = Host(3)
+    admin.switch_on(host)
+    for layer in (extras.bare_packages_layer(), unpacked_rpms()):
+        admin.lay_over(layer, host)
+    for words in ("daemon-reload", "preset hashelld"):
+        host.run("systemctl", *words.split(), check=True)
+    assert host.run("systemctl", "is-enabled", "hashelld").stdout.strip() == "disabled"
+    host.run("hashell", "cluster", "init", "-y", "-n", "rpm", timeout=300, check=True)
+    assert "Online: [ node3 ]" in host.run("hashell", "status", check=True).stdout
+
+
+def test_an_installation_with_pip_becomes_packages(lab: None) -> None:
+    """The page's command, on a node that has no other to which services could move."""
+    host = Host(4)
+    admin.switch_on(host)
+    for layer in (extras.bare_packages_layer(), peerlab.library_layer()):
+        admin.lay_over(layer, host)
+    host.run("hashell", "cluster", "init", "-y", "-n", "pip", timeout=300, check=True)
+    offer(host)
+    command = re.search(r"node1# (hashell cluster upgrade -y --run .*?)\n```", PAGE.read_text(), re.DOTALL)
+    assert command is not None
+    host.run("sh", "-c", command[1].replace("-y", "-y --maintenance", 1), timeout=600, check=True)
+    unit = host.run("systemctl", "show", "-p", "FragmentPath,ActiveState,UnitFileState", "hashelld", check=True).stdout
+    assert {"FragmentPath=/usr/lib/systemd/system/hashelld.service", "ActiveState=active", "UnitFileState=enabled"} == {
+        *unit.split()
+    }
+    assert "Online: [ node4 ]" in host.run("/usr/bin/hashell", "status", check=True).stdout
+
+
+def test_every_command_of_the_page(lab: None, signed: Path) -> None:
+    hosts = {"node1": Host(1), "node2": Host(2)}
+    for host in hosts.values():
+        admin.switch_on(host)
+        admin.lay_over(extras.bare_packages_layer(), host)
+        host.write("/etc/apt/sources.list", "")
+    admin.exchange_keys(list(hosts.values()))
+    subprocess.run(["cp", "-a", str(signed), str(hosts["node1"].place(PLACE))], check=True)
+    for step in steps(PAGE.read_text()):
+        print(f"line {step.line}: {step.prompt}# {step.command}", flush=True)
+        print(perform(step, hosts), flush=True)

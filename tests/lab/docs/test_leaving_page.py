@@ -1,0 +1,78 @@
+"""docs/LEAVING.md, in order and as printed: a cluster goes back to Pacemaker; another is left by both machines.
+
+Both come from hashell's packages, on hosts without Corosync and Pacemaker. A folder has Debian's packages of these.
+"""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from tests.lab.harness import admin, extras, peerlab
+from tests.lab.harness.guide import perform, steps
+from tests.lab.harness.packaged import apt, offer
+from tests.lab.harness.peerlab import HOME, REPO, Host
+from tools.packages import repository
+
+pytestmark = pytest.mark.timeout(1800)
+PAGE = REPO / "docs" / "LEAVING.md"
+_SECOND = "## One machine leaves"
+#: What the page says to answer when Debian asks.
+_KEEP = "force-confold\n"
+
+
+def _cluster() -> dict[str, Host]:
+    """Two nodes with a service."""
+    hosts = [Host(1), Host(2)]
+    for host in hosts:
+        admin.switch_on(host)
+        admin.lay_over(extras.bare_packages_layer(), host)
+        offer(host)
+        apt(host, "install", "hashelld")
+    admin.exchange_keys(hosts)
+    hosts[0].run("hashell", "cluster", "init", "-y", "-n", "site", "-N", "node2", timeout=300, check=True)
+    hosts[0].run("hashell", "configure", "property", "stonith-enabled=false", check=True)
+    hosts[0].run("hashell", "-w", "configure", "primitive", "mail", "ocf:pacemaker:Dummy", timeout=100, check=True)
+    return {host.name: host for host in hosts}
+
+
+def _debian() -> Path:
+    """A repository with Corosync, Pacemaker and crmsh: the lab's image was made of them."""
+    folder = HOME / "debian"
+    shutil.rmtree(folder, ignore_errors=True)
+    archives = Path(peerlab._image()) / "var/cache/apt/archives"
+    packages = [path for name in ("corosync", "pacemaker", "crmsh") for path in archives.glob(f"{name}*.deb")]
+    repository.build(folder, {extras.packages_release(): packages})
+    return folder
+
+
+def _perform(text: str, hosts: dict[str, Host], before: int = 0) -> None:
+    for step in steps("\n" * before + text):
+        print(f"line {step.line}: {step.prompt}# {step.command}", flush=True)
+        print(perform(step, hosts), flush=True)
+
+
+def test_the_way_back_to_pacemaker(lab: None) -> None:
+    """Pass: each command does what it should, and the service runs on."""
+    hosts = _cluster()
+    for host in hosts.values():
+        shutil.copytree(_debian(), host.place("/srv/debian"))
+        host.write("/etc/apt/sources.list", "deb [trusted=yes] file:/srv/debian trixie main\n")
+        host.write("/etc/dpkg/dpkg.cfg.d/keep", _KEEP)
+        host.run("apt-get", "update", "-q", check=True)
+    first, found, _ = PAGE.read_text().partition(_SECOND)
+    assert found
+    _perform(first, hosts)
+    state = hosts["node1"].run("crm_mon", "-1").stdout
+    assert "Started node" in state and "DISABLED" not in state, state
+    peerlab.down()
+
+
+def test_one_machine_leaves_and_then_the_last(lab: None) -> None:
+    hosts = _cluster()
+    first, _, rest = PAGE.read_text().partition(_SECOND)
+    _perform(_SECOND + rest, hosts, first.count("\n"))
+    assert not hosts["node2"].place("/var/lib/pacemaker").exists()
+    peerlab.down()

@@ -1,0 +1,91 @@
+"""docs/recipes/postgresql.md with Debian's PostgreSQL: every command of it, and then the power of the host that serves.
+
+Passes when a client that writes all the time can go on at the other host, and all is there of which it was told that it
+is committed.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+
+import pytest
+
+from tests.lab.docs.plainsite import RECIPES, PlainSite
+from tests.lab.harness.peerlab import Host, wait_for
+from tests.lab.harness.website import VISITOR, run
+
+pytestmark = pytest.mark.timeout(1500)
+ADDRESS = "192.0.2.104"
+DISK = ("/dev/disk/by-id/wwn-0x5000c500a1b2c3d4", "/dev/disk/by-label/postgresql")
+#: Writes one number after the other, and notes each that is committed.
+_WRITER = """exec >/dev/null 2>&1 </dev/null
+rm -f /root/committed; touch /root/writing
+for number in $(seq 100000); do
+    [ -e /root/writing ] || exit 0
+    timeout 5 psql -q -c "INSERT INTO numbers VALUES ($number)" && echo $number >>/root/committed || sleep 0.1
+done
+"""
+_CLIENT = (f"PGHOST={ADDRESS}", "PGUSER=shop", "PGPASSWORD=secret", "PGDATABASE=shop", "PGCONNECT_TIMEOUT=2")
+
+
+@pytest.fixture(scope="module")
+def site(lab: None) -> Iterator[PlainSite]:
+    with PlainSite.with_power(2) as made:
+        yield made
+
+
+def page() -> tuple[str, str, str]:
+    """The commands for a common disk, those for a copy on each machine, and those when a lost one is back."""
+    text = (RECIPES / "postgresql.md").read_text()
+    disk, _, rest = text.partition("\n## A copy on each machine\n")
+    copies, _, back = rest.partition("\n### When the lost machine is back\n")
+    return disk, copies, back
+
+
+def server(site: PlainSite) -> Host:
+    return wait_for("a server", lambda: next(iter(site.holders(ADDRESS)), None))
+
+
+def lose_the_server(site: PlainSite) -> Host:
+    """Cut its power while somebody writes; who serves instead."""
+    lost = server(site)
+    for statement in ("CREATE ROLE shop LOGIN PASSWORD 'secret'", "CREATE DATABASE shop OWNER shop"):
+        lost.run("runuser", "-u", "postgres", "--", "psql", "-c", statement, check=True)
+    _ask("CREATE TABLE numbers (number int)")
+    VISITOR.run("env", *_CLIENT, "setsid", "-f", "bash", "-c", _WRITER, check=True)
+    wait_for("some numbers", lambda: len(_committed()) > 10)
+    lost.kill()
+    before, began = _committed(), time.monotonic()
+    wait_for("more numbers", lambda: len(_committed()) > len(before) + 10, 240)
+    print(f"written again after {time.monotonic() - began:.1f} s")
+    VISITOR.run("rm", "/root/writing", check=True)
+    told = _committed()
+    assert told <= set(_ask("SELECT number FROM numbers").split()) and server(site) != lost
+    site.settle()
+    return lost
+
+
+def _committed() -> set[str]:
+    return set(VISITOR.read("/root/committed").split())
+
+
+def _ask(statement: str) -> str:
+    return VISITOR.run("env", *_CLIENT, "psql", "-At", "-c", statement, check=True).stdout
+
+
+def test_a_common_disk(site: PlainSite) -> None:
+    with site.shared_disk(*DISK, formatted=False):
+        site.type(page()[0])
+        lose_the_server(site)
+        run(site.alive(), "-w", "resource", "stop", "db")
+        run(site.alive(), "-F", "configure", "delete", "db", "db-disk", "db-server", "db-ip")
+
+
+def test_a_copy_on_each_machine(site: PlainSite) -> None:
+    """And the lost machine is fit to take over when it has a new copy."""
+    _, copies, back = page()
+    site.type(copies)
+    assert lose_the_server(site).name == "node1"
+    site.type(back)
+    wait_for("the new copy", lambda: "HS:sync" in site.mon("-A"), 180)

@@ -1,0 +1,1 @@
+"""Fence devices, sbd and watchdog self-fencing."""

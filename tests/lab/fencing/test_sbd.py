@@ -1,0 +1,185 @@
+"""Fencing through a shared disk with Debian's sbd, in one story: made, joined, used, changed and ended.
+
+Three hosts with systemd and ssh, disks that they share, and watchdogs that switch them off. The tests go on from each
+other.
+"""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator
+
+import pytest
+
+from hashell.shell.commandtable.root import root_level
+from hashell.shell.commandtypes import shown_levels
+from tests.lab.deploy.test_cluster_join import online, runs, shell
+from tests.lab.harness import admin, extras, shareddisk
+from tests.lab.harness.peerlab import Host, peerlab, wait_for
+
+SETTINGS = "/etc/default/sbd"
+pytestmark = pytest.mark.timeout(1200)
+
+
+@pytest.fixture(scope="module")
+def hosts(lab: None) -> Iterator[list[Host]]:
+    """Hosts 1 to 3 at their own numbers."""
+    booted = admin.boot(3, extras.sbd_layer())
+    with shareddisk.disks(booted, 3), shareddisk.watchdogs(booted, 40):
+        yield [Host(0), *booted]
+
+
+def active(host: Host) -> bool:
+    return host.run("systemctl", "is-active", "sbd").stdout.strip() == "active"
+
+
+def dumped(host: Host, disk: str) -> str:
+    return host.run("sbd", "-d", disk, "dump").stdout
+
+
+def examples() -> dict[str, str]:
+    return {
+        command.name: command.example
+        for path, level in shown_levels(root_level())
+        for command in level.commands
+        if command.needs == "disk" and path == ("sbd",)
+    }
+
+
+def typed(host: Host, name: str) -> str:
+    """The example of the manual at its level, as from a pipe."""
+    result = host.run("sh", "-c", f"printf '%s\\n' {shlex.quote(examples()[name])} | hashell sbd", timeout=400)
+    assert result.returncode == 0, result.stdout + result.stderr
+    return result.stdout + result.stderr
+
+
+# -- what is not touched -----------------------------------------------------------------------------------------
+
+
+def test_a_disk_with_data_is_left_alone(hosts: list[Host]) -> None:
+    hosts[1].run("mkswap", "/dev/disk3", check=True)
+    before = hosts[1].run("sha256sum", "/dev/disk3").stdout
+    told = shell(hosts[1], "cluster", "init", "-y", "-i", "192.0.2.11", "-s", "/dev/disk3", code=1)
+    assert "/dev/disk3 has data on it: swap" in told and told.count("error:") == 1
+    assert hosts[1].run("sha256sum", "/dev/disk3").stdout == before and not runs(hosts[1])
+    hosts[1].run("wipefs", "-a", "/dev/disk3", check=True)
+
+
+@pytest.mark.parametrize(
+    ("disk", "message"),
+    [
+        ("/dev/own", "/dev/own is not the same disk on node1 and node2"),
+        ("/dev/null", "is no block device"),
+        ("/dev/disk1;/dev/disk2;/dev/disk3;/dev/own", "at most 3 devices"),
+    ],
+)
+def test_disks_that_cannot_be(hosts: list[Host], disk: str, message: str) -> None:
+    """Whole or not at all: two empty disks of the same size can be told apart only by writing to one."""
+    before = hosts[1].run("sha256sum", "/dev/own").stdout
+    told = shell(hosts[1], "cluster", "init", "-y", "-i", "192.0.2.11", "-N", "node2", "-s", disk, code=1)
+    assert message in told
+    assert hosts[1].run("sha256sum", "/dev/own").stdout == before
+    assert not runs(hosts[1]) and not runs(hosts[2]) and not active(hosts[1])
+
+
+# -- making it ---------------------------------------------------------------------------------------------------
+
+
+def test_init_and_join(hosts: list[Host]) -> None:
+    shell(hosts[1], "cluster", "init", "-y", "-i", "192.0.2.11", "-N", "node2", "-s", "/dev/disk1")
+    shown = shell(hosts[1], "configure", "show")
+    assert 'fence_sbd \\\n\tparams devices="/dev/disk1" pcmk_delay_max=30s' in shown and "stonith-enabled=true" in shown
+    assert "Timeout (watchdog) : 15" in dumped(hosts[2], "/dev/disk1")
+    shell(hosts[3], "cluster", "join", "-y", "-c", "node1")
+    online(hosts[1], "node1", "node2", "node3")
+    assert all(map(active, hosts[1:]))
+    assert "pcmk_delay_max" not in shell(hosts[1], "configure", "show"), "the third node decides who goes on"
+    told = typed(hosts[2], "status")
+    assert "nodes node1 node2 node3" in told and "warning" not in told
+    # Longer than a fencing takes, on every node: ring below 1 s, msgwait 30 s.
+    assert {host.read(SETTINGS).partition("SBD_DELAY_START=")[2].split()[0] for host in hosts[1:]} == {"31"}
+
+
+def test_timeouts_change_while_services_run(hosts: list[Host]) -> None:
+    shell(hosts[1], "configure", "primitive", "app", "Dummy", "op", "monitor", "interval=10s")
+    wait_for("the service", lambda: "app\t(ocf:heartbeat:Dummy):\t Started" in hosts[1].run("crm_mon", "-1").stdout, 60)
+    began = hosts[1].run("crm_resource", "-r", "app", "-W").stdout
+    typed(hosts[1], "configure")
+    assert "Timeout (msgwait)  : 60" in dumped(hosts[3], "/dev/disk1")
+    told = shell(hosts[1], "sbd", "configure", "watchdog-timeout=20", "msgwait-timeout=20", code=1)
+    assert "while it still runs" in told
+    shell(hosts[1], "sbd", "configure", "watchdog-timeout=6")
+    assert "Timeout (msgwait)  : 12" in dumped(hosts[3], "/dev/disk1")
+    assert all(map(active, hosts[1:]))
+    assert hosts[1].run("crm_resource", "-r", "app", "-W").stdout == began
+    assert "target-role" not in shell(hosts[1], "configure", "show")
+
+
+def test_disks_come_and_go(hosts: list[Host]) -> None:
+    assert "uses /dev/disk1 already" in shell(hosts[1], "sbd", "device", "add", "/dev/disk1", code=1)
+    typed(hosts[1], "device")
+    assert "/dev/disk2: watchdog 6 s, msgwait 12 s, nodes" in shell(hosts[1], "sbd", "status")
+    assert 'devices="/dev/disk1,/dev/disk2"' in shell(hosts[1], "configure", "show")
+    shell(hosts[1], "sbd", "device", "remove", "/dev/disk2")
+    assert "last disk" in shell(hosts[1], "sbd", "device", "remove", "/dev/disk1", code=1)
+
+
+# -- using it ----------------------------------------------------------------------------------------------------
+
+
+def test_sbd_goes_and_comes_with_the_node(hosts: list[Host]) -> None:
+    shell(hosts[1], "cluster", "stop", "node2")
+    assert not active(hosts[2])
+    refused = hosts[2].run("hashelld")
+    assert refused.returncode and "sbd does not run" in refused.stderr and not runs(hosts[2])
+    assert "node2: sbd does not run" in shell(hosts[1], "sbd", "status")
+    shell(hosts[1], "cluster", "start", "node2")
+    online(hosts[1], "node1", "node2", "node3")
+    assert active(hosts[2])
+
+
+def test_a_node_without_network_is_reset_through_the_disk(hosts: list[Host]) -> None:
+    shell(hosts[1], "configure", "location", "there", "app", "100:", "node3")
+    wait_for(
+        "the service",
+        lambda: (
+            "Started node3" in hosts[1].run("crm_resource", "-r", "app", "-W").stdout
+            or "running on: node3" in hosts[1].run("crm_resource", "-r", "app", "-W").stdout
+        ),
+        60,
+    )
+    first = hosts[3].root.parent
+    peerlab("cut", "3")
+    wait_for("node3 is off", lambda: not first.exists(), 90)
+    wait_for(
+        "the fencing", lambda: "reboot of node3 successful" in hosts[1].run("stonith_admin", "-H", "node3").stdout, 120
+    )
+    wait_for(
+        "the service elsewhere",
+        lambda: (
+            "running on: node" in (found := hosts[1].run("crm_resource", "-r", "app", "-W").stdout)
+            and "node3" not in found
+        ),
+        60,
+    )
+
+
+# -- the end of it -----------------------------------------------------------------------------------------------
+
+
+def test_a_node_that_leaves_takes_nothing_along(hosts: list[Host]) -> None:
+    shell(hosts[1], "-F", "cluster", "remove", "node3")
+    shell(hosts[1], "cluster", "remove", "-y", "node2")
+    assert not active(hosts[2]) and not hosts[2].read(SETTINGS) and hosts[2].read(f"{SETTINGS}.bak")
+    assert "\tnode2\t" not in hosts[1].run("sbd", "-d", "/dev/disk1", "list").stdout
+    assert active(hosts[1])
+
+
+def test_purge(hosts: list[Host]) -> None:
+    assert "fencing is off" in typed(hosts[1], "purge")
+    shown = shell(hosts[1], "configure", "show")
+    assert "fence_sbd" not in shown and "stonith-enabled=false" in shown and "stonith-timeout" not in shown
+    assert not active(hosts[1]) and runs(hosts[1])
+    assert "does not use sbd" in shell(hosts[1], "sbd", "status", code=1)
+    shell(hosts[1], "cluster", "init", "sbd", "-s", "/dev/disk2")
+    assert active(hosts[1]) and "stonith-enabled=true" in shell(hosts[1], "configure", "show")

@@ -1,0 +1,20 @@
+"""A power controller that takes so long that it hits a host which is back already: that one comes back once more."""
+
+from __future__ import annotations
+
+from tests.lab.harness.fencing import is_on
+from tests.lab.harness.peerlab import wait_for
+from tests.lab.harness.visited import NOW_AND_THEN, Ring, VisitedLab
+
+
+def test_a_host_that_is_fenced_at_its_return_comes_back_once_more() -> None:
+    with VisitedLab.up(Ring(), visits=NOW_AND_THEN) as lab:
+        lab.wait_idle()
+        lab.power.takes = 5.0
+        victim = lab.active()
+        lab.lose(victim)
+        lab.boot(victim)
+        wait_for("the host being hit", lambda: not is_on(victim.number), 30)
+        lab.power.takes = 0.0
+        lab.restore()
+        assert lab.power.asked == [victim.name], "it was fenced once, for the first loss"

@@ -1,0 +1,293 @@
+"""Nodes that fence themselves: by Debian's sbd without a disk, by the watchdog that hashelld keeps, beside Pacemaker.
+
+The watchdogs are stand-ins that switch their host off after five seconds of silence. The tests of a class go on from
+each other.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+
+import pytest
+
+from tests.lab.deploy.test_cluster_join import shell
+from tests.lab.fencing.test_sbd import active
+from tests.lab.harness import admin, extras, peerlab, shareddisk
+from tests.lab.harness.peerlab import HOME, Host, wait_for
+
+pytestmark = pytest.mark.timeout(600)
+
+RESET_SECONDS = 5
+OPTION = ("--name", "stonith-watchdog-timeout", "--update", "10s")
+SBD = """set -a; . /etc/default/sbd; set +a
+setsid sbd $SBD_OPTS -p /run/sbd.pid watch >/var/log/sbd.out 2>&1 </dev/null &
+until [ -s /run/sbd.pid ]; do sleep 0.1; done"""
+CONFIG = """property stonith-enabled=true stonith-watchdog-timeout=10s
+primitive app ocf:pacemaker:Dummy op monitor interval=10s
+location home app 100: node3
+"""
+
+
+@contextmanager
+def cluster(image: str, *, sbd: bool, guarded: int = 3, started: int = 3) -> Iterator[list[Host]]:
+    """Three hosts with our stack; so many have a watchdog, and so many are online."""
+    hosts = [Host(number) for number in (1, 2, 3)]
+    try:
+        for host in hosts:
+            peerlab.make_ours(host, 3, image=image)
+        with shareddisk.watchdogs(hosts[:guarded], RESET_SECONDS):
+            for host in hosts[:started]:
+                start(host, sbd=sbd)
+            online(hosts[0], " ".join(host.name for host in hosts[:started]))
+            yield hosts
+    finally:
+        peerlab.down()
+
+
+def start(host: Host, *, sbd: bool) -> None:
+    if sbd:
+        host.run("sh", "-c", SBD, check=True)
+    peerlab.start_ours(host)
+
+
+def online(host: Host, names: str) -> None:
+    wait_for(f"{names} online", lambda: f"Online: [ {names} ]" in host.run("crm_mon", "-1").stdout, 120)
+
+
+def configure(host: Host) -> None:
+    host.write("/root/config.crm", CONFIG)
+    host.run("hashell", "configure", "load", "update", "/root/config.crm", check=True)
+    wait_for("the service at home", lambda: holder(host) == "node3", 60)
+
+
+def holder(host: Host) -> str:
+    said = host.run("crm_resource", "-r", "app", "-W").stdout.split()
+    return said[-1] if "on:" in said else ""
+
+
+def status(host: Host) -> str:
+    return host.run("hashell", "status").stdout
+
+
+def process(host: Host, name: str) -> str:
+    """The oldest living process of that name. Nobody collects the dead ones of these hosts."""
+    return host.run("pgrep", "-o", "-r", "S,R,D,T", name).stdout.strip()
+
+
+def moved_away(host: Host, lost: Host, since: float) -> float:
+    """Wait until the service of a lost host runs elsewhere, and the host has no power by then: the seconds it took."""
+    first = lost.root.parent if (HOME / "nodes" / str(lost.number) / "init.pid").exists() else None
+    wait_for("the service elsewhere", lambda: holder(host) not in ("", lost.name), 60, 0.05)
+    took = time.monotonic() - since
+    assert first is None or not first.exists(), "it would run twice"
+    return took
+
+
+def stop_and_start(host: Host, other: Host, *, sbd: bool) -> None:
+    """An orderly stop leaves the machine on for longer than its watchdog waits."""
+    first = host.root.parent
+    host.run("kill", process(host, "hashelld"), check=True)
+    wait_for("the node has ended", lambda: not process(host, "hashelld"), 60)
+    assert not process(host, "sbd")
+    silent_since = time.monotonic()
+    wait_for("the watchdog's time is over", lambda: time.monotonic() > silent_since + RESET_SECONDS + 1, 10)
+    assert first.exists()
+    start(host, sbd=sbd)
+    online(other, "node1 node2 node3")
+
+
+class TestSbd:
+    @pytest.fixture(scope="class")
+    def hosts(self, lab: None) -> Iterator[Sequence[Host]]:
+        with cluster(f"{extras.sbd_layer()}:{peerlab._image()}", sbd=True) as found:
+            yield found
+
+    def test_the_cluster_knows(self, hosts: list[Host]) -> None:
+        configure(hosts[0])
+        said = hosts[0].run("crm_attribute", "--name", "have-watchdog", "--query", "--quiet").stdout
+        assert said.strip() == "true"
+        assert "watchdog" in hosts[1].run("stonith_admin", "-L").stdout
+
+    def test_an_orderly_stop(self, hosts: list[Host]) -> None:
+        stop_and_start(hosts[1], hosts[0], sbd=True)
+
+    def test_a_node_without_network(self, hosts: list[Host]) -> None:
+        began = time.monotonic()
+        peerlab.peerlab("cut", "3")
+        print(f"cut, and its service elsewhere after {moved_away(hosts[0], hosts[2], began):.1f} s")
+
+
+class TestOurOwn:
+    """No sbd is installed."""
+
+    @pytest.fixture(scope="class")
+    def hosts(self, lab: None) -> Iterator[Sequence[Host]]:
+        with cluster("", sbd=False) as found:
+            yield found
+
+    def test_it_is_armed_when_the_cluster_wants_it(self, hosts: list[Host]) -> None:
+        assert not any(host.read("/run/hashell/watchdog") for host in hosts)
+        configure(hosts[0])
+        wait_for("all armed", lambda: all(host.read("/run/hashell/watchdog") for host in hosts), 30)
+        query = ("crm_attribute", "--name", "have-watchdog", "--query", "--quiet")
+        wait_for("the cluster knows", lambda: hosts[0].run(*query).stdout.strip() == "true", 30)
+
+    def test_an_orderly_stop(self, hosts: list[Host]) -> None:
+        stop_and_start(hosts[1], hosts[0], sbd=False)
+        wait_for("armed again", lambda: hosts[1].read("/run/hashell/watchdog"), 30)
+
+    def test_a_daemon_that_dies_is_no_reason(self, hosts: list[Host]) -> None:
+        """Not even the one that keeps the watchdog."""
+        first, keeper = hosts[1].root.parent, hosts[1].read("/run/hashell/watchdog")
+        for name in ("pacemakerd", "crmd"):
+            hosts[1].run("pkill", "-9", "-x", f"hashelld-{name}"[:15], check=True)
+        wait_for("another keeps it", lambda: hosts[1].read("/run/hashell/watchdog") not in ("", keeper), 30)
+        online(hosts[0], "node1 node2 node3")
+        assert first.exists()
+
+    def test_a_stack_that_hangs(self, hosts: list[Host]) -> None:
+        began = time.monotonic()
+        hosts[2].run("pkill", "-STOP", "hashelld", check=True)
+        print(f"frozen, and its service elsewhere after {moved_away(hosts[0], hosts[2], began):.1f} s")
+
+
+@contextmanager
+def mixed(*, leading: bool) -> Iterator[list[Host]]:
+    """Nodes 1 and 2 run Pacemaker and sbd. Node 3 is ours: `leading` them and with a watchdog, or neither."""
+    conf = HOME / "corosync-watchdog.conf"
+    conf.write_text(peerlab.peerlab("conf", "3", "udpu"))
+    theirs, ours = [Host(1), Host(2)], Host(3)
+    try:
+        for host in theirs:
+            peerlab.peerlab("host", str(host.number), f"{extras.sbd_layer()}:{peerlab._image()}")
+        peerlab.make_ours(ours, 3)
+        guarded = [*theirs, ours] if leading else theirs
+        with shareddisk.watchdogs(guarded, RESET_SECONDS), pytest.MonkeyPatch.context() as environment:
+            environment.setenv("SBD_WATCHDOG_TIMEOUT", str(RESET_SECONDS))  # Pacemaker's unit reads sbd's settings
+            if leading:
+                peerlab.start_ours(ours)
+                wait_for("our DC", lambda: "node3" in ours.run("crmadmin", "-D").stdout, 90)
+                ours.run("crm_attribute", "--name", "dc-preference", "--update", "hashell", check=True)
+            for host in theirs:
+                host.run("sh", "-c", SBD, check=True)
+                peerlab.peerlab("start", str(host.number), str(conf))
+            if not leading:
+                peerlab.start_ours(ours)
+            online(theirs[0], "node1 node2 node3")
+            yield [*theirs, ours]
+    finally:
+        peerlab.down()
+
+
+class TestBesidePacemaker:
+    @pytest.fixture(scope="class")
+    def hosts(self, lab: None) -> Iterator[Sequence[Host]]:
+        with mixed(leading=False) as found:
+            yield found
+
+    def test_our_node_refuses_the_option(self, hosts: list[Host]) -> None:
+        assert hosts[2].run("crm_attribute", *OPTION).returncode
+        wait_for("why", lambda: "needs sbd or a watchdog" in hosts[2].read("/var/log/hashell/hashell.log"), 10)
+
+    def test_set_on_theirs_it_makes_ours_leave_in_order(self, hosts: list[Host]) -> None:
+        """They would start its services elsewhere whenever they do not hear it."""
+        without = CONFIG.replace("stonith-enabled=true stonith-watchdog-timeout=10s", "stonith-enabled=false")
+        hosts[0].write("/root/config.crm", without)
+        hosts[0].run("crm", "-F", "configure", "load", "update", "/root/config.crm", check=True)
+        wait_for("the service at home", lambda: holder(hosts[0]) == "node3", 60)
+        hosts[0].run("crm_attribute", *OPTION, check=True)
+        wait_for("the service elsewhere", lambda: holder(hosts[0]) not in ("", "node3"), 60)
+        wait_for("our node has ended", lambda: not process(hosts[2], "hashelld"), 60)
+        assert "this node has to leave" in hosts[2].read("/var/log/hashell/hashell.log")
+        online(hosts[0], "node1 node2")
+
+
+class TestLeadingPacemaker:
+    @pytest.fixture(scope="class")
+    def hosts(self, lab: None) -> Iterator[Sequence[Host]]:
+        with mixed(leading=True) as found:
+            yield found
+
+    def test_their_watchdogs_count(self, hosts: list[Host]) -> None:
+        """Whatever our DC said of watchdogs while nobody asked for them."""
+        assert "node3" in hosts[0].run("crmadmin", "-D").stdout
+        hosts[2].write("/root/config.crm", CONFIG.replace("node3", "node2"))
+        hosts[2].run("hashell", "configure", "load", "update", "/root/config.crm", check=True)
+        wait_for("the service at home", lambda: holder(hosts[0]) == "node2", 60)
+        wait_for("ours armed", lambda: hosts[2].read("/run/hashell/watchdog"), 30)
+        online(hosts[0], "node1 node2 node3")
+        began = time.monotonic()
+        peerlab.peerlab("cut", "2")
+        print(f"cut, and its service elsewhere after {moved_away(hosts[0], hosts[1], began):.1f} s")
+
+
+class TestSystemd:
+    """`systemctl enable sbd`, as an administrator does it for Pacemaker."""
+
+    @pytest.fixture(scope="class")
+    def host(self, lab: None) -> Iterator[Host]:
+        (booted,) = admin.boot(1, extras.sbd_layer())
+        with shareddisk.watchdogs([booted], RESET_SECONDS):
+            shell(booted, "cluster", "init", "-y", "-i", "192.0.2.11")
+            yield booted
+        peerlab.down()
+
+    def test_it_comes_and_goes_with_the_node(self, host: Host) -> None:
+        first = host.root.parent
+        host.run("systemctl", "enable", "sbd", check=True)
+        host.run("systemctl", "restart", "hashelld", check=True, timeout=120)
+        wait_for("sbd", lambda: active(host), 60)
+        host.run("systemctl", "restart", "hashelld", check=True, timeout=120)
+        wait_for("sbd again", lambda: active(host), 60)
+        host.run("systemctl", "stop", "hashelld", check=True, timeout=120)
+        assert not active(host)
+        silent_since = time.monotonic()
+        wait_for("the watchdog's time is over", lambda: time.monotonic() > silent_since + RESET_SECONDS + 1, 10)
+        assert first.exists()
+
+
+class TestOneHasNone:
+    """Nothing resets node3: its watchdog cannot be opened, as one that another program has."""
+
+    @pytest.fixture(scope="class")
+    def hosts(self, lab: None) -> Iterator[Sequence[Host]]:
+        with cluster("", sbd=False, guarded=2) as found:
+            found[2].run("mkfifo", "/dev/watchdog", check=True)
+            yield found
+
+    def test_people_are_told(self, hosts: list[Host]) -> None:
+        configure(hosts[0])
+        wait_for("both armed", lambda: all(host.read("/run/hashell/watchdog") for host in hosts[:2]), 30)
+        said = "no watchdog resets node3: what runs there waits when the node is lost"
+        wait_for("status", lambda: said in status(hosts[0]), 60)
+        assert "/dev/watchdog cannot be kept" in hosts[2].read("/var/log/hashell/hashell.log")
+
+    def test_it_is_never_taken_for_reset(self, hosts: list[Host]) -> None:
+        """Also not by fencers that were all started after it was lost."""
+        peerlab.peerlab("cut", "3")
+        before = [process(host, "hashelld-stonit") for host in hosts[:2]]
+        for host, fencer in zip(hosts, before):
+            host.run("kill", "-9", fencer, check=True)
+        for host, fencer in zip(hosts, before):
+            wait_for("another fencer", lambda: process(host, "hashelld-stonit") not in ("", fencer), 30)  # noqa: B023
+        why = "no watchdog resets node3"
+        wait_for("the refusal", lambda: any(why in host.read("/var/log/hashell/hashell.log") for host in hosts[:2]), 60)
+        assert holder(hosts[0]) in ("", "node3")
+        peerlab.peerlab("heal", "3")
+        online(hosts[0], "node1 node2 node3")
+        assert holder(hosts[0]) == "node3"
+
+
+def test_one_has_never_started(lab: None) -> None:
+    """Nobody knows whether a watchdog resets it: services wait for it, or for the command that status names."""
+    with cluster("", sbd=False, started=2) as hosts:
+        hosts[0].write("/root/config.crm", CONFIG)
+        hosts[0].run("hashell", "configure", "load", "update", "/root/config.crm", check=True)
+        why = "nobody knows whether a watchdog resets node3"
+        wait_for("the refusal", lambda: why in status(hosts[0]), 60)
+        command = "node clearstate node3"
+        assert f"make sure that it is off, then `hashell {command}`" in status(hosts[0]) and not holder(hosts[0])
+        hosts[0].run("hashell", "-F", *command.split(), check=True)
+        wait_for("the service", lambda: holder(hosts[0]), 30)

@@ -1,0 +1,1 @@
+"""The shell, the monitor and the studio on running clusters."""

@@ -1,0 +1,110 @@
+"""The studio on hosts: on our stack, Debian 13's Pacemaker and Debian 12's, while somebody else works with crm."""
+
+from __future__ import annotations
+
+import re
+import shutil
+from collections.abc import Iterator
+
+import pytest
+
+from tests.lab.frontends import theirs
+from tests.lab.frontends.terminal import Terminal, terminal
+from tests.lab.frontends.theirs import Shell
+from tests.lab.harness import peerlab
+from tests.lab.harness.peerlab import wait_for
+
+pytestmark = [pytest.mark.timeout(900), pytest.mark.skipif(not shutil.which("tmux"), reason="tmux is not installed")]
+OURS = "hashell"
+
+
+@pytest.fixture(scope="module", params=[OURS, *theirs.RELEASES])
+def shells(request: pytest.FixtureRequest, lab: None) -> Iterator[list[Shell]]:
+    """Two nodes, with d1 and d2 in a group, and d3."""
+    if request.param != OURS:
+        with theirs.cluster(request.param) as found:
+            yield found
+        return
+    hosts = peerlab.up_ours(2)
+    wait_for("the nodes online", lambda: "[ node1 node2 ]" in hosts[0].run("crm_mon", "-1").stdout)
+    hosts[0].write("/root/config.crm", theirs.CONFIG)
+    hosts[0].run("crm", "configure", "load", "update", "/root/config.crm", check=True)
+    wait_for("all started", lambda: hosts[0].run("crm_mon", "-1").stdout.count("Started") == 3)
+    yield [Shell(host) for host in hosts]
+    peerlab.down()
+
+
+@pytest.fixture(scope="module")
+def studio(shells: list[Shell]) -> Iterator[Terminal]:
+    """The configuration view on the first node."""
+    with terminal(shells[0].host, "hashell monitor") as opened:
+        opened.until("(nodes)", "d3")
+        opened.press("0")
+        opened.until("▾ Services", "d3")
+        yield opened
+
+
+def crm(shells: list[Shell], *words: str) -> None:
+    """What the other administrator does, on the other node."""
+    shells[1].host.run("crm", "-F", *words, check=True)
+
+
+def open_text(studio: Terminal, name: str) -> None:
+    """The text of an object."""
+    studio.press("/")
+    studio.until("Find anything")
+    studio.type(name)
+    studio.press("Enter")
+    studio.until(f"│ primitive {name}")
+    studio.press("v")
+    studio.until("Enter Done", f"primitive {name}")
+
+
+def commit(studio: Terminal) -> None:
+    studio.press("C-s")
+    studio.until("What is different", "y Commit")
+    studio.press("y")
+    # What the other one did may arrive only after the review was read: then it is asked once more.
+    again = "Somebody else has changed"
+    if wait_for("an answer", lambda: next((words for words in (again, "done") if words in studio.screen), "")) == again:
+        studio.press("y")
+    studio.until("configuration", "done")
+
+
+def test_what_is_drawn_here_runs_and_what_crm_changed_meanwhile_stays(shells: list[Shell], studio: Terminal) -> None:
+    studio.press("a")
+    studio.until("What shall the cluster run?")
+    studio.type("as text")
+    studio.press("Enter")
+    studio.until("Enter Done")
+    studio.type("primitive mine ocf:pacemaker:Dummy op monitor interval=10s")
+    studio.press("Enter")
+    studio.until("mine +")
+    crm(shells, "resource", "param", "d3", "set", "fake", "theirs")
+    commit(studio)
+    assert re.search(r"mine\s.*Started", shells[0].resources())
+    assert 'name="fake" value="theirs"' in shells[0].cib()
+
+
+def test_both_work_on_the_same_service(shells: list[Shell], studio: Terminal) -> None:
+    open_text(studio, "d3")
+    crm(shells, "resource", "meta", "d3", "set", "priority", "5")
+    studio.until("somebody else has changed d3")
+    studio.type(" meta resource-stickiness=7")
+    studio.press("Enter")
+    studio.until("DRAFT 1 changed")
+    commit(studio)
+    cib = shells[0].cib()
+    assert 'name="priority" value="5"' in cib and 'name="resource-stickiness" value="7"' in cib
+
+
+def test_the_other_one_deletes_what_is_edited(shells: list[Shell], studio: Terminal) -> None:
+    open_text(studio, "d3")
+    shells[1].host.run("cibadmin", "-D", "-X", '<primitive id="d3"/>', check=True)
+    studio.until("somebody else has deleted d3")
+    studio.type(" meta priority=6")
+    studio.press("Enter")
+    studio.until("m Mine")
+    studio.press("t")
+    assert "DRAFT" not in studio.until("a Add")
+    assert 'id="d3"' not in shells[0].cib("-o", "configuration")

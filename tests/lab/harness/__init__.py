@@ -1,0 +1,1 @@
+"""Lab hosts, fault injection and observers that several subjects or the benchmarks share."""

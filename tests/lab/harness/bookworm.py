@@ -1,0 +1,118 @@
+"""Images of hosts with the clusters of other Debians than 13, each built once.
+
+Debian 12 has Corosync 3.1.7, Pacemaker 2.1.5 and crmsh 4.4; Debian's unstable suite has their newest releases.
+"""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+from functools import cache
+from pathlib import Path
+
+import pytest
+
+from tests.lab.harness.peerlab import HOME
+
+_PACKAGES = (
+    "pacemaker",
+    "pacemaker-cli-utils",
+    "corosync",
+    "crmsh",
+    "resource-agents",
+    "iproute2",
+    "procps",
+    "python3",
+)
+#: What a server has besides, on which systemd runs a website and its cluster.
+_SERVER_PACKAGES = ("systemd", "systemd-sysv", "dbus", "openssh-server", "openssh-client", "nginx-light", "curl",
+                    "iputils-ping")  # fmt: skip
+_ADD = """
+set -e
+image=$1 server=$2; shift 2
+rm -rf "$server"
+cp -a "$image" "$server"
+rm -f "$server/.ready"
+mount -t proc proc "$server/proc"
+mount --rbind /dev "$server/dev"
+export DEBIAN_FRONTEND=noninteractive
+chroot "$server" apt-get install -y --no-install-recommends "$@"
+touch "$server/.ready"
+"""
+_SOURCES = ("/etc/apt/sources.list.d", "/etc/apt/sources.list")
+_BUILD = """
+set -e
+image=$1 suite=$2 mirror=$3; shift 3
+debootstrap --variant=minbase "$suite" "$image" "$mirror"
+cp /etc/apt/apt.conf.d/* "$image/etc/apt/apt.conf.d/" 2>/dev/null || true
+cp /etc/resolv.conf "$image/etc/resolv.conf"
+printf '#!/bin/sh\\nexit 101\\n' >"$image/usr/sbin/policy-rc.d"; chmod +x "$image/usr/sbin/policy-rc.d"
+mount -t proc proc "$image/proc"
+mount --rbind /dev "$image/dev"
+chroot "$image" apt-get update -q
+export DEBIAN_FRONTEND=noninteractive
+chroot "$image" apt-get install -y --no-install-recommends "$@"
+mkdir -p "$image/var/lib/corosync" # which a systemd makes in newer ones
+touch "$image/.ready"
+"""
+
+
+def image() -> str:
+    """The lower folder of a host of Debian 12; skips the test where it cannot be built."""
+    return _image("bookworm")
+
+
+def newest() -> str:
+    """The same with the newest releases."""
+    return _image("sid")
+
+
+@cache
+def _image(suite: str) -> str:
+    folder = HOME / f"image-{suite}"
+    if (folder / ".ready").exists():
+        return str(folder)
+    shutil.rmtree(folder, ignore_errors=True)
+    HOME.mkdir(parents=True, exist_ok=True)
+    words = [
+        "unshare",
+        "-m",
+        "--propagation",
+        "private",
+        "bash",
+        "-c",
+        _BUILD,
+        "build",
+        str(folder),
+        suite,
+        _mirror(),
+        *_PACKAGES,
+    ]
+    done = subprocess.run(words, capture_output=True, text=True, check=False, timeout=1800)
+    if done.returncode:
+        said = (done.stderr.strip() or done.stdout.strip()).splitlines()[-1:]
+        pytest.skip(f"Debian's {suite} cannot be installed: {said}")
+    return str(folder)
+
+
+@cache
+def server_image() -> str:
+    """The same with systemd and ssh, as one folder that a host boots from; skips the test where it cannot be built."""
+    folder = HOME / "image-bookworm-server"
+    if not (folder / ".ready").exists():
+        words = ["unshare", "-m", "--propagation", "private", "bash", "-c", _ADD, "add", f"{image()}/.", str(folder)]
+        done = subprocess.run([*words, *_SERVER_PACKAGES], capture_output=True, text=True, check=False, timeout=1800)
+        if done.returncode:
+            pytest.skip(f"Debian 12 cannot be a server: {(done.stderr or done.stdout).strip().splitlines()[-1:]}")
+    return str(folder)
+
+
+def _mirror() -> str:
+    """Where this machine has its own packages from; Debian's own place when it does not say."""
+    files = [path for place in map(Path, _SOURCES) for path in (sorted(place.glob("*")) if place.is_dir() else [place])]
+    for path in files:
+        for line in path.read_text(errors="replace").splitlines() if path.is_file() else ():
+            words = line.split()
+            if len(words) > 1 and words[0] in ("URIs:", "deb"):
+                return next(word for word in words[1:] if "://" in word)
+    return "http://deb.debian.org/debian"

@@ -1,0 +1,239 @@
+"""Three nodes of several kinds in one cluster, ours and those of three releases of Pacemaker, with watched resources.
+
+Each host can have the others switched off and on: the fence agent `fence_lab` (its text is `AGENT`) leaves an order in
+the diaries of its host, and `Mixture` carries it out.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import threading
+from collections.abc import Iterator
+from pathlib import Path
+
+from lxml import etree
+
+from hashell.model.digest import digest_v2
+from tests.lab.harness import bookworm, oracle, peerlab
+from tests.lab.harness.fencing import is_on
+from tests.lab.harness.oracle import DIARIES, Oracle
+from tests.lab.harness.peerlab import HOME, Host, wait_for
+
+OURS, NEWEST, NEW, OLD = "hashell", "newest", "3.0.0", "2.1.5"
+_IMAGES = {NEWEST: bookworm.newest, NEW: peerlab._image, OLD: bookworm.image}
+AGENT = """#!/bin/sh
+# Has the machine that the hosts run on switch one of them: a file is the order, and another one the answer.
+# Where there is a file `no-way`, the machine cannot be reached.
+while read -r line; do
+    case $line in action=*) action=${line#action=} ;; nodename=*) node=${line#nodename=} ;; esac
+done
+case $action in
+metadata) cat <<M
+<?xml version="1.0"?><resource-agent name="fence_lab" shortdesc="x"><longdesc>x</longdesc><parameters>
+<parameter name="action"><content type="string" default="reboot"/></parameter>
+<parameter name="port"><content type="string"/></parameter></parameters>
+<actions><action name="on"/><action name="off"/><action name="reboot"/><action name="status"/><action name="monitor"/>
+<action name="metadata"/></actions></resource-agent>
+M
+;;
+on|off|reboot)
+    [ -e DIARIES/no-way ] && exit 1
+    order=DIARIES/order.$$.$node
+    : >"$order"
+    while [ -e "$order" ]; do sleep 0.1; done ;;
+esac
+""".replace("DIARIES", DIARIES)
+CONFIG = """<configuration><crm_config><cluster_property_set id="cib-bootstrap-options">
+<nvpair id="o1" name="stonith-enabled" value="true"/><nvpair id="o2" name="stonith-timeout" value="60s"/>
+<nvpair id="o3" name="dc-preference" value="{leader}"/></cluster_property_set></crm_config>
+<resources><primitive id="power" class="stonith" type="fence_lab"><instance_attributes id="power-i">
+<nvpair id="power-i-h" name="pcmk_host_list" value="node1 node2 node3"/></instance_attributes></primitive>
+{watched}</resources><constraints>{homes}</constraints>
+<rsc_defaults><meta_attributes id="d"><nvpair id="d-s" name="resource-stickiness" value="1"/></meta_attributes>
+</rsc_defaults></configuration>"""
+_WATCHED = """<primitive id="w{n}" class="ocf" provider="lab" type="Watched"><operations>
+<op id="w{n}-m" name="monitor" interval="3s" timeout="30s"/><op id="w{n}-s" name="start" interval="0" timeout="60s"/>
+<op id="w{n}-t" name="stop" interval="0" timeout="60s"/></operations></primitive>"""
+#: What is left of a cluster of Pacemaker 2.1.5.
+FORMER = """<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0">
+<configuration><crm_config/><nodes/><resources/><constraints/></configuration><status/></cib>
+"""
+_HOME = '<rsc_location id="home{n}" rsc="w{n}" node="node{n}" score="50"/>'
+
+
+class Mixture:
+    """Hosts 1 to 3 of these kinds; resource wN is at home on host N."""
+
+    def __init__(self, kinds: tuple[str, str, str]) -> None:
+        self.kinds = dict(enumerate(kinds, 1))
+        self.hosts = [Host(number) for number in self.kinds]
+        self.oracle = Oracle(self.hosts)
+        self._conf = HOME / "corosync-mixture.conf"
+        self._conf.write_text(peerlab.peerlab("conf", "3", "udpu", "1000"))
+        self._switch = threading.Thread(target=self._watch_orders, daemon=True)
+        self._closed = threading.Event()
+        self.fenced: list[str] = []
+
+    @classmethod
+    @contextlib.contextmanager
+    def up(cls, kinds: tuple[str, str, str]) -> Iterator[Mixture]:
+        """The hosts, off."""
+        mixture = cls(kinds)
+        mixture._switch.start()
+        try:
+            yield mixture
+        finally:
+            mixture._closed.set()
+            mixture._switch.join()
+            peerlab.down()
+
+    def of(self, kind: str) -> list[Host]:
+        return [host for host in self.hosts if self.kinds[host.number] == kind]
+
+    # --- power
+
+    def boot(self, host: Host, cib: str = "") -> None:
+        """Switch a host on, and start its cluster; with a CIB that it had before."""
+        layers, kind = f"{_agent_layer()}:{oracle.layer()}", self.kinds[host.number]
+        if kind == OURS:
+            peerlab.make_ours(host, 3, image=f"{layers}:{peerlab._image()}")
+        else:
+            peerlab.peerlab("host", str(host.number), f"{layers}:{_IMAGES[kind]()}")
+        if cib:
+            host.write("/var/lib/pacemaker/cib/cib.xml", cib)
+            host.run("chown", "hacluster:haclient", "/var/lib/pacemaker/cib/cib.xml", check=True)
+        self.start(host)
+
+    def start(self, host: Host) -> None:
+        if self.kinds[host.number] == OURS:
+            peerlab.start_ours(host)
+        else:
+            peerlab.peerlab("start", str(host.number), str(self._conf))
+
+    def stop(self, host: Host) -> None:
+        """In order: what runs there moves first."""
+        if self.kinds[host.number] == OURS:
+            host.run("hashell", "-y", "cluster", "stop", check=True, timeout=240)
+        else:
+            for program in ("pacemakerd", "corosync"):
+                host.run("kill", *host.run("pidof", program, check=True).stdout.split(), check=True)
+                wait_for(f"the end of {program}", lambda: host.run("pidof", program).returncode, 90)  # noqa: B023
+
+    def replace(self, host: Host, kind: str) -> None:
+        """Another kind of cluster on the same disk, under the same name and id."""
+        self.stop(host)
+        self.power_loss(host)
+        self.kinds[host.number] = kind
+        self.boot(host)
+
+    def power_loss(self, host: Host) -> None:
+        process = host.root.parent
+        host.kill()
+        wait_for(f"{host.name} without power", lambda: not _lives(process), 30, 0.02)
+        self.oracle.lost_power(host)
+
+    def _watch_orders(self) -> None:
+        """Carry out what the fence agents of the hosts order, one after the other."""
+        while not self._closed.wait(0.1):
+            for sender in self.hosts:
+                for order in (HOME / "nodes" / str(sender.number) / "upper" / DIARIES.lstrip("/")).glob("order.*"):
+                    if is_on(sender.number):
+                        self._reboot(Host(int(order.name[-1])))
+                        (sender.root / DIARIES.lstrip("/") / order.name).unlink(missing_ok=True)
+
+    def _reboot(self, host: Host) -> None:
+        self.fenced.append(host.name)
+        if (HOME / "nodes" / str(host.number)).exists():
+            if is_on(host.number):
+                self.power_loss(host)
+            peerlab.peerlab("heal", str(host.number))
+        self.boot(host)
+
+    # --- states
+
+    def alive(self) -> Host:
+        return next(host for host in self.hosts if is_on(host.number))
+
+    def dc(self, asked: Host | None = None) -> Host | None:
+        """Who leads, by what a host says."""
+        said = ask(asked or self.alive(), "crmadmin", "-D")
+        return next((host for host in self.hosts if re.search(rf"\b{host.name}\b", said)), None)
+
+    def led_by(self) -> str:
+        """The kind of the DC."""
+        return self.kinds[wait_for("a DC", self.dc).number]
+
+    def refused(self, host: Host) -> bool:
+        """Whether the Pacemaker of a host has ended for good, after it was started."""
+        log = host.read("/var/log/pacemaker/pacemaker.log")
+        return "Starting Pacemaker" in log and host.run("pidof", "pacemakerd").returncode != 0
+
+    def online(self) -> bool:
+        return "Online: [ node1 node2 node3 ]" in ask(self.alive(), "crm_mon", "-1")
+
+    def idle(self) -> bool:
+        dc = self.dc()
+        return dc is not None and "S_IDLE" in ask(dc, "crmadmin", "-S", dc.name)
+
+    def knows_fencings(self, host: Host) -> bool:
+        """Whether the fencing history of a host names all that were fenced."""
+        history = ask(host, "stonith_admin", "--history", "*", "--verbose")
+        return all(name in history for name in self.fenced)
+
+    def digests(self) -> dict[str, str]:
+        """The digest of each node's CIB."""
+        return {host.name: digest(ask(host, "cibadmin", "--query", "--local")) for host in self.hosts}
+
+    def settle(self, since: float, *, watched: bool = True) -> None:
+        """All nodes are there, every resource is active once, and never was twice since; all copies are equal."""
+        wait_for("all nodes online", self.online, 150, 0.5)
+        if watched:
+            once = lambda: all(len(self.oracle.where(f"w{host.number}")) == 1 for host in self.hosts)  # noqa: E731
+            wait_for("every resource active once", once, 100, 0.5)
+        wait_for("nothing to do", self.idle, 100, 0.5)
+        wait_for("equal digests", lambda: len(set(self.digests().values())) == 1, 30, 1)
+        twice = self.oracle.active_twice(since)
+        assert not twice, twice
+        for host in self.of(OURS):
+            for log in ("/var/log/hashell/hashell.log", "/var/log/hashelld.out"):
+                assert "Traceback" not in host.read(log), f"{host.name}: {log}"
+
+
+def ask(host: Host, *words: str) -> str:
+    """What a tool says. Those of 2.1.5 wait for ever for an answer that is not sent again."""
+    return host.run("timeout", "8", *words).stdout
+
+
+def digest(text: str) -> str:
+    """That of a CIB as a tool prints it; "" for none."""
+    try:
+        cib = etree.fromstring(text.encode(), etree.XMLParser(remove_blank_text=True))
+    except etree.XMLSyntaxError:
+        return ""
+    return digest_v2(cib)
+
+
+def configuration(leader: str) -> str:
+    """Three watched resources, each at home on a host, and the device that switches the hosts."""
+    watched = "".join(_WATCHED.format(n=n) for n in (1, 2, 3))
+    return CONFIG.format(leader=leader, watched=watched, homes="".join(_HOME.format(n=n) for n in (1, 2, 3)))
+
+
+def _agent_layer() -> Path:
+    """The folder with the fence agent, to be laid over an image."""
+    folder = HOME / "switch"
+    agent = folder / "usr/sbin/fence_lab"
+    agent.parent.mkdir(parents=True, exist_ok=True)
+    if not agent.exists() or agent.read_text() != AGENT:
+        agent.write_text(AGENT)
+        agent.chmod(0o755)
+    return folder
+
+
+def _lives(process: Path) -> bool:
+    """No process of the namespace is left when its first one only waits to be reaped."""
+    try:
+        return (process / "stat").read_text().rpartition(")")[2].split()[0] != "Z"
+    except OSError:
+        return False

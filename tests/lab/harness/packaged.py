@@ -1,0 +1,106 @@
+"""hashell's packages on lab hosts: two releases of them as apt gets them, and hosts that have what they need."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import subprocess
+import sys
+from functools import cache
+from pathlib import Path
+
+from tests.lab.harness import admin, extras
+from tests.lab.harness.migrated import MigratedLab
+from tests.lab.harness.peerlab import HOME, REPO, Host
+from tests.lab.harness.visited import FENCE_AGENT, NGINX, VisitedLab
+
+#: Where a host has the repository, and what it says of it.
+PLACE = "/srv/hashell"
+SOURCE = f"deb [trusted=yes] file:{PLACE} trixie main\n"
+NEXT = "9.9.9"
+
+
+@cache
+def repository(version: str, key: str = "") -> Path:
+    """A folder for apt with the packages of this source tree; with those of the same tree as another version, too.
+
+    key: of gpg, that signs it.
+    """
+    source, target = REPO, HOME / f"packages-{version or 'now'}"
+    shutil.rmtree(target, ignore_errors=True)
+    if version:
+        shutil.copytree(repository(""), target / "apt")
+        source = _changed_tree("hashell/model/release.py", r'(\bVERSION = )".*?"', rf'\1"{version}"')
+    _build("debian13", source, target, f"--key={key}")
+    return target / "apt"
+
+
+def unpacked_rpms() -> Path:
+    """An empty folder into which the RPMs of a node were installed, made for the Python of the lab's hosts."""
+    packages, files = HOME / "rpms", HOME / "rpm-files"
+    for folder in (packages, files):
+        shutil.rmtree(folder, ignore_errors=True)
+        folder.mkdir()
+    pattern, python = r'(title = "RPM"\nsuite = ""\npython = )".*"', extras.packages_release().python
+    _build("rpm", _changed_tree("packaging/releases.toml", pattern, rf'\1"{python}"'), packages)
+    made = [str(next(packages.glob(f"{name}-[0-9]*.rpm"))) for name in ("hashell", "hashelld")]
+    subprocess.run(["rpm", "-i", "--root", str(files), "--nodeps", "--noscripts", *made], check=True)
+    return files
+
+
+def _changed_tree(path: str, pattern: str, text: str) -> Path:
+    """A copy of this source tree in which one file says something else."""
+    tree = HOME / "changed-tree"
+    shutil.rmtree(tree, ignore_errors=True)
+    names = subprocess.run(["git", "ls-files", "--", ":!tests"], cwd=REPO, capture_output=True, text=True, check=True)
+    for name in names.stdout.splitlines():
+        if (REPO / name).is_file():
+            (tree / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(REPO / name, tree / name)
+    changed, count = re.subn(pattern, text, (tree / path).read_text())
+    assert count == 1
+    (tree / path).write_text(changed)
+    return tree
+
+
+def _build(system: str, source: Path, target: Path, *options: str) -> None:
+    words = ["-m", "tools.packages", f"--for={system}", f"--source={source}", f"--to={target}", *options]
+    subprocess.run([sys.executable, *words], cwd=REPO, check=True)
+
+
+def offer(host: Host, version: str = "", source: str = SOURCE) -> None:
+    """Have apt of a host know the packages of a version, and nobody else's."""
+    shutil.rmtree(host.place(PLACE), ignore_errors=True)
+    shutil.copytree(repository(version), host.place(PLACE))
+    host.write("/etc/apt/sources.list", "")
+    host.write("/etc/apt/sources.list.d/hashell.list", source)
+    host.run("apt-get", "update", "-q", check=True)
+
+
+def apt(host: Host, *words: str, seconds: float = 900) -> str:
+    """apt as an administrator types it who has no time for questions; what it said."""
+    options = ("-y", "-q", "-o", "Dpkg::Use-Pty=0")
+    done = host.run("env", "DEBIAN_FRONTEND=noninteractive", "apt-get", *options, *words, timeout=seconds)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout + done.stderr
+
+
+class PackagedLab(MigratedLab):
+    """Hosts that have hashell from its packages, and are made a cluster by `cluster init`."""
+
+    def boot(self, host: Host) -> None:
+        admin.switch_on(host)
+        admin.lay_over(extras.packages_layer(), host)
+        offer(host)
+        apt(host, "install", "hashelld")
+        host.write("/etc/nginx/nginx.conf", NGINX % host.name)
+        host.write("/usr/sbin/fence_lab", FENCE_AGENT)
+        host.run("chmod", "755", "/usr/sbin/fence_lab", check=True)
+        if host is self.hosts[-1]:
+            admin.exchange_keys(self.hosts)
+            others = [word for other in self.hosts[1:] for word in ("-N", other.name)]
+            words = ("hashell", "cluster", "init", "-y", "-n", "site", *others)
+            self.hosts[0].run(*words, timeout=300, check=True)
+
+    def _configure(self) -> None:
+        VisitedLab._configure(self)

@@ -1,0 +1,328 @@
+"""Hosts of the lab: the real peers and our own nodes in Linux namespaces, driven through tools/peerlab."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+from typing import TypeVar
+
+HARNESS = Path(__file__).resolve().parent
+REPO = HARNESS.parents[2]
+PEERLAB = REPO / "tools" / "peerlab" / "peerlab"
+HOME = Path(os.environ.get("PEERLAB_HOME", "/var/tmp/peerlab"))
+#: Of the names of the hosts' network namespaces and cards.
+PREFIX = os.environ.get("PEERLAB_PREFIX", "pl")
+#: The first three numbers of the hosts' addresses, and the bridge that joins them.
+NET = os.environ.get("PEERLAB_NET", "10.78.0")
+BRIDGE = os.environ.get("PEERLAB_BRIDGE", "plbr0")
+#: Where our package and its libraries are on a lab host.
+HOST_LIB = "/opt/hashell"
+_PROGRAMS = {
+    "hashell": "hashell.cli",
+    "hashelld": "hashell.stack.hashelld",
+    "hashell-remoted": "hashell.stack.remoted.main",
+}
+T = TypeVar("T")
+
+
+class LabError(RuntimeError):
+    """The lab itself failed: a host did not start or a state was not reached in time."""
+
+
+def missing() -> str:
+    """Why the lab cannot run here, or '' when it can."""
+    if os.geteuid() != 0:
+        return "the lab needs root"
+    for tool in ("debootstrap", "ip", "nsenter"):
+        if not shutil.which(tool):
+            return f"the lab needs {tool}"
+    return ""
+
+
+def peerlab(*args: str, timeout: float = 600) -> str:
+    """Run one peerlab verb; raises LabError with what it said."""
+    result = subprocess.run([str(PEERLAB), *args], capture_output=True, text=True, timeout=timeout, check=False)
+    if result.returncode:
+        raise LabError(f"peerlab {' '.join(args)}: {result.stderr.strip() or result.stdout.strip()}")
+    return result.stdout
+
+
+def boot(number: int, image: str = "") -> None:
+    """Start a host with a systemd of its own, which sees and ends the processes of its own control groups only.
+
+    image: another one than Debian 13's.
+
+    Hosts that share them end each other's daemons: units have the same names everywhere.
+    """
+    mounts = [line.split() for line in Path("/proc/mounts").read_text().splitlines()]
+    top = next(mount[1] for mount in mounts if mount[2] == "cgroup2")
+    group = f"{top}/{PREFIX}{number}"
+    enter = f"mkdir -p {group} && echo $$ >{group}/cgroup.procs && exec {PEERLAB} boot {number} {image}"
+    result = subprocess.run(["sh", "-c", enter], capture_output=True, text=True, timeout=600, check=False)
+    if result.returncode:
+        raise LabError(f"peerlab boot {number}: {result.stderr.strip() or result.stdout.strip()}")
+
+
+def wait_for(what: str, probe: Callable[[], T | None], seconds: float = 120.0, step: float = 0.2) -> T:
+    """The first true value of `probe()`; raises LabError naming `what` when the deadline passes."""
+    deadline = time.monotonic() + seconds
+    while True:
+        value = probe()
+        if value:
+            return value
+        if time.monotonic() > deadline:
+            raise LabError(f"not reached in {seconds:.0f} s: {what}")
+        time.sleep(step)
+
+
+def _compile(layer: Path, folder: Path) -> None:
+    """Do what installing does, so that hosts start as fast and with as much memory as installed ones."""
+    words = ["python3", "-m", "compileall", "-q", "-j2", "-s", "/w", "-p", "/", f"/w/{folder.relative_to(layer)}"]
+    subprocess.run([str(PEERLAB), "tool", *words], cwd=layer, capture_output=True, check=False)
+
+
+@cache
+def library_layer(image: str = "") -> Path:
+    """A folder with our package and its libraries for the Python of an image (Debian 13 by default), laid over it.
+
+    Made once a run: hosts that are up look at the same files.
+    """
+    version = min(p.name for p in (Path(image or _image()) / "usr/lib").glob("python3.[0-9]*"))
+    layer = HOME / f"hashell-{version}"
+    target = layer / HOST_LIB.lstrip("/")
+    stamp = layer / ".libraries"
+    wanted = "\n".join(_requirements())
+    if not stamp.exists() or stamp.read_text() != wanted:
+        shutil.rmtree(layer, ignore_errors=True)
+        target.mkdir(parents=True)
+        subprocess.run(
+            [
+                sys.executable,
+                "-m",
+                "pip",
+                "install",
+                "-qq",
+                "--disable-pip-version-check",
+                "--only-binary=:all:",
+                "--python-version",
+                version.removeprefix("python"),
+                "--target",
+                str(target),
+                *_requirements(),
+            ],
+            check=True,
+        )
+        if not image:
+            _compile(layer, target)
+        stamp.write_text(wanted)
+    shutil.rmtree(target / "hashell", ignore_errors=True)
+    shutil.copytree(REPO / "hashell", target / "hashell", ignore=shutil.ignore_patterns("__pycache__"))
+    if not image:
+        _compile(layer, target / "hashell")
+    for name, module in _PROGRAMS.items():
+        script = layer / "usr/local/bin" / name
+        script.parent.mkdir(parents=True, exist_ok=True)
+        script.write_text(f'#!/bin/sh\nPYTHONPATH={HOST_LIB} exec python3 -P -m {module} "$@"\n')
+        script.chmod(0o755)
+    return layer
+
+
+def _requirements() -> list[str]:
+    import tomllib
+
+    project = tomllib.loads((REPO / "pyproject.toml").read_text())["project"]
+    return [*project["dependencies"], *project["optional-dependencies"]["exporter"]]
+
+
+@dataclass(frozen=True)
+class Host:
+    """One lab host, by its number; its address ends in that number and its name is `nodeN`."""
+
+    number: int
+
+    @property
+    def name(self) -> str:
+        return f"node{self.number}"
+
+    def run(self, *command: str, timeout: float = 60, check: bool = False) -> subprocess.CompletedProcess[str]:
+        result = subprocess.run(
+            [str(PEERLAB), "run", str(self.number), *command],
+            capture_output=True,
+            text=True,
+            errors="replace",
+            timeout=timeout,
+            stdin=subprocess.DEVNULL,
+            check=False,
+        )
+        if check and result.returncode:
+            raise LabError(f"{self.name}: {' '.join(command)}: {result.stderr.strip() or result.stdout.strip()}")
+        return result
+
+    def start_unit(self, unit: str) -> None:
+        """systemd in a namespace now and then has no place for a unit that has just ended: it is asked again."""
+        wait_for(f"{unit} on {self.name}", lambda: self.run("systemctl", "start", unit).returncode == 0, 60, 1)
+
+    @property
+    def root(self) -> Path:
+        """The live file tree of the host."""
+        return Path(f"/proc/{(HOME / 'nodes' / str(self.number) / 'init.pid').read_text().strip()}/root")
+
+    def place(self, path: str) -> Path:
+        """Where a path of the host is on this machine: its links, too, are followed from the host's root."""
+        left, here = list(Path(path).parts), Path("/")
+        while left:
+            step = left.pop(0)
+            if step in ("/", ".."):
+                here = Path("/") if step == "/" else here.parent
+                continue
+            real = self.root / str(here / step).lstrip("/")
+            if real.is_symlink():
+                left = [*real.readlink().parts, *left]
+            else:
+                here = here / step
+        return self.root / str(here).lstrip("/")
+
+    def write(self, path: str, text: str) -> None:
+        target = self.place(path)
+        target.parent.mkdir(parents=True, exist_ok=True)
+        target.write_text(text)
+
+    def read(self, path: str) -> str:
+        try:
+            return self.place(path).read_text(errors="replace")
+        except OSError:
+            return ""
+
+    def kill(self) -> None:
+        """Power loss. Its network outlives its processes, and a machine without power answers for no address."""
+        peerlab("kill", str(self.number))
+        subprocess.run(["ip", "-n", f"{PREFIX}{self.number}", "addr", "flush", "dev", "eth0"], check=True)
+
+
+def up_real(count: int, token: int = 1000, transport: str = "udpu") -> list[Host]:
+    """`count` hosts with the real Corosync and Pacemaker, started."""
+    peerlab("up", str(count), transport, str(token))
+    return [Host(n) for n in range(1, count + 1)]
+
+
+def up_real_with_shell(count: int, token: int = 1000, image: str = "") -> list[Host]:
+    """Hosts with the real cluster of an image (Debian 13's by default), started, and our command line beside it."""
+    lower = f"{library_layer(image)}:{image or _image()}"
+    conf = HOME / "corosync-shell.conf"
+    conf.write_text(peerlab("conf", str(count), "udpu", str(token)))
+    hosts = [Host(n) for n in range(1, count + 1)]
+    for host in hosts:
+        peerlab("host", str(host.number), lower)
+    for host in hosts:
+        peerlab("start", str(host.number), str(conf))
+    return hosts
+
+
+def up_ours(count: int, token: int = 1000, image: str = "") -> list[Host]:
+    """`count` hosts with hashelld and the real command-line tools, started."""
+    hosts = [Host(n) for n in range(1, count + 1)]
+    for host in hosts:
+        boot_ours(host, count, token, image)
+    return hosts
+
+
+def up_mixed(real: int, ours: int, token: int = 1000, *, later: bool = False) -> list[Host]:
+    """Real nodes first, then ours, on one ring. Ours come `later` when one of the others shall be the DC."""
+    total = real + ours
+    conf = HOME / "corosync-mixed.conf"
+    conf.write_text(peerlab("conf", str(total), "udpu", str(token)))
+    hosts = [Host(n) for n in range(1, total + 1)]
+    for host in hosts[:real]:
+        peerlab("host", str(host.number), _image())
+        peerlab("start", str(host.number), str(conf))
+    if later:
+        wait_for("a DC", lambda: "node" in hosts[0].run("crmadmin", "-D").stdout)
+    for host in hosts[real:]:
+        boot_ours(host, total, token)
+    return hosts
+
+
+def up_pacemaker_on_our_ring(count: int, token: int = 1000) -> list[Host]:
+    """`count` hosts with our ring daemon alone and the real Pacemaker on it, started."""
+    hosts = [Host(n) for n in range(1, count + 1)]
+    for host in hosts:
+        boot_pacemaker_on_our_ring(host, count, token)
+    return hosts
+
+
+def boot_ours(host: Host, count: int, token: int = 1000, image: str = "") -> None:
+    """Make one host of `count` with our stack, over other lower folders than the image if they are named; start it."""
+    make_ours(host, count, token, image)
+    start_ours(host)
+
+
+def boot_pacemaker_on_our_ring(host: Host, count: int, token: int = 1000) -> None:
+    """Make one host of `count` with our ring daemon and the real Pacemaker, and start it."""
+    make_ours(host, count, token)
+    host.run("hashelld", "--only-ring", timeout=120, check=True)
+    start_pacemaker(host)
+
+
+def start_pacemaker(host: Host) -> None:
+    """Start the real pacemakerd on a ring that runs."""
+    command = """mkdir -p /run/crm /var/log/pacemaker && chown hacluster:haclient /run/crm /var/log/pacemaker
+    chmod 750 /run/crm; setsid pacemakerd -f >/var/log/pacemakerd.out 2>&1 </dev/null &"""
+    host.run("sh", "-c", command, check=True)
+
+
+def boot_ours_with_systemd(host: Host, count: int, token: int = 1000) -> None:
+    """Make one host of `count` with our stack as a service of a real systemd, the host's first process; started."""
+    make_ours_with_systemd(host, count, token)
+    host.run("systemctl", "start", "hashelld", timeout=180, check=True)
+
+
+def make_ours_with_systemd(host: Host, count: int, token: int = 1000) -> None:
+    """The same, not started."""
+    boot(host.number)
+    # A booted host takes one lower layer only: ours is copied onto it.
+    shutil.copytree(library_layer(), host.root, symlinks=True, dirs_exist_ok=True)
+    host.write("/etc/corosync/corosync.conf", peerlab("conf", str(count), "udpu", str(token)))
+    host.write("/etc/systemd/system/hashelld.service", (REPO / "hashell/deploy/machines/hashelld.service").read_text())
+    host.run("systemctl", "daemon-reload", check=True)
+
+
+def make_ours(host: Host, count: int, token: int = 1000, image: str = "", release: str = "") -> None:
+    """Make one host of `count` for our stack, which is not started; `release`: an image of another Debian, whose Python
+    runs it."""
+    peerlab("host", str(host.number), f"{library_layer(release)}:{image or release or _image()}")
+    host.write("/etc/corosync/corosync.conf", peerlab("conf", str(count), "udpu", str(token)))
+
+
+def _image() -> str:
+    return peerlab("image", timeout=1800).strip().splitlines()[-1]
+
+
+def start_ours(host: Host, *environment: str) -> None:
+    """Start our stack on a host, with further words of the form NAME=VALUE in its environment."""
+    words = " ".join(f"'{word}'" for word in environment)
+    command = f"setsid env {words} hashelld --foreground >>/var/log/hashelld.out 2>&1 </dev/null &"
+    host.run("sh", "-c", command, check=True)
+
+
+def own_table() -> str:
+    """The number of the routing table for this lab's bridge; "" while there is none."""
+    try:
+        return str(1000 + socket.if_nametoindex(BRIDGE))
+    except OSError:
+        return ""
+
+
+def down() -> None:
+    """Remove every host of the lab, and the rules by which the machine answered them."""
+    one_rule = ["ip", "rule", "del", "lookup", own_table()]
+    while own_table() and not subprocess.run(one_rule, capture_output=True, check=False).returncode:
+        pass
+    subprocess.run([str(PEERLAB), "down"], capture_output=True, timeout=600, check=False)

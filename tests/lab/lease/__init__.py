@@ -1,0 +1,1 @@
+"""The fencing lease and the early failover that depends on it."""

@@ -1,0 +1,32 @@
+"""Results of long runs, added up over as many portions as one likes: a small JSON file of counts and bests."""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import os
+from collections.abc import Mapping
+from pathlib import Path
+
+from hashell.atomicfile import write_atomically
+from tests.lab.harness.peerlab import HOME
+
+#: What begins so is the least of all portions, and the most; everything else is a sum.
+_BEST = {"least ": min, "most ": max}
+
+
+def add(name: str, counts: Mapping[str, float]) -> dict[str, float]:
+    """Add a portion to the record of that name, in the folder HASHELL_RECORDS or the lab's; the totals."""
+    path = Path(os.environ.get("HASHELL_RECORDS", HOME)) / f"{name}.json"
+    folder = os.open(path.parent, os.O_RDONLY)
+    try:
+        fcntl.flock(folder, fcntl.LOCK_EX)  # two labs may end at once
+        totals: dict[str, float] = json.loads(path.read_text()) if path.exists() else {}
+        for key, value in counts.items():
+            join = next((best for start, best in _BEST.items() if key.startswith(start)), None)
+            before = totals.get(key)
+            totals[key] = value if before is None else join(before, value) if join else round(before + value, 3)
+        write_atomically(path, json.dumps(totals, indent=2) + "\n")
+    finally:
+        os.close(folder)
+    return totals

@@ -1,0 +1,1 @@
+"""Totem membership, quorum, quorum devices and tickets."""

@@ -1,0 +1,1 @@
+"""Migration between Pacemaker and hashell, and operating system upgrades."""

@@ -1,0 +1,70 @@
+"""A node on its own: Pacemaker's package leaves it alone, and one command gives it to Pacemaker and takes it back.
+
+A bare machine with systemd, on which Pacemaker is installed by apt. The tests go on from each other.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from tests.lab.deploy.test_cluster_join import shell
+from tests.lab.harness import admin, extras, peerlab
+from tests.lab.harness.migrated import stack
+from tests.lab.harness.peerlab import Host, wait_for
+from tests.lab.membership.test_tickets import apt, online
+
+pytestmark = pytest.mark.timeout(900)
+
+
+@pytest.fixture(scope="module")
+def node(lab: None) -> Iterator[Host]:
+    host = Host(1)
+    admin.switch_on(host)
+    for layer in (extras.bare_layer(), peerlab.library_layer()):
+        admin.lay_over(layer, host)
+    host.run("rm", "-f", "/usr/sbin/policy-rc.d", check=True)  # so that packages start what they bring
+    shell(host, "cluster", "init", "-y", "-q", "-n", "alone", "-i", "192.0.2.11")
+    shell(host, "configure", "property", "stonith-enabled=false")
+    online(host)
+    yield host
+
+
+def process(host: Host) -> str:
+    return host.run("systemctl", "show", "-p", "MainPID", "--value", "hashelld").stdout.strip()
+
+
+def test_its_package_leaves_the_node_alone(node: Host) -> None:
+    before = process(node)
+    apt(node, "update")
+    assert "Setting up pacemaker " in apt(node, "install", "--no-install-recommends", "pacemaker")
+    assert process(node) == before != "0"
+    assert stack(node) == "hashell"
+
+
+def test_so_does_somebody_who_starts_it(node: Host) -> None:
+    before = process(node)
+    node.run("systemctl", "start", "pacemaker", timeout=120)
+    assert process(node) == before != "0"
+    assert stack(node) == "hashell"
+    online(node)
+
+
+def test_started_at_boot_with_the_node_it_gives_way(node: Host) -> None:
+    node.run("systemctl", "stop", "hashelld", timeout=120, check=True)
+    node.run("systemctl", "enable", "--quiet", "pacemaker", check=True)
+    # Corosync, which Pacemaker needs, comes before both, and is our node's ring then.
+    node.run("systemctl", "start", "--no-block", "hashelld", "pacemaker", check=True)
+    wait_for("all are started", lambda: not node.run("systemctl", "list-jobs", "--no-legend").stdout.strip(), 120, 1)
+    online(node)
+    assert node.run("systemctl", "is-active", "pacemaker").stdout.strip() == "inactive"
+    assert not node.run("pgrep", "-x", "pacemakerd").stdout
+
+
+@pytest.mark.parametrize("to", ["pacemaker", "hashell"])
+def test_one_command_changes_it(node: Host, to: str) -> None:
+    """There is no other node to which services could move."""
+    done = node.run("hashell", "cluster", "migrate", "-y", "--maintenance", "--to", to, timeout=600)
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert stack(node) == to

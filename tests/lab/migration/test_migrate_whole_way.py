@@ -1,0 +1,51 @@
+"""A website that is never closed: from Debian 12 with Pacemaker 2.1.5 over Debian 13 to hashell, and back."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+
+import pytest
+
+from tests.lab.harness.migrated import OlderLab
+from tests.lab.harness.peerlab import Host
+from tests.lab.harness.visited import WARM, Ring
+from tests.lab.migration.newdebian import restarts
+
+pytestmark = pytest.mark.timeout(2400)
+
+
+@pytest.fixture
+def site(lab: None) -> Iterator[OlderLab]:
+    with OlderLab.up(Ring(token=1000), WARM, real=True, visits=(0.02, 1.0)) as site:
+        yield site
+
+
+def test_the_website_answers_all_the_way(site: OlderLab) -> None:
+    """Pass: each machine has the new Debian, and both stacks have run them all. Nobody was fenced, and no request
+    failed but in a planned move, each of which took less than 2 s."""
+    first, second, _ = site.hosts
+    site.wait_calm()
+    began = time.monotonic()
+    with restarts(site, site.hosts):
+        # A machine that starts anew ends what runs on it: the first one is upgraded from another one.
+        _upgrade(first, "node2", "node3")
+        _upgrade(second, "node1")
+    releases = [host.run("pacemakerd", "--version").stdout.split()[1] for host in site.hosts]
+    assert releases == ["3.0.0"] * 3
+    print(f"Debian 13 after {time.monotonic() - began:.0f} s")
+    for to in ("hashell", "pacemaker"):
+        site.wait_calm()
+        done = site.migrate("--to", to)
+        print(done.stdout, done.stderr)
+        assert done.returncode == 0 and site.stacks() == [to] * 3
+        print(f"{to} after {time.monotonic() - began:.0f} s")
+    site.wait_calm()
+    site.check_silence(began)
+    assert not site.power.asked
+
+
+def _upgrade(host: Host, *names: str) -> None:
+    done = host.run("hashell", "cluster", "upgrade", "-y", "--run", "true", "--reboot", *names, timeout=900)
+    print(done.stdout, done.stderr)
+    assert done.returncode == 0

@@ -1,0 +1,1 @@
+"""Clusters that combine hashell with Corosync or Pacemaker daemons and tools."""

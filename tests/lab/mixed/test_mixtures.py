@@ -1,0 +1,163 @@
+"""Nodes of ours and of several releases of Pacemaker are one cluster, in every mixture of three and whoever leads it.
+
+One mixture alone takes about two minutes: `pytest tests/lab/mixed/test_mixtures.py -k hashell-hashell-2.1.5`.
+The kind that is named first has the DC. A node leads none of an older feature set, so that not every kind can lead each
+mixture.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator
+
+import pytest
+
+from tests.lab.harness import strikes
+from tests.lab.harness.mixture import FORMER, NEW, NEWEST, OLD, OURS, Mixture, configuration
+from tests.lab.harness.oracle import uptime
+from tests.lab.harness.peerlab import Host, wait_for
+
+#: The first one leads. One node of 2.1.5 with two of 3.0.0 is missing: once it is lost, these lead and shut it out.
+MIXTURES = (
+    (OURS, OURS, OLD),
+    (OLD, OURS, OURS),
+    (OURS, NEW, OLD),
+    (OLD, OURS, NEW),
+    (OURS, OURS, NEW),
+    (NEW, OURS, OURS),
+    (OURS, OLD, OLD),
+    (OLD, OLD, OURS),
+    (OURS, NEW, NEW),
+    (NEW, NEW, OURS),
+    (OURS, OURS, OURS),
+    (OURS, OURS, NEWEST),
+    (OURS, NEWEST, OLD),
+    (OLD, OLD, NEW),
+    (NEW, NEW, NEW),
+    (OLD, OLD, OLD),
+)
+LOAD = ("cibadmin", "--modify", "--allow-create", "--scope", "configuration", "--xml-file", "/root/config.xml")
+
+
+@pytest.fixture(params=MIXTURES, ids="-".join)
+def mixture(lab: None, request: pytest.FixtureRequest) -> Iterator[Mixture]:
+    with Mixture.up(request.param) as found:
+        yield found
+
+
+def _join(mixture: Mixture) -> None:
+    """The first node leads before the others come. The cluster was one of the oldest release among them."""
+    first, *others = mixture.hosts
+    mixture.boot(first, FORMER if mixture.of(OLD) else "")
+    wait_for("a DC", lambda: mixture.dc() == first, 90, 0.5)
+    for host in others:
+        mixture.boot(host)
+    wait_for("all nodes online", mixture.online, 120, 0.5)
+
+
+def _configure(mixture: Mixture) -> None:
+    """Each node writes something."""
+    first, second, third = mixture.hosts
+    first.write("/root/config.xml", configuration("hashell" if mixture.kinds[1] == OURS else "pacemaker"))
+    first.run(*LOAD, check=True)
+    second.run("crm_attribute", "--type", "crm_config", "--name", "cluster-delay", "--update", "61s", check=True)
+    third.run("crm_attribute", "--node", second.name, "--name", "colour", "--update", "red", check=True)
+    for host in mixture.hosts:
+        host.run("attrd_updater", "--name", f"of-{host.name}", "--update", "1", check=True)
+
+
+def _fail(mixture: Mixture) -> None:
+    """A resource dies on each node, and is started again."""
+    since = uptime()
+    for host in mixture.hosts:
+        host.run("rm", f"/run/lab.w{host.number}", check=True)
+    for host in mixture.hosts:
+        wanted = f"w{host.number} start node{host.number}"
+        wait_for(wanted, lambda: wanted in mixture.oracle.actions(since), 60)  # noqa: B023
+
+
+def _move(mixture: Mixture) -> None:
+    """One resource goes round: each node gives and takes one."""
+    names = [host.name for host in mixture.hosts]
+    for host, goal in zip(mixture.hosts, names[1:] + names[:1]):
+        host.run("crm_resource", "--resource", f"w{host.number}", "--move", "--node", goal, check=True)
+    goals = {"w1": [2], "w2": [3], "w3": [1]}
+    wait_for("all moved", lambda: {name: mixture.oracle.where(name) for name in goals} == goals, 60)
+    for host in mixture.hosts:
+        host.run("crm_resource", "--resource", f"w{host.number}", "--clear", check=True)
+    wait_for("all at home", lambda: all(mixture.oracle.where(f"w{h.number}") == [h.number] for h in mixture.hosts), 60)
+
+
+def _kill(mixture: Mixture) -> None:
+    """The controllers of all nodes but the DC's die."""
+    dc = mixture.dc()
+    for host in mixture.hosts:
+        if host != dc:
+            ours = mixture.kinds[host.number] == OURS
+            host.run("pkill", "-9", "-x", "hashelld-crmd" if ours else "pacemaker-contr", check=True)
+
+
+def _last(mixture: Mixture) -> Host:
+    return mixture.hosts[-1]
+
+
+def _cut(mixture: Mixture) -> None:
+    strikes.cut(_last(mixture), 4)
+
+
+def _freeze(mixture: Mixture) -> None:
+    strikes.frozen(mixture.hosts[1], 4)
+
+
+def _lose_power(mixture: Mixture) -> None:
+    """The DC is lost, and fenced."""
+    victim = wait_for("a DC", mixture.dc)
+    before = len(mixture.fenced)
+    mixture.power_loss(victim)
+    wait_for(f"{victim.name} fenced", lambda: victim.name in mixture.fenced[before:], 100)
+
+
+def _stop(mixture: Mixture) -> None:
+    """The DC goes in order: nobody is fenced, and what ran there runs elsewhere."""
+    leaving = wait_for("a DC", mixture.dc)
+    before = len(mixture.fenced)
+    mixture.stop(leaving)
+    assert mixture.oracle.where(f"w{leaving.number}") != [leaving.number]
+    asked = next(host for host in mixture.hosts if host != leaving)
+    wait_for("another DC", lambda: mixture.dc(asked) not in (None, leaving), 60)
+    assert not mixture.fenced[before:]
+    mixture.start(leaving)
+
+
+STEPS: tuple[Callable[[Mixture], None], ...] = (
+    _join, _configure, _fail, _move, _kill, _freeze, _cut, _lose_power, _stop
+)  # fmt: skip
+
+
+def test_mixture(mixture: Mixture) -> None:
+    """Pass: after each step all nodes are online with equal digests of the CIB and every resource is active once, which
+    was never active twice; the first node leads until it is lost; in the end all know who was fenced."""
+    for step in STEPS:
+        since, began = uptime(), time.monotonic()
+        step(mixture)
+        mixture.settle(since, watched=step is not _join)
+        print(f"{step.__name__[1:]}: {time.monotonic() - began:.0f} s, DC {mixture.led_by()}", flush=True)
+        assert step in (_lose_power, _stop) or mixture.dc() == mixture.hosts[0]
+    wait_for("the fencings known to all", lambda: all(map(mixture.knows_fencings, mixture.hosts)), 20, 1)
+
+
+def test_a_node_that_is_refused_stays_down(lab: None) -> None:
+    """It boots and comes again after its fencing, and is refused again: to fence it for that would never end."""
+    with Mixture.up((OURS, OURS, OLD)) as mixture:
+        first, second, old = mixture.hosts
+        mixture.boot(first)
+        mixture.boot(second)
+        wait_for("two nodes online", lambda: "Online: [ node1 node2 ]" in first.run("crm_mon", "-1").stdout, 120, 0.5)
+        first.write("/root/config.xml", configuration("majority"))
+        first.run(*LOAD, check=True)
+        wait_for("a node that was never seen is fenced", lambda: old.name in mixture.fenced, 120)
+        wait_for("it came, and went", lambda: mixture.refused(old), 120)
+        wait_for("nothing to do", mixture.idle, 60, 0.5)
+        time.sleep(15)
+        assert mixture.fenced == [old.name]
+        assert f"OFFLINE: [ {old.name} ]" in first.run("crm_mon", "-1").stdout

@@ -1,0 +1,1 @@
+"""Remote nodes, with hashell-remoted and pacemaker-remoted."""

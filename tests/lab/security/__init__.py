@@ -1,0 +1,1 @@
+"""ACLs, unprivileged local users and malformed messages."""

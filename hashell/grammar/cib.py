@@ -17,6 +17,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.misspelt import nearest
 from hashell.model.nodekinds import NodeKind, RemoteNode, remote_nodes
 from hashell.model.nodenames import hint
+from hashell.model.query import CibQuery
 
 Element = etree._Element
 
@@ -60,9 +61,17 @@ class Cib:
 
     def __init__(self, root: Element) -> None:
         self.root = root
+        self._query = CibQuery(root)
         self.notes: list[Diagnostic] = []
         self._before: Element | None = None  #: the document before the present attempt
         self._seen: dict[str, Element] = {}  # found before; checked on use, because objects come and go
+
+    @property
+    def query(self) -> CibQuery:
+        """Return the query for effective values in the current document."""
+        if self._query.root is not self.root:
+            self._query = CibQuery(self.root)
+        return self._query
 
     def note(self, message: str) -> None:
         self.notes.append(ChangeNote(message=message))

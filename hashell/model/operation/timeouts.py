@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from hashell.model.durations import interval_ms, milliseconds
 from hashell.model.nvpairs import apply_blocks, expand, sorted_blocks
 from hashell.model.operation import DEFAULT_TIMEOUT_MS
-from hashell.model.operation.inherited import inherited_operations
+from hashell.model.query.operations import inherited_operations
 from hashell.model.rules import Context, resolve
 from hashell.model.values import INT_MAX, boolean
 

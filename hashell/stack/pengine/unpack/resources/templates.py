@@ -5,7 +5,7 @@ from __future__ import annotations
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
-from hashell.model.operation.inherited import inherited_operations
+from hashell.model.query.operations import inherited_operations
 from hashell.stack.pengine.messages import config_error
 from hashell.stack.pengine.unpack.sections import only
 

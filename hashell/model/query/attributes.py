@@ -1,0 +1,72 @@
+"""The effective values of name/value sets, with the element that each value comes from."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, NamedTuple
+
+from hashell.model.values import boolean
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+
+class Setting(NamedTuple):
+    """One configured value."""
+
+    value: str
+    source: _Element  #: the `nvpair`, or the element that has the value as an XML attribute
+    owner: _Element  #: the resource, template, operation, node or section that it is configured on
+    conditional: bool = False  #: it depends on a rule that could not be evaluated
+
+
+#: The settings of each name, highest precedence first.
+Settings = dict[str, list[Setting]]
+
+
+class Attributes(Mapping[str, str]):
+    """Maps each name to the value with the highest precedence.
+
+    A rule that could not be evaluated counts as satisfied. Safety decisions use `possible` instead.
+    """
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+
+    def __getitem__(self, name: str) -> str:
+        return self._settings[name][0].value
+
+    def __contains__(self, name: object) -> bool:
+        return name in self._settings
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._settings)
+
+    def __len__(self) -> int:
+        return len(self._settings)
+
+    def flag(self, name: str, *, default: bool = False) -> bool:
+        """Return a boolean in any of its spellings, or `default` if it is unset or invalid."""
+        value = boolean(self.get(name))
+        return default if value is None else value
+
+    def settings(self, name: str) -> list[Setting]:
+        """Return all settings of a name, including overridden ones, highest precedence first."""
+        return self._settings.get(name, [])
+
+    def possible(self, name: str) -> list[str]:
+        """Return each value that the name can have, whatever the result of unevaluated rules."""
+        values = []
+        for setting in self.settings(name):
+            values.append(setting.value)
+            if not setting.conditional:
+                break
+        return values
+
+    def source(self, name: str) -> _Element | None:
+        """Return the element that holds the effective value, or None if the name is unset."""
+        return self._settings[name][0].source if name in self._settings else None
+
+    def sources(self) -> list[_Element]:
+        """Return the elements that hold the effective values."""
+        return [settings[0].source for settings in self._settings.values()]

@@ -1,0 +1,194 @@
+"""Effective agents, attributes, operations and cluster options (docs/reference/scheduler-model.md 4, 8 and 9)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING
+
+from hashell.model.clusteroptions import NEWER_NAMES, PROPERTIES
+from hashell.model.durations import interval_ms
+from hashell.model.query.agents import Agent, read_agent
+from hashell.model.query.attributes import Attributes, Setting, Settings
+from hashell.model.query.operations import inherited_operations
+from hashell.model.query.references import References
+from hashell.model.query.sets import SetReader
+from hashell.model.values import is_true
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+    from hashell.model.dates import DateTime
+
+_PARENTS = ("group", "clone", "master", "bundle")
+#: XML attributes that identify an element. The scheduler reads any other as a meta attribute.
+_IDENTITY = frozenset({"id", "class", "provider", "type", "template", "description"})
+
+
+class CibQuery:
+    """Answers questions about the CIB that contains `element`, or about a section that was fetched on its own.
+
+    Creating a query costs nothing, and it stays valid when the CIB is edited. Reuse one in loops: it indexes the
+    targets of references on first use.
+
+    With `now`, rules are evaluated as the scheduler does. Without it, values under rules on dates or on the attributes
+    of an unspecified node are conditional: see `Attributes`.
+    """
+
+    def __init__(self, element: _Element, now: DateTime | None = None) -> None:
+        self.root = [element, *element.iterancestors("resources", "configuration", "cib")][-1]
+        self._now = now
+        self._references = References(self.root)
+
+    # -- references ----------------------------------------------------------------------------------------
+
+    def resolve(self, element: _Element) -> _Element | None:
+        """Return the target of the element's `id-ref`, the element if it has none, or None if the target is missing."""
+        return self._references.resolve(element)
+
+    def children(self, parent: _Element, tag: str) -> list[_Element]:
+        """Return the children with this tag, such as `rule` or `resource_set`, with references resolved."""
+        return list(self._references.children(parent, tag))
+
+    def set_members(self, constraint: _Element) -> list[str]:
+        """Return the ids in all resource sets of a constraint."""
+        sets = self._references.children(constraint, "resource_set")
+        return [ref.get("id", "") for each in sets for ref in each.iterchildren("resource_ref")]
+
+    def template(self, resource: _Element) -> _Element | None:
+        """Return the resource's template, or None if it uses none or the template is missing."""
+        id = resource.get("template")
+        return self._references.find("template", id) if id else None
+
+    # -- resources -----------------------------------------------------------------------------------------
+
+    def primitives(self) -> Iterator[_Element]:
+        """Yield all primitives in document order, including those in groups, clones and bundles."""
+        for section in self._sections("resources"):
+            yield from section.iter("primitive")
+
+    def agent(self, resource: _Element) -> Agent:
+        """Return the agent of a primitive or template; all its parts are empty for other resources."""
+        return read_agent(self._definitions(resource)[0])
+
+    def is_fence_device(self, element: _Element) -> bool:
+        """Return whether the element is a primitive with a fence agent."""
+        return element.tag == "primitive" and self.agent(element).is_fencing
+
+    def attributes(self, owner: _Element, tag: str) -> Attributes:
+        """Return the values in the `tag` sets of any element and its template, without parents and defaults."""
+        agent = self.agent(owner) if tag == "meta_attributes" else None
+        return Attributes(SetReader(self._references, tag, self._now, agent=agent).read(self._definitions(owner), {}))
+
+    def parameters(self, resource: _Element, node: Mapping[str, str] | None = None) -> Attributes:
+        """Return a resource's instance attributes: its own and its template's, then its parents'.
+
+        `node` holds the attributes of the node for which rules are evaluated.
+        """
+        reader = SetReader(self._references, "instance_attributes", self._now, node=node)
+        settings = reader.read(self._definitions(resource), {})
+        for parent in resource.iterancestors(*_PARENTS):
+            reader.read([parent], settings)
+        return Attributes(settings)
+
+    def meta(self, resource: _Element) -> Attributes:
+        """Return a resource's meta attributes: its own and its template's, then its parents', then `rsc_defaults`."""
+        return Attributes(self._read_meta(resource))
+
+    def _read_meta(self, resource: _Element) -> Settings:
+        definitions = self._definitions(resource)
+        reader = SetReader(self._references, "meta_attributes", self._now, agent=read_agent(definitions[0]))
+        settings = reader.read(definitions, _read_xml_attributes(definitions[0]))
+        parents = list(resource.iterancestors(*_PARENTS))
+        inherited: Settings = {}
+        for parent in parents:
+            _inherit(reader.read([parent], inherited), _read_xml_attributes(parent))
+        _inherit(settings, inherited)
+        reader.read(self._sections("rsc_defaults"), settings)
+        # A name that `#default` has removed falls back to its effective value on the parent.
+        return self._read_meta(parents[0]) | settings if parents and reader.has_removed else settings
+
+    def is_stopped(self, resource: _Element) -> bool:
+        """Return whether `target-role` stops the resource, or may do so under an unevaluated rule."""
+        return any(role.lower() == "stopped" for role in self.meta(resource).possible("target-role"))
+
+    def is_promotable(self, resource: _Element) -> bool:
+        """Return whether the resource is a promotable clone, or may be one under an unevaluated rule."""
+        if resource.tag != "clone":
+            return resource.tag == "master"
+        return any(map(is_true, self.meta(resource).possible("promotable")))
+
+    # -- operations ----------------------------------------------------------------------------------------
+
+    def operations(self, resource: _Element) -> list[_Element]:
+        """Return a resource's `op` elements, followed by those of its template that they do not override."""
+        lists = [each for owner in self._definitions(resource) for each in owner.iterchildren("operations")]
+        own = self.resolve(lists[-1]) if lists else None
+        if own is None:
+            return []
+        # As in the scheduler, a list that is given by reference is never merged with another.
+        inherited = inherited_operations(own, lists[0]) if len(lists) > 1 and own is lists[-1] else []
+        return [*own.iterchildren("op"), *inherited]
+
+    def find_operation(self, resource: _Element, name: str, interval: int = 0) -> _Element | None:
+        """Return the first `op` with this name and interval in milliseconds; migrations fall back to `migrate`."""
+        for op in self.operations(resource):
+            if op.get("name") == name and interval_ms(op.get("interval")) == interval:
+                return op
+        return self.find_operation(resource, "migrate") if name in ("migrate_to", "migrate_from") else None
+
+    def operation_meta(self, resource: _Element | None, name: str, interval: int = 0) -> Attributes:
+        """Return an operation's options: the attributes of its `op`, its meta attributes, then `op_defaults`."""
+        agent = None if resource is None else self.agent(resource)
+        op = None if resource is None else self.find_operation(resource, name, interval)
+        reader = SetReader(self._references, "meta_attributes", self._now, agent=agent, operation=(name, interval))
+        settings: Settings = {}
+        if op is not None:
+            settings = _read_xml_attributes(op)
+            _inherit(settings, reader.read([op], {}))
+        return Attributes(reader.read(self._sections("op_defaults"), settings))
+
+    # -- cluster options -----------------------------------------------------------------------------------
+
+    def options(self) -> Attributes:
+        """Return the configured cluster options. A newer name, such as `fencing-enabled`, overrides the older one."""
+        settings = SetReader(self._references, "cluster_property_set", self._now).read(self._sections("crm_config"), {})
+        for newer, older in NEWER_NAMES.items():
+            if newer in settings:
+                settings[older] = settings[newer] + settings.get(older, [])
+        return Attributes(settings)
+
+    def option(self, name: str) -> str:
+        """Return the value in effect for a cluster option: the configured one if valid, else its default or ""."""
+        name = NEWER_NAMES.get(name, name)
+        value, known = self.options().get(name), PROPERTIES.get(name)
+        if known is None:
+            return value or ""
+        if value is None:
+            return known.default or ""
+        return value if known.valid(value) else known.instead or known.default or ""
+
+    def is_enabled(self, name: str) -> bool:
+        """Return whether a boolean cluster option is in effect."""
+        return is_true(self.option(name))
+
+    def _definitions(self, resource: _Element) -> list[_Element]:
+        """Return the resource, preceded by its template if it has one."""
+        template = self.template(resource)
+        return [resource] if template is None else [template, resource]
+
+    def _sections(self, name: str) -> list[_Element]:
+        if self.root.tag == name:
+            return [self.root]
+        parents = self.root.iterchildren("configuration") if self.root.tag == "cib" else [self.root]
+        return [section for parent in parents for section in parent.iterchildren(name)]
+
+
+def _read_xml_attributes(element: _Element) -> Settings:
+    return {
+        str(name): [Setting(str(value), element, element)] for name, value in element.items() if name not in _IDENTITY
+    }
+
+
+def _inherit(settings: Settings, inherited: Settings) -> None:
+    for name, values in inherited.items():
+        settings.setdefault(name, []).extend(values)

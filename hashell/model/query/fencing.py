@@ -1,0 +1,56 @@
+"""The fence devices of a configuration, and whether the cluster has any way to fence."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from hashell.lightclass import dataclass
+from hashell.model.selffencing import waiting_ms
+
+if TYPE_CHECKING:
+    from lxml.etree import _Element
+
+    from hashell.model.query.configuration import CibQuery
+
+
+@dataclass(frozen=True)
+class FenceDevice:
+    """A configured fence device with its effective parameters."""
+
+    id: str
+    agent: str
+    params: dict[str, str]
+    stopped: bool  #: disabled by `target-role`, so the fencer does not use it
+
+
+def find_fence_primitives(query: CibQuery) -> list[_Element]:
+    """Return the primitives that are fence devices, in document order."""
+    return list(filter(query.is_fence_device, query.primitives()))
+
+
+def find_fence_devices(query: CibQuery) -> list[FenceDevice]:
+    """Return the fence devices in document order, including stopped ones."""
+    return [
+        FenceDevice(each.get("id", ""), query.agent(each).type, dict(query.parameters(each)), query.is_stopped(each))
+        for each in find_fence_primitives(query)
+    ]
+
+
+def has_fence_device(query: CibQuery) -> bool:
+    """Return whether any fence device is configured."""
+    return any(map(query.is_fence_device, query.primitives()))
+
+
+def is_fencing_enabled(query: CibQuery) -> bool:
+    """Return whether the cluster fences lost nodes before it recovers their resources."""
+    return query.is_enabled("stonith-enabled")
+
+
+def has_watchdog_fencing(query: CibQuery) -> bool:
+    """Return whether the cluster options rely on lost nodes being reset by their watchdogs."""
+    return waiting_ms(query.options().sources()) > 0
+
+
+def has_fencing_method(query: CibQuery) -> bool:
+    """Return whether a fence device or watchdog fencing is configured."""
+    return has_watchdog_fencing(query) or has_fence_device(query)

@@ -46,6 +46,8 @@ _AROUND_ROWS = 3
 _AROUND = ("#header", "#problems-line", "#elsewhere", "#filter", "#search", "#footer")
 #: Of so many clusters beside those on the screen there is a line each; all have one on the list.
 _ELSEWHERE = 4
+#: Textual's own actions that write a file or signal the process.
+_HOST_ACTIONS = ("screenshot", "suspend_process")
 
 
 class _Harmless(LineFilter):
@@ -101,11 +103,20 @@ class Monitor(GoingActions):
         Binding("ctrl+p", "find", "Find", show=False),
     ]
 
-    def __init__(self, watched: list[Watched], *, read_only: bool = False, theme: str = "", begin: str = "") -> None:
+    def __init__(
+        self,
+        watched: list[Watched],
+        *,
+        read_only: bool = False,
+        restricted: bool = False,
+        theme: str = "",
+        begin: str = "",
+    ) -> None:
         super().__init__()
         self.views = [ClusterView(one) for one in watched]
         self.feeds = [self._feed(view) for view in self.views]
         self.read_only = read_only
+        self.restricted = restricted
         self.styles_by_word = {}
         self._shown: dict[str, Text] = {}
         self._begin = begin
@@ -300,7 +311,7 @@ class Monitor(GoingActions):
         if troubled:
             return []
         runs = any(not resource.agent.startswith("stonith:") for resource in self.view.shown.board.resources)
-        return [] if runs or not self.can_change else ["", "This cluster runs no service yet: a adds one."]
+        return [] if runs or not self.can_configure else ["", "This cluster runs no service yet: a adds one."]
 
     def draw_header(self) -> None:
         if not self.is_running or not self.screen_stack:
@@ -312,7 +323,9 @@ class Monitor(GoingActions):
         text = header_text(view, age, now, styles, read_only, self.busy, width)
         self._put("#header", text)
         self._put("#problems-line", self._problems(now, width))
-        self._put("#footer", footer_text(styles, keys_of(self.tab, self.can_change), size=self.size))
+        self._put(
+            "#footer", footer_text(styles, keys_of(self.tab, self.can_change, self.can_configure), size=self.size)
+        )
         elsewhere: list[tuple[int, Text]] = []
         for index, one in enumerate(self.views):
             stale = bool(one.trouble) and one.is_present
@@ -402,6 +415,8 @@ class Monitor(GoingActions):
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """While a question is open only its own keys count; other views know some of these besides their own."""
+        if self.restricted and action in _HOST_ACTIONS:
+            return False
         known = next((c for c in COMMANDS if c.action.partition("(")[0] == action), None)
         if known is None or len(self.screen_stack) == 1:
             return True

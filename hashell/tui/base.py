@@ -23,6 +23,7 @@ class MonitorBase(TypeAhead):
     feeds: list[Feed]
     current: int = 0
     read_only: bool = False
+    restricted: bool = False  #: only the commands of `allowlist`; no configuration editing, and no files
     busy: str = ""  #: what is being computed
     styles_by_word: dict[str, Style]
 
@@ -34,6 +35,11 @@ class MonitorBase(TypeAhead):
     def can_change(self) -> bool:
         """Whether what is shown is the present of a cluster that may be changed here."""
         return not self.read_only and self.view.watched.operator is not None and self.view.is_present
+
+    @property
+    def can_configure(self) -> bool:
+        """Whether the configuration may be edited, which includes running any program on the nodes."""
+        return self.can_change and not self.restricted
 
     def called(self, command: str) -> str:
         """What stands for a command of the shell in what is shown: a key, where keys change something."""

@@ -18,6 +18,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.meaning import Meaning
 from hashell.model.secrets import without_secrets
 from hashell.status.board.views import NodeView, ResourceView
+from hashell.tui import allowlist
 from hashell.tui.action import Action, check_possible, command_of
 from hashell.tui.base import MonitorBase
 from hashell.tui.consequences import Planned, foretold, planned_action, planned_command, planned_undo
@@ -26,7 +27,7 @@ from hashell.tui.operator import Operator
 from hashell.tui.pages import Page
 from hashell.tui.questions import called, effect_of, known_of, question_of
 from hashell.tui.settling import LOOK_SECONDS, Tell
-from hashell.tui.shellcommand import invocation, meaning_of
+from hashell.tui.shellcommand import invocation, meaning_of, words_of
 from hashell.tui.typeahead import OPENING
 from hashell.tui.view import ClusterView
 from hashell.tui.wayback import TOO_LATE, FromElsewhere, StillThere, WayBack
@@ -161,6 +162,9 @@ class ClusterActions(MonitorBase):
         operator = view.watched.operator
         is_free = meant.is_open if self.read_only else meant.tells
         if operator is None or not (is_free or self.may_change()):
+            return
+        if self.restricted and not allowlist.allows(meant.name, words_of(command)):
+            self.warn(allowlist.refusal(f"'{told(command)}'"))
             return
 
         def run() -> None:

@@ -14,6 +14,7 @@ from hashell.authoring.draft.kept import Kept
 from hashell.client.connection import Connection
 from hashell.client.source import Source
 from hashell.model.diagnostics import HashellError
+from hashell.tui.allowlist import refusal
 from hashell.tui.dialogs import Confirm
 from hashell.tui.studio.desk import Desk, StillConnection
 from hashell.tui.studio.screen import Studio
@@ -44,7 +45,7 @@ class DrawingActions(ViewActions):
     def look_for_draft(self, view: ClusterView) -> None:
         """Say from the start that there is a draft of the last time."""
         cib, source = view.live.cib, view.watched.source
-        if view in self._looked or cib is None or source is None or self.read_only:
+        if view in self._looked or cib is None or source is None or self.read_only or self.restricted:
             return
         self._looked.add(view)
 
@@ -56,11 +57,17 @@ class DrawingActions(ViewActions):
 
         self.run_worker(look(), group="draft", exit_on_error=False)
 
+    def _may_configure(self) -> bool:
+        """Return whether the configuration may be edited; if not, show the reason."""
+        if self.may_change() and self.restricted:
+            self.warn(refusal("editing the configuration"))
+        return self.can_configure
+
     def action_configuration(self) -> None:
         self._open("")
 
     def action_edit(self) -> None:
-        if self.may_change():
+        if self._may_configure():
             self._open("edit")
 
     def do_proposed(self, command: str) -> None:
@@ -72,12 +79,12 @@ class DrawingActions(ViewActions):
                 super().do_proposed(command)
 
     def action_add(self) -> None:
-        if self.may_change():
+        if self._may_configure():
             self._open("add")
 
     def action_review(self) -> None:
         """What the draft would do, from where it is committed."""
-        if self.may_change():
+        if self._may_configure():
             self._open("review")
 
     def action_fencing(self) -> None:
@@ -100,14 +107,15 @@ class DrawingActions(ViewActions):
         """about: the id of what gets the cursor, else it is what the board's cursor is on."""
         view, source = self.view, self.view.watched.source
         shown, wanted = view.shown.cib, (about,) if about else self._names_here()
-        if self.can_change and source is not None:
+        if self.can_configure and source is not None:
             desk = self._desks.get(view)
             if desk is None:
                 desk = self._desks[view] = Desk(lambda: _connection(view, source), lasting=True)
             self.push_screen(Studio(desk, view, wanted=wanted, begin=begin), lambda _: self.draw())
         elif shown is not None:
             still = Desk(lambda: StillConnection(shown))
-            studio = Studio(still, view, can_edit=False, can_save=not self.read_only, wanted=wanted, begin=begin)
+            can_save = not (self.read_only or self.restricted)
+            studio = Studio(still, view, can_edit=False, can_save=can_save, wanted=wanted, begin=begin)
             self.push_screen(studio, lambda _: still.close())
         else:
             self.warn("nothing is known yet")

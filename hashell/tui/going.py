@@ -67,7 +67,9 @@ class GoingActions(DrawingActions):
             if one is not view
         ]
         able = self.can_change if studio is None else studio.can_edit
-        words = ShellWords(view.watched.source if view.watched.operator is not None else None)
+        words = ShellWords(
+            view.watched.source if view.watched.operator is not None else None, restricted=self.restricted
+        )
         self.push_screen(FindBox([*actions(studio is not None, able), *things, *clusters], words), self._found)
 
     def _studio(self) -> Studio | None:

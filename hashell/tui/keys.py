@@ -134,9 +134,10 @@ COMMANDS: tuple[Command, ...] = (
 _OF_TICKETS = {"start": "Grant", "stop": "Revoke", "standby": "Standby"}
 
 
-def keys_of(tab: str, able: bool) -> list[Command]:
+def keys_of(tab: str, able: bool, can_configure: bool = True) -> list[Command]:
     """The keys of a tab, as the line at the bottom names them. able: whether something may be changed."""
     known = [command for command in COMMANDS if able or not (command.changes or command.action in _OF_DRAFTS)]
+    known = [command for command in known if can_configure or command.action not in _OF_DRAFTS]
     if tab != "tickets":
         return known
     titles = {one.action: _OF_TICKETS.get(one.action, "" if one.changes else one.title) for one in known}

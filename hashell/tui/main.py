@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import contextlib
 import os
+import re
 import shlex
 import signal
 import sys
@@ -21,6 +22,12 @@ _EPILOG = """\
 Without options the cluster of this machine is followed: a running one, the file of CIB_file, or a running embedded
 node. Keys: `?` in the monitor. With --once the options of crm_mon choose what is printed.
 """
+
+
+def _public_url(text: str) -> str:
+    if not re.fullmatch(r"https?://([\w.-]+|\[[0-9a-fA-F:]+\])(:\d+)?(/[^?#\s]*)?", text):
+        raise argparse.ArgumentTypeError(f"invalid URL {text!r}: expected https://HOST[:PORT][/PATH]")
+    return text.rstrip("/")
 
 
 def build_parser() -> argparse.ArgumentParser:
@@ -60,12 +67,19 @@ def build_parser() -> argparse.ArgumentParser:
     web.add_argument("--web", action="store_true", help="serve the monitor to a browser")
     web.add_argument("--host", default="127.0.0.1", help="the address to listen on (this machine only)")
     web.add_argument("--port", type=int, default=8089, help="the port to listen on (8089)")
-    web.add_argument("--actions", action="store_true", help="allow actions in the browser")
+    web.add_argument("--actions", action="store_true", help="allow start, stop, move, standby, fence and the like")
+    web.add_argument(
+        "--allow-shell",
+        action="store_true",
+        help="allow actions, configuration editing, files and all commands: the token then gives root on all nodes",
+    )
+    web.add_argument("--public-url", metavar="URL", type=_public_url, help="the address of the page behind a proxy")
     once = parser.add_argument_group("print once")
     once.add_argument("-1", "--once", action="store_true", help="print the status and end")
     once.add_argument("--stream", action="store_true", help="print every change, for a monitor elsewhere (ssh:HOST)")
     once.add_argument("--output-as", choices=("text", "json", "xml", "html"), default="text", help="its form")
     add_options(once.add_argument)
+    parser.set_defaults(in_browser="TEXTUAL_DRIVER" in os.environ)
     return parser
 
 
@@ -79,6 +93,8 @@ def _options(argv: list[str]) -> argparse.Namespace:
         raise SystemExit(ExitCode.USAGE)
     if others:
         parser.error(f"unrecognized arguments: {' '.join(others)}")
+    if options.web and options.plain:
+        parser.error("--plain needs a terminal and cannot be combined with --web")
     return options
 
 
@@ -131,7 +147,7 @@ def main(argv: list[str]) -> int:
             from hashell.tui.web import serve
 
             return serve(options, argv, source)
-        in_browser = "TEXTUAL_DRIVER" in os.environ
+        in_browser = options.in_browser
         if not options.plain and not in_browser and not (sys.stdin.isatty() and sys.stdout.isatty()):
             print(
                 "error: the monitor needs a terminal (for one look in a pipe: hashell monitor --once)", file=sys.stderr

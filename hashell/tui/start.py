@@ -32,7 +32,8 @@ def _reachable(options: argparse.Namespace, source: Source) -> list[Watched]:
 def build(options: argparse.Namespace, source: Source) -> Monitor:
     """The monitor. Raises HashellError when there is nothing to look at."""
     begin = "configuration" if options.new is not None else ""
-    return Monitor(_reachable(options, source), read_only=options.read_only, theme=options.theme, begin=begin)
+    watched, restricted = _reachable(options, source), options.in_browser and not options.allow_shell
+    return Monitor(watched, read_only=options.read_only, restricted=restricted, theme=options.theme, begin=begin)
 
 
 def prepared(options: argparse.Namespace, source: Source) -> Callable[[], int]:

@@ -5,29 +5,28 @@ from __future__ import annotations
 import argparse
 import asyncio
 import copy
-import hmac
 import os
 import secrets
 import shlex
 import sys
-from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
+from urllib.parse import quote
 
+from hashell.client.diagnostics import failed
 from hashell.model.commandcodes import ExitCode
 from hashell.stack.interpreter import install_command, python_command
 
 if TYPE_CHECKING:
-    from aiohttp import web
     from textual_serve.app_service import AppService
     from textual_serve.server import Server
 
     from hashell.client.source import Source
 
-COOKIE = "hashell-monitor"
+_REQUIREMENT = "textual-serve>=1.1,<1.2"
 PAGE = Path(__file__).with_name("page.html")
 #: Options that are about serving, not about what is shown; those with True have a value.
-_SERVING = {"--web": False, "--actions": False, "--host": True, "--port": True}
+_SERVING = {"--web": False, "--actions": False, "--host": True, "--port": True, "--public-url": True}
 
 
 def serve(options: argparse.Namespace, argv: list[str], source: Source) -> int:
@@ -42,15 +41,27 @@ def serve(options: argparse.Namespace, argv: list[str], source: Source) -> int:
 
     watched_by(options, source)  # what is wrong with the sources is said here, not in the browser
     token = os.environ.get("HASHELL_WEB_TOKEN") or secrets.token_urlsafe(24)
-    server = guarded_server(command_of(argv, options.actions), options.host, options.port, token)
+    command = command_of(argv, options.actions or options.allow_shell)
+    server = guarded_server(command, options.host, options.port, token, options.public_url)
     print(
-        f"the monitor is at {server.public_url}/?token={token}\n"
-        f"{'actions are allowed' if options.actions else 'read-only (--actions allows actions)'}; "
-        "whoever has this address can see it. Ctrl-C ends it.",
+        f"the monitor is at {server.public_url}/?token={quote(token, safe='')}\n"
+        f"anyone with this token can {_describe_access(options)}. Ctrl-C ends it.",
         flush=True,
     )
-    server.serve()
+    try:
+        server.serve()
+    except OSError as error:
+        problem = f"cannot listen on {options.host}:{options.port}: {error.strerror}"
+        raise failed(problem, "choose another --host or --port") from None
     return 0
+
+
+def _describe_access(options: argparse.Namespace) -> str:
+    if options.read_only or not (options.actions or options.allow_shell):
+        return "see the cluster, read-only (--actions allows actions)"
+    if options.allow_shell:
+        return "run any command on all nodes, and read and write this user's files"
+    return "start, stop, move, delete and fence (--allow-shell allows editing and all commands)"
 
 
 def command_of(argv: list[str], actions: bool) -> str:
@@ -70,17 +81,27 @@ def command_of(argv: list[str], actions: bool) -> str:
     return shlex.join([*python_command("hashell.cli"), "monitor", *kept])
 
 
-def guarded_server(command: str, host: str, port: int, token: str) -> Server:
-    """A server that answers only those who know the token: once in the address, then in a cookie."""
+def guarded_server(command: str, host: str, port: int, token: str, public_url: str | None = None) -> Server:
+    """Return a server that requires the token. Starting it raises HashellError if that check is not installed."""
     from aiohttp import web
     from textual_serve.server import Server as PlainServer
+
+    from hashell.tui.webauth import require_token
+
+    def verify_authentication(app: web.Application) -> None:
+        # It is installed by overriding a private method, which another textual-serve may no longer call.
+        if authentication not in app.middlewares:
+            raise failed(
+                "cannot serve the monitor: this version of textual-serve does not install the token check",
+                f"install a supported one: {install_command(shlex.quote(_REQUIREMENT))}",
+            )
 
     class GuardedServer(PlainServer):
         def initialize_logging(self) -> None:
             """Requests are not logged: their addresses hold the token."""
 
         async def on_startup(self, app: web.Application) -> None:
-            """The address has been printed already."""
+            verify_authentication(app)
 
         async def handle_index(self, request: web.Request) -> web.Response:
             """Our page: that of textual-serve stays white where a browser reaches no other hosts."""
@@ -88,6 +109,7 @@ def guarded_server(command: str, host: str, port: int, token: str) -> Server:
 
         async def handle_websocket(self, request: web.Request) -> web.WebSocketResponse:
             """Each page has a monitor of its own, which is light where its system is, unless a theme was chosen."""
+            verify_authentication(request.app)
             own = copy.copy(self)
             if "light" in request.query and " --theme" not in self.command:
                 own.command += " --theme day"
@@ -110,30 +132,9 @@ def guarded_server(command: str, host: str, port: int, token: str) -> Server:
 
         async def _make_app(self) -> web.Application:
             app = await super()._make_app()
-            app.middlewares.append(guard(token, self.public_url))  # type: ignore[arg-type]
+            app.middlewares.append(authentication)
             return app
 
-    return GuardedServer(command, host=host, port=port, title="hashell monitor")
-
-
-Handler = Callable[["web.Request"], Awaitable["web.StreamResponse"]]
-
-
-def guard(token: str, origin: str) -> Callable[[web.Request, Handler], Awaitable[web.StreamResponse]]:
-    """A middleware that lets in who has the token, and no pages of other origins."""
-    from aiohttp import web
-
-    @web.middleware
-    async def check(request: web.Request, handler: Handler) -> web.StreamResponse:
-        given = request.query.get("token") or request.cookies.get(COOKIE) or ""
-        if not hmac.compare_digest(given.encode(), token.encode()):
-            raise web.HTTPForbidden(text="the address needs the token that `hashell monitor --web` printed\n")
-        came_from = request.headers.get("Origin")
-        if came_from is not None and came_from not in (origin, f"http://{request.host}"):
-            raise web.HTTPForbidden(text=f"not for pages of {came_from}\n")
-        response = await handler(request)
-        if "token" in request.query and not response.prepared:
-            response.set_cookie(COOKIE, token, httponly=True, samesite="Strict")
-        return response
-
-    return check
+    server = GuardedServer(command, host=host, port=port, title="hashell monitor", public_url=public_url)
+    authentication = require_token(token, server.public_url)
+    return server

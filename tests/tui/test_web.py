@@ -13,9 +13,12 @@ from pathlib import Path
 import aiohttp
 import pytest
 from aiohttp.test_utils import TestClient, TestServer
+from textual_serve.server import Server
 
+from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import pretty
 from hashell.stack.interpreter import with_our_code
+from hashell.tui.main import main
 from hashell.tui.web import PAGE, guarded_server
 from tests.status.clusters import cluster
 
@@ -125,3 +128,48 @@ async def test_a_light_page_gets_a_light_monitor_unless_a_theme_was_chosen(
                 while not noted.exists() or noted.read_text().count("\n") < count:
                     await asyncio.sleep(0.01)
     assert noted.read_text().splitlines() == [light, chosen.strip()]
+
+
+async def test_the_server_does_not_start_without_its_token_check() -> None:
+    """A textual-serve that renames the overridden method builds its own application."""
+    app = await Server._make_app(guarded_server("true", "127.0.0.1", free_port(), TOKEN))
+    app.freeze()
+    with pytest.raises(HashellError, match="textual-serve"):
+        await app.startup()
+
+
+@pytest.mark.parametrize(
+    ("headers", "public_url", "status"),
+    [
+        ({"Host": "ha.test"}, None, 200),
+        ({"Host": "HA.test:443"}, None, 200),
+        ({"X-Forwarded-Host": "ha.test, inner.test"}, None, 200),
+        ({}, "https://ha.test/monitor", 200),
+        ({}, None, 403),
+        ({"Host": "ha.test:8443"}, None, 403),
+        ({"Host": "ha.test", "Origin": "http://ha.test", "X-Forwarded-Proto": "https"}, None, 403),
+        ({"Origin": "null"}, "https://ha.test", 403),
+    ],
+)
+async def test_behind_a_tls_proxy(headers: dict[str, str], public_url: str | None, status: int) -> None:
+    server = guarded_server("true", "127.0.0.1", free_port(), TOKEN, public_url)
+    async with TestClient(TestServer(await server._make_app())) as client:
+        reply = await client.get(f"/?token={TOKEN}", headers={"Origin": "https://ha.test", **headers})
+        assert reply.status == status
+        assert ("Secure" in reply.headers.get("Set-Cookie", "")) is (status == 200)
+
+
+async def test_the_login_form_keeps_the_token_out_of_every_url() -> None:
+    server = guarded_server("true", "127.0.0.1", free_port(), TOKEN)
+    async with TestClient(TestServer(await server._make_app())) as client:
+        assert 'name="token"' in await (await client.get("/")).text()
+        for body in (b"token=guess", b"token=\xff", b""):
+            reply = await client.post("/", data=body, headers={"Content-Type": "application/x-www-form-urlencoded"})
+            assert reply.status == 403
+        reply = await client.post("/", data={"token": TOKEN})
+        assert await reply.text() == PAGE.read_text() and TOKEN not in str(reply.url)
+
+
+@pytest.mark.parametrize("option", ["--plain", "--public-url=ha.test"])
+def test_unusable_options_are_refused(option: str) -> None:
+    assert main(["--web", option]) == 64

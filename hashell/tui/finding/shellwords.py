@@ -8,6 +8,7 @@ from collections.abc import Callable
 
 from hashell.client.source import FileSource, Source
 from hashell.stack.interpreter import python_command
+from hashell.tui.allowlist import allows_prefix
 
 #: A proposal that takes longer, in seconds, comes too late.
 _PATIENCE = 10.0
@@ -20,8 +21,9 @@ ALL = "*"
 class ShellWords:
     """Proposals for the next word, by what stands before it. Each is asked for once."""
 
-    def __init__(self, source: Source | None) -> None:
-        """source: None where no command can be run."""
+    def __init__(self, source: Source | None, *, restricted: bool = False) -> None:
+        """source: None where no command can be run. restricted: complete only the commands of `allowlist`."""
+        self._restricted = restricted
         self._source = source
         self._asked: set[str] = set()
         self._known: dict[str, list[tuple[str, str]]] = {} if source is not None else {"": [], ALL: []}
@@ -57,6 +59,14 @@ class ShellWords:
         then()
 
     async def _proposals(self, words: str) -> list[tuple[str, str]]:
+        if not self._restricted or words in ("", LEVELS):
+            return await self._complete(words)
+        head = "" if words == ALL else words
+        if not allows_prefix(head):
+            return []  # completion lists directories and runs agents
+        return [(word, about) for word, about in await self._complete(words) if allows_prefix(f"{head} {word}")]
+
+    async def _complete(self, words: str) -> list[tuple[str, str]]:
         environment = dict(os.environ)
         if isinstance(self._source, FileSource):
             environment["CIB_file"] = str(self._source.path)

@@ -39,6 +39,7 @@ async def test_it_shows_the_monitor(tmp_path: Path, request: pytest.FixtureReque
         await browser.see("   db prefers")  # the story of what is under the cursor comes last
         if request.config.getoption("--snapshot-update"):
             _PICTURE.write_bytes(await browser.screenshot())
+        assert TOKEN not in await browser.value("location.href")
         assert await browser.value("document.title") == "hashell monitor"
         assert await browser.value("document.fonts.check('16px \"Roboto Mono\"')")
         hosts = {urlsplit(one).netloc for one in browser.requests if not one.startswith("data:")}
@@ -57,7 +58,7 @@ async def test_an_old_picture_does_not_look_live(tmp_path: Path) -> None:
 
 
 async def test_a_service_is_added_by_keys(tmp_path: Path) -> None:
-    async with opened(tmp_path, "--actions") as browser:
+    async with opened(tmp_path, "--allow-shell") as browser:
         await browser.press("0")
         await browser.see("What the cluster runs")
         await browser.press("a")
@@ -78,7 +79,7 @@ async def test_a_service_is_added_by_keys(tmp_path: Path) -> None:
 
 
 async def test_a_service_is_added_by_the_mouse(tmp_path: Path) -> None:
-    async with opened(tmp_path, "--actions") as browser:
+    async with opened(tmp_path, "--allow-shell") as browser:
         await browser.click("0 Configure")
         await browser.see("What the cluster runs")
         await browser.click("a Add")
@@ -92,3 +93,20 @@ async def test_a_service_is_added_by_the_mouse(tmp_path: Path) -> None:
         await browser.click("y Save cib.xml")
         await browser.see("saved:")
         assert '<primitive id="dummy"' in (tmp_path / "cib.xml").read_text()
+
+
+async def test_actions_do_not_include_operating_system_commands(tmp_path: Path) -> None:
+    async with opened(tmp_path, "--actions") as browser:
+        await browser.press("Ctrl+p")
+        await browser.type("cluster run true")
+        await browser.see("run this command")
+        await browser.press("Enter")
+        await browser.see("is not allowed")
+
+
+async def test_a_phone_does_not_scale_the_page_down(tmp_path: Path) -> None:
+    async with opened(tmp_path) as browser:
+        await browser.call(
+            "Emulation.setDeviceMetricsOverride", width=390, height=844, deviceScaleFactor=1, mobile=True
+        )
+        assert await browser.value("document.documentElement.clientWidth") == 390

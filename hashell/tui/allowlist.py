@@ -1,0 +1,42 @@
+"""The shell commands that a browser session may run without --allow-shell (pure).
+
+A command belongs here only if no argument can make it run a program or open a file of the user's choice. That excludes
+every command that stores free text in the CIB: agents and alerts run with their parameters and attributes on all nodes.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+_BY_LEVEL = {
+    "": "help status verify why",
+    "cluster": "health status",
+    "configure": "delete get_property show verify",
+    "corosync": "status tune",
+    "history": "events failover info latest log node peinputs resource transitions",
+    "maintenance": "off on",
+    "node": "clearstate fence maintenance online ready server show standby",
+    "resource": "ban cleanup clear constraints demote locate maintenance manage move operations promote refresh "
+    "restart scores start status stop unmanage why",
+    "site": "ticket",
+}
+COMMANDS = frozenset(f"{level} {name}".lstrip() for level, names in _BY_LEVEL.items() for name in names.split())
+#: Names, numbers and a few options. Paths, quotes and blanks are excluded, so every parser sees the same words.
+_WORD = re.compile(r"[\w*?][\w.:@*+-]*|-y|-F|--(all|force|help|keep|yes)|--(lifetime|output-as)(=[\w:-]+)?")
+
+
+def allows(name: str, words: Sequence[str]) -> bool:
+    """Return whether a command line may run. `name` is the command that the shell resolves `words` to."""
+    return name in COMMANDS and all(map(_WORD.fullmatch, words))
+
+
+def allows_prefix(text: str) -> bool:
+    """Return whether `text` is the start of an allowed command line, and so may be completed."""
+    words = text.split()
+    return any(all(a == b for a, b in zip(name.split(), words)) and allows(name, words) for name in COMMANDS)
+
+
+def refusal(subject: str) -> str:
+    """Return the message for a refused command or action."""
+    return f"{subject} is not allowed in the browser: use a terminal, or start the server with --allow-shell"

@@ -199,10 +199,13 @@ class Executor:
     def _unregister(self, request: _Request) -> list[Effect]:
         resource = self._named(request)
         if resource is None:
-            # What is not there is gone: the original says so, too, if only it is told what.
+            # As in Pacemaker, unregistering an unknown resource succeeds, and clients wait for the event.
             rsc = messages.find(request.element, "lrmd_rsc")
-            named = rsc is not None and rsc.get("lrmd_rsc_id")
-            return [self._reply(request, 0 if named else -messages.ENODEV)]
+            name = rsc.get("lrmd_rsc_id") if rsc is not None else None
+            if not name:
+                return [self._reply(request, -messages.ENODEV)]
+            event = messages.generic_notify(0, request.call_id, "lrmd_rsc_unregister", name)
+            return [self._reply(request, 0), *self._broadcast(event)]
         rc = -messages.EINPROGRESS if resource.active else 0
         del self._resources[resource.id]
         effects = self._queues.cancel_all(resource)

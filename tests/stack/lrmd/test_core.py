@@ -250,7 +250,9 @@ def test_unregister_while_running() -> None:
     effects = bench.ask(unregister)
     assert rc(effects) == -115
     assert [e.get("lrmd_op") for e in events(effects)] == ["lrmd_rsc_exec", "lrmd_rsc_unregister"]
-    assert rc(bench.ask(unregister)) == 0, "what is not there is gone"
+    effects = bench.ask(unregister)
+    assert rc(effects) == 0, "what is not there is gone"
+    assert [(e.get("lrmd_op"), e.get("lrmd_rsc_id")) for e in events(effects)] == [("lrmd_rsc_unregister", "D")]
     bench.register("D")
     assert runs(bench.exec("monitor")) == [(3, "monitor")]
     (event,) = events(bench.finish(1))

@@ -31,8 +31,8 @@ _WHOLE = ("/cib", "/cib/configuration")
 
 @dataclass
 class FencingConfiguration:
-    """Names of nodes are in lower case but for those in `levels`; `stay_off` are the devices, also those that this
-    node may not use, whose reboot is configured as `off`."""
+    """Names of nodes are in lower case but for those in `levels` and `nodeids`; `stay_off` are the devices, also
+    those that this node may not use, whose reboot is configured as `off`."""
 
     devices: list[DeviceSpec] = field(default_factory=list)
     stay_off: frozenset[str] = frozenset()
@@ -76,12 +76,12 @@ def read_configuration(cib: etree._Element, local: str, wall: float) -> FencingC
 
 def _read_nodes(cib: etree._Element, found: FencingConfiguration) -> None:
     for node in cib.iterfind("configuration/nodes/node"):
-        name = (node.get("uname") or "").lower()
+        name = node.get("uname")
         if not name:
             continue
         found.nodeids[name] = node.get("id") or ""
         pairs = [pair for block in node.iterfind("instance_attributes") for pair in block.iterfind("nvpair")]
-        found.attributes[name] = {pair.get("name") or "": pair.get("value") or "" for pair in pairs}
+        found.attributes[name.lower()] = {pair.get("name") or "": pair.get("value") or "" for pair in pairs}
 
 
 def _read_self_fencing(cib: etree._Element, found: FencingConfiguration) -> None:

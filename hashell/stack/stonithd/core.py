@@ -104,6 +104,7 @@ class Fencer(Operations):
             return []
         element.set("st_clientid", known.id)
         element.set("st_clientname", known.name or str(known.pid))
+        self.nodes.resolve_target(element)
         call = Call(client, request_id, element, CallOption(integer_of(element, "st_callopt")))
         handler = self._handlers.get(op)
         if handler is None:
@@ -114,7 +115,7 @@ class Fencer(Operations):
 
     def configure(self, found: FencingConfiguration, now: float) -> list[Effect]:
         """What the CIB says now."""
-        self.nodeids.update(found.nodeids)
+        self.nodes.update_from_cib(found.nodeids)
         self.topology.replace_cib(found.levels)
         self.topology.attributes = dict(found.attributes)
         self.table.configured_off = found.stay_off
@@ -186,8 +187,10 @@ class Fencer(Operations):
             rc = 2 if data is not None and target else _UNKNOWN
             outcome = Outcome(ExecStatus.INVALID, rc, "Fencing needs a target and one of off, reboot, on")
             return [self._answer(call, messages.reply(call.element, outcome))]
-        if call.options & CallOption.NODEID:
-            target = next((name for name, ident in self.nodeids.items() if ident == target), target)
+        if call.options & CallOption.NODEID and not call.options & CallOption.MANUAL_ACK:
+            # A device would take the number for one of its outlets.
+            outcome = Outcome(ExecStatus.NO_FENCE_DEVICE, 1, f"No node has the id {target}")
+            return [self._answer(call, messages.reply(call.element, outcome))]
         target = next((name for name in self._members if name.lower() == target.lower()), target)
         asked = FenceOp.asked_for(call.element, at.fresh, target, action, self.local, at.wall)
         op = self._needless.note(asked, at.now)

@@ -152,8 +152,7 @@ class FencerDaemon(Daemon[Fencer]):
     # --- inputs
 
     def peers(self, members: list[Peer], joined: list[Peer], left: list[Peer]) -> None:
-        for peer in members:
-            self.core.nodeids.setdefault(peer.name.lower(), str(peer.nodeid))
+        self.core.nodes.update_from_membership(self.link.names | {peer.nodeid: peer.name for peer in members})
         names = [[peer.name for peer in peers] for peers in (members, joined, left)]
         resumed = [peer.name for peer in joined if peer.resumed]
         self.perform(self.core.members(names[0], names[1], names[2], self.now(), resumed))

@@ -22,6 +22,7 @@ from hashell.stack.stonithd.devices import DeviceTable
 from hashell.stack.stonithd.history import History
 from hashell.stack.stonithd.moment import Moment
 from hashell.stack.stonithd.needless import ALREADY, Needless
+from hashell.stack.stonithd.nodeids import NodeIds
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import CallOption, find_data
 from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, FenceOp, Outcome
@@ -35,10 +36,10 @@ Send = Callable[[etree._Element], list[Effect]]
 
 
 class Execution:
-    """Works on the devices of `table`. `nodeids` has node ids by node name in lower case."""
+    """Works on the devices of `table`."""
 
-    def __init__(self, table: DeviceTable, needless: Needless, history: History) -> None:
-        self.nodeids: dict[str, str] = {}
+    def __init__(self, table: DeviceTable, needless: Needless, history: History, nodes: NodeIds) -> None:
+        self._nodes = nodes
         self._history = history
         self._table = table
         self._needless = needless
@@ -78,7 +79,7 @@ class Execution:
             device,
             action,
             target,
-            nodeid=self._nodeid(target),
+            nodeid=self._nodes.cluster_id(target),
             timeout=timeout,
             delay=0,
             now=at.now,
@@ -130,7 +131,7 @@ class Execution:
             device,
             action,
             target,
-            nodeid=self._nodeid(target),
+            nodeid=self._nodes.cluster_id(target),
             timeout=timeout,
             delay=delay,
             now=at.now,
@@ -145,10 +146,7 @@ class Execution:
 
     def is_member(self, node: str) -> bool:
         """Whether it is one of the ring; the id of a remote node is its name."""
-        return self._nodeid(node).isdecimal()
-
-    def _nodeid(self, target: str) -> str:
-        return self.nodeids.get(target.lower(), "")
+        return bool(self._nodes.cluster_id(node))
 
 
 def _outcome(result: FenceResult) -> Outcome:

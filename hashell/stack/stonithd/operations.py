@@ -21,6 +21,7 @@ from hashell.stack.stonithd.execution import DEFAULT_TIMEOUT, Execution
 from hashell.stack.stonithd.history import History
 from hashell.stack.stonithd.marks import Marks
 from hashell.stack.stonithd.needless import ALREADY, BACK, Needless
+from hashell.stack.stonithd.nodeids import NodeIds
 from hashell.stack.stonithd.queues import RunQueue
 from hashell.stack.stonithd.ring import Ring
 from hashell.stack.stonithd.selffencing import SelfFencing
@@ -41,7 +42,8 @@ class Operations:
         self._needless = Needless(self._ring, self.history)
         self.runs = RunQueue()
         self.table = DeviceTable(local, self.runs)
-        self._execution = Execution(self.table, self._needless, self.history)
+        self.nodes = NodeIds()
+        self._execution = Execution(self.table, self._needless, self.history, self.nodes)
         self.topology = Topology()
         self._selves = SelfFencing(local, told)
         self._members: list[str] = []
@@ -53,8 +55,8 @@ class Operations:
 
     @property
     def nodeids(self) -> dict[str, str]:
-        """Node ids by node name in lower case, as far as they are known; filled in from outside."""
-        return self._execution.nodeids
+        """Node ids by node name in lower case, as far as they are known."""
+        return self.nodes.by_name
 
     def _answer(self, call: Call, element: etree._Element) -> ReplyClient:
         return ReplyClient(call.client, call.request_id, element, bool(call.options & CallOption.SYNC))

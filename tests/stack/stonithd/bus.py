@@ -75,7 +75,7 @@ class Bus:
         self.kept: dict[str, Mapping[str, int | None]] = {}  #: by node what its next fencer will know
         self.sent: list[etree._Element] = []  #: what the fencers told each other
         for name in names:
-            self.cores[name].nodeids.update({each: str(number) for number, each in enumerate(names, 1)})
+            self.cores[name].nodes.update_from_membership(dict(enumerate(names, 1)))
             self.apply(name, self.cores[name].members(names, names, [], self.at()))
 
     def at(self) -> Moment:

@@ -80,7 +80,7 @@ def test_levels_and_nodes() -> None:
         (LevelKey("pattern", "n.*"), 2, ["G"]),
         (LevelKey("attribute", "rack=left"), 1, ["F"]),
     ]
-    assert found.nodeids == {"n1": "1", "n2": "2"} and found.attributes["n1"] == {"rack": "left"}
+    assert found.nodeids == {"n1": "1", "N2": "2"} and found.attributes["n1"] == {"rack": "left"}
 
 
 @pytest.mark.parametrize(

@@ -78,12 +78,12 @@ simulation: setup
 
 simulation-portion: setup
 	@$(BIN)/python -m tests.simulation --minutes $${HASHELL_MINUTES:-110} --jobs $${HASHELL_JOBS:-2} \
-	    $${HASHELL_RECORD:+--record $$HASHELL_RECORD}
+	    $${HASHELL_RECORD:+--record $$HASHELL_RECORD} $${HASHELL_SEED:+--first-seed $$HASHELL_SEED}
 
 # The same clusters with noise only, an hour for each seed: nobody is fenced, nothing moves.
 simulation-noise: setup
 	@$(BIN)/python -m tests.simulation --noise --minutes $${HASHELL_MINUTES:-110} --jobs $${HASHELL_JOBS:-2} \
-	    $${HASHELL_RECORD:+--record $$HASHELL_RECORD}
+	    $${HASHELL_RECORD:+--record $$HASHELL_RECORD} $${HASHELL_SEED:+--first-seed $$HASHELL_SEED}
 
 # What would the simulation find? One planted fault after the other; what is known is not tried again.
 planted: setup
@@ -119,10 +119,9 @@ soak: setup
 	    $(PYTEST) -v -s --timeout=900 tests/lab/fencing/test_fence_race.py tests/lab/recovery/test_trouble_random.py
 
 # Trouble of every kind for the host that has the floating address, and a listener that hears whether two ever speak for
-# it; and noise in which nothing is broken. Both add what they count to a record that is committed, as hours add up over
-# many machines; labs may run side by side (HASHELL_LABS says how many).
+# it; and noise in which nothing is broken. Both add their counts to a file in build/records (or in HASHELL_RECORDS).
+# Labs may run side by side (HASHELL_LABS says how many).
 # Some kinds only, in turn: HASHELL_KINDS="lost lost cut" make speakers
-speakers noise: export HASHELL_RECORDS ?= tests/lab/records
 speakers: setup
 	HASHELL_ROUNDS=$${HASHELL_ROUNDS:-50} HASHELL_SEED=$${HASHELL_SEED:-$$(date +%s)} \
 	    $(PYTEST) -v -s tests/lab/lease/test_speakers.py

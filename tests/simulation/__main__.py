@@ -17,7 +17,7 @@ from tests.simulation.breeding import Herd, failures
 from tests.simulation.portions import Portion, Record, version
 
 _BLOCK = 50  #: clusters for each process before they are written down; all wait for the last of them
-_HERE = Path(__file__).parent
+_RECORDS = Path(__file__).resolve().parents[2] / "build" / "records"
 
 
 def main() -> None:
@@ -25,14 +25,15 @@ def main() -> None:
     parser.add_argument("--noise", action="store_true", help="hours in which nothing is broken, and nothing may happen")
     parser.add_argument("--minutes", type=float, default=110.0, help="how long this portion may take")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="processes")
-    parser.add_argument("--record", type=Path, help="the file that adds the portions up")
+    parser.add_argument("--record", type=Path, help="the file that adds the portions up (default: in build/records)")
+    parser.add_argument("--first-seed", type=int, default=0, help="skip lower seeds, such as those run elsewhere")
     given = parser.parse_args()
     what, block = ("hours of noise", 1) if given.noise else ("clusters", _BLOCK)
     action = (lambda seed: partial(noise.hour, seed)) if given.noise else Herd().trouble
-    record, code = Record(given.record or _HERE / ("noise.tsv" if given.noise else "portions.tsv")), version()
+    record, code = Record(given.record or _RECORDS / ("noise.tsv" if given.noise else "portions.tsv")), version()
     end = time.monotonic() + 60 * given.minutes
     while time.monotonic() < end:
-        first = record.next_seed
+        first = max(record.next_seed, given.first_seed)
         seeds = range(first, first + block * given.jobs)
         found = dict(failures(action, seeds, given.jobs))
         failed = tuple(seed for seed in seeds if found[seed])

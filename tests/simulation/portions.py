@@ -9,6 +9,8 @@ import subprocess
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from hashell.atomicfile import write_atomically
+
 
 @dataclass(frozen=True)
 class Portion:
@@ -60,7 +62,8 @@ class Record:
             before = self.portions.pop()
             portion = replace(before, last=portion.last, failed=before.failed + portion.failed)
         self.portions.append(portion)
-        self._path.write_text("".join(p.line() + "\n" for p in self.portions), encoding="utf-8")
+        self._path.parent.mkdir(parents=True, exist_ok=True)
+        write_atomically(self._path, "".join(p.line() + "\n" for p in self.portions))
 
     def sum(self, what: str = "clusters") -> str:
         seeds = sum(portion.count for portion in self.portions)

@@ -9,15 +9,16 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from hashell.atomicfile import write_atomically
-from tests.lab.harness.peerlab import HOME
+from tests.lab.harness.peerlab import REPO
 
 #: What begins so is the least of all portions, and the most; everything else is a sum.
 _BEST = {"least ": min, "most ": max}
 
 
 def add(name: str, counts: Mapping[str, float]) -> dict[str, float]:
-    """Add a portion to the record of that name, in the folder HASHELL_RECORDS or the lab's; the totals."""
-    path = Path(os.environ.get("HASHELL_RECORDS", HOME)) / f"{name}.json"
+    """Add `counts` to the named record in $HASHELL_RECORDS (default: build/records) and return the totals."""
+    path = Path(os.environ.get("HASHELL_RECORDS", REPO / "build" / "records")) / f"{name}.json"
+    path.parent.mkdir(parents=True, exist_ok=True)
     folder = os.open(path.parent, os.O_RDONLY)
     try:
         fcntl.flock(folder, fcntl.LOCK_EX)  # two labs may end at once

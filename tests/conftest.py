@@ -11,9 +11,14 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
+from tests.conformance.scheduler_runner import cases_dir
 from tests.hashellcommand import cib_file, hashell
+from tests.prerequisites import pytest_runtest_makereport
 
-__all__ = ["cib_file", "hashell"]  # fixtures for all tests
+__all__ = ["cib_file", "hashell", "pytest_runtest_makereport"]  # fixtures and hooks for all tests
+
+#: These need root and take hours, so they run only when named on the command line.
+collect_ignore = ["lab", "vm"]
 
 #: Folders whose tests take a second each.
 _SLOW = {"simulation", "tui"}
@@ -51,6 +56,12 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         limits[item.path] = max(limits[item.path], mark.args[0] if mark else 0)
         counts[item.path] += 50 if _SLOW & set(item.path.parts) else 1
     items.sort(key=lambda item: (-limits[item.path], -counts[item.path], item.path))
+
+
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """Skip tests marked `scheduler_cases` if those third-party files are absent."""
+    if item.get_closest_marker("scheduler_cases") and not cases_dir().is_dir():
+        pytest.skip(f"Pacemaker's scheduler cases are not in {cases_dir()}")
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Mapping
+from collections.abc import Generator, Mapping
 
 import pytest
 
@@ -30,3 +30,14 @@ def require(programs: Mapping[str, str]) -> None:
     """
     if message := describe_missing(programs):
         pytest.exit(message, returncode=pytest.ExitCode.TESTS_FAILED)
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Report a skipped smoke test as failed, so that a passing run means that all of them ran."""
+    report = yield
+    if report.skipped and item.get_closest_marker("smoke") and isinstance(report.longrepr, tuple):
+        _file, _line, reason = report.longrepr
+        report.outcome = "failed"
+        report.longrepr = f"a smoke test must run, but this one did not. {reason}"
+    return report

@@ -1,4 +1,4 @@
-"""The lab's tests are skipped, with the reason, where the lab cannot run; hosts go away after each module.
+"""Checks the lab's prerequisites before its first test, and removes the hosts after each module.
 
 What the hosts had logged when a test failed is kept: without it a failure that comes once in a hundred runs stays a
 riddle.
@@ -14,18 +14,26 @@ from pathlib import Path
 
 import pytest
 
+from tests import prerequisites
 from tests.lab.harness import peerlab
 
 HERE = Path(__file__).parent
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    why = peerlab.missing()
     for item in items:
         if HERE in item.path.parents:
             item.add_marker(pytest.mark.lab)
-            if why:
-                item.add_marker(pytest.mark.skip(reason=why))
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _require_prerequisites(request: pytest.FixtureRequest) -> None:
+    """Check for all selected tests at once, so that one command installs everything that is missing."""
+    programs = dict(peerlab.REQUIRED_PROGRAMS)
+    for item in request.session.items:
+        for mark in item.iter_markers("programs"):
+            programs.update(*mark.args)
+    prerequisites.require(programs)
 
 
 @pytest.hookimpl(wrapper=True)

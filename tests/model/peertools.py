@@ -13,7 +13,7 @@ from tests.lab.harness import peerlab
 def missing_tools() -> str:
     """Why the peer's tools cannot be run here, or ''."""
     why = peerlab.missing()
-    if not why and not any(peerlab.HOME.glob("image*")):
+    if not why and not any(peerlab.HOME.glob("image-trixie/.ready")):
         why = "the lab's image has not been built"
     return why
 

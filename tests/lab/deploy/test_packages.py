@@ -5,7 +5,6 @@ The hosts have Debian's Corosync and Pacemaker as well, which run a node for a w
 
 from __future__ import annotations
 
-import shutil
 import subprocess
 import time
 from collections.abc import Iterator, Sequence
@@ -48,7 +47,7 @@ def _exchange(site: PackagedLab, hosts: Sequence[Host], *words: str) -> None:
         assert (NEXT in host.run("hashell", "--version").stdout) is ("upgrade" in words)
 
 
-@pytest.mark.skipif(not shutil.which("lintian"), reason="there is no lintian here")
+@pytest.mark.programs({"lintian": "lintian"})
 def test_lintian_has_nothing_to_warn_of() -> None:
     packages = [str(path) for path in (repository("") / "pool").glob("*/*.deb")]
     done = subprocess.run(["lintian", "--fail-on=error,warning", *packages], capture_output=True, text=True)

@@ -26,10 +26,10 @@ from pathlib import Path
 from lxml import etree
 
 from hashell.tui.main import main as monitor
+from tests.conformance.scheduler_runner import cases_dir
 from tests.lab.differential.status_peer import LIMIT, StatusPeer
 from tests.lab.harness.fuzz_scheduler import generate
 
-SHARED = Path(__file__).resolve().parents[3].parent / "shared" / "scheduler-cases"
 _SWITCHES = ("-n", "-r", "-f", "-o", "-t", "-A", "-R", "-m", "-b", "-c", "-L", "-D")  # fmt: skip
 _FORMS = ("text", "text", "text", "html", "xml")
 
@@ -77,7 +77,7 @@ def differences(peer: StatusPeer, cib: bytes, options: list[list[str]]) -> Itera
 
 def _inputs(options: argparse.Namespace) -> Iterator[tuple[str, bytes]]:
     if options.cases:
-        files = sorted((SHARED / "xml").glob("*.xml"))
+        files = sorted((cases_dir() / "xml").glob("*.xml"))
         random.Random(options.start).shuffle(files)
         for file in files[: options.cases]:
             yield file.stem, file.read_bytes()

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.lab.harness import peerlab
-from tests.lab.harness.peerlab import HOME, Host, wait_for
+from tests.lab.harness.peerlab import HOME, Host, LabError, wait_for
 
 ADDRESS = "127.0.0.1:19664"
 PACKAGE = "prometheus-hacluster-exporter"
@@ -23,7 +23,7 @@ exec crm_mon -1 --output-as=xml --group-by-node --inactive
 
 
 def program() -> Path:
-    """The original, downloaded once; skips where it cannot be had."""
+    """The original, downloaded once; raises LabError if it cannot be had."""
     found = HOME / "exporter" / "usr/bin/ha_cluster_exporter"
     if not found.exists():
         folder = HOME / "exporter"
@@ -32,7 +32,7 @@ def program() -> Path:
         steps = f"apt-get download {PACKAGE} && dpkg -x {PACKAGE}_*.deb ."
         done = subprocess.run(["sh", "-c", steps], cwd=folder, capture_output=True, text=True, timeout=300, check=False)
         if done.returncode:
-            pytest.skip(f"{PACKAGE} cannot be downloaded: {done.stderr.strip().splitlines()[-1:]}")
+            raise LabError(f"{PACKAGE} cannot be downloaded: {done.stderr.strip().splitlines()[-1:]}")
     return found
 
 

@@ -7,7 +7,6 @@ import pytest
 from tests.lab.differential.fuzz_language import Outcome, differs, run, written_cases
 from tests.lab.differential.language_peer import read_cases
 from tests.lab.differential.random_language import generate
-from tests.lab.harness import peerlab
 
 pytestmark = [pytest.mark.smoke]
 #: One of each kind of statement, where ours and the original agree.
@@ -41,14 +40,12 @@ def test_what_counts_as_a_difference() -> None:
     assert differs(Outcome(1, one.cib), Outcome(1, one.cib)) == "silent"
 
 
-@pytest.mark.skipif(bool(peerlab.missing()), reason=peerlab.missing() or "-")
 def test_no_difference() -> None:
     cases = written_cases(SMOKE)
     assert len(cases) == 6
     assert not run(cases, workers=1)
 
 
-@pytest.mark.skipif(bool(peerlab.missing()), reason=peerlab.missing() or "-")
 def test_habits_lead_to_the_same() -> None:
     cases = written_cases(HABITS)
     assert len(cases) == 4

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from tests.lab.harness import peerlab
 from tests.lab.harness.fuzz_scheduler import generate, run
 
 pytestmark = [pytest.mark.smoke]
@@ -19,7 +18,6 @@ def test_the_same_seed_makes_the_same_cluster() -> None:
     assert etree.tostring(generate(8)[0]) != etree.tostring(first[0])
 
 
-@pytest.mark.skipif(bool(peerlab.missing()), reason=peerlab.missing() or "-")
 def test_no_difference(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TZ", "UTC")
     monkeypatch.setenv("LC_ALL", "C")

@@ -32,6 +32,7 @@ def signed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
         subprocess.run(["gpgconf", "--kill", "all"], check=True)
 
 
+@pytest.mark.programs({"rpmbuild": "rpm"})
 def test_the_files_of_the_rpms_run_a_node(lab: None) -> None:
     """As they lie on a machine after `rpm -i`, without what its scripts do."""
     host = Host(3)
@@ -63,6 +64,7 @@ def test_an_installation_with_pip_becomes_packages(lab: None) -> None:
     assert "Online: [ node4 ]" in host.run("/usr/bin/hashell", "status", check=True).stdout
 
 
+@pytest.mark.programs({"gpg": "gnupg"})
 def test_every_command_of_the_page(lab: None, signed: Path) -> None:
     hosts = {"node1": Host(1), "node2": Host(2)}
     for host in hosts.values():

@@ -18,11 +18,7 @@ from tests.tui.test_web import TOKEN, serving
 #: In docs/MONITOR.md and README.md; `pytest --snapshot-update` takes a new one.
 _PICTURE = Path(__file__).resolve().parents[3] / "docs" / "monitor-browser.png"
 
-pytestmark = [
-    pytest.mark.lab,
-    pytest.mark.skipif(not chromium(), reason="there is no Chromium here"),
-    pytest.mark.timeout(300),
-]
+pytestmark = [pytest.mark.lab, pytest.mark.programs({chromium() or "chromium": "chromium"}), pytest.mark.timeout(300)]
 
 
 @contextlib.asynccontextmanager

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shutil
 from collections.abc import Iterator
 
 import pytest
@@ -14,7 +13,7 @@ from tests.lab.frontends.theirs import Shell
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import wait_for
 
-pytestmark = [pytest.mark.timeout(900), pytest.mark.skipif(not shutil.which("tmux"), reason="tmux is not installed")]
+pytestmark = [pytest.mark.timeout(900), pytest.mark.programs({"tmux": "tmux"})]
 OURS = "hashell"
 
 

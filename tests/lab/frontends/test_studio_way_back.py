@@ -6,7 +6,6 @@ On our stack and on Debian 13's Pacemaker.
 from __future__ import annotations
 
 import re
-import shutil
 from collections.abc import Iterator
 
 import pytest
@@ -15,7 +14,7 @@ from tests.lab.frontends.terminal import terminal
 from tests.lab.harness import extras, peerlab
 from tests.lab.harness.peerlab import HOME, NET, Host, wait_for
 
-pytestmark = [pytest.mark.timeout(900), pytest.mark.skipif(not shutil.which("tmux"), reason="tmux is not installed")]
+pytestmark = [pytest.mark.timeout(900), pytest.mark.programs({"tmux": "tmux"})]
 OURS, THEIRS = "hashell", "3.0.0"
 VIP = f"{NET}.100"
 CONFIG = f"""property stonith-enabled=false

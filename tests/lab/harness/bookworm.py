@@ -8,11 +8,8 @@ from __future__ import annotations
 import shutil
 import subprocess
 from functools import cache
-from pathlib import Path
 
-import pytest
-
-from tests.lab.harness.peerlab import HOME
+from tests.lab.harness.peerlab import HOME, LabError, peerlab
 
 _PACKAGES = (
     "pacemaker",
@@ -39,11 +36,10 @@ export DEBIAN_FRONTEND=noninteractive
 chroot "$server" apt-get install -y --no-install-recommends "$@"
 touch "$server/.ready"
 """
-_SOURCES = ("/etc/apt/sources.list.d", "/etc/apt/sources.list")
 _BUILD = """
 set -e
 image=$1 suite=$2 mirror=$3; shift 3
-debootstrap --variant=minbase "$suite" "$image" "$mirror"
+debootstrap --variant=minbase "$suite" "$image" ${mirror:+"$mirror"}
 cp /etc/apt/apt.conf.d/* "$image/etc/apt/apt.conf.d/" 2>/dev/null || true
 cp /etc/resolv.conf "$image/etc/resolv.conf"
 printf '#!/bin/sh\\nexit 101\\n' >"$image/usr/sbin/policy-rc.d"; chmod +x "$image/usr/sbin/policy-rc.d"
@@ -58,7 +54,7 @@ touch "$image/.ready"
 
 
 def image() -> str:
-    """The lower folder of a host of Debian 12; skips the test where it cannot be built."""
+    """The lower folder of a host of Debian 12; raises LabError if it cannot be built."""
     return _image("bookworm")
 
 
@@ -85,34 +81,23 @@ def _image(suite: str) -> str:
         "build",
         str(folder),
         suite,
-        _mirror(),
+        peerlab("mirror").strip(),
         *_PACKAGES,
     ]
     done = subprocess.run(words, capture_output=True, text=True, check=False, timeout=1800)
     if done.returncode:
         said = (done.stderr.strip() or done.stdout.strip()).splitlines()[-1:]
-        pytest.skip(f"Debian's {suite} cannot be installed: {said}")
+        raise LabError(f"Debian's {suite} cannot be installed: {said}")
     return str(folder)
 
 
 @cache
 def server_image() -> str:
-    """The same with systemd and ssh, as one folder that a host boots from; skips the test where it cannot be built."""
+    """The same with systemd and ssh, as one folder that a host boots from; raises LabError if it cannot be built."""
     folder = HOME / "image-bookworm-server"
     if not (folder / ".ready").exists():
         words = ["unshare", "-m", "--propagation", "private", "bash", "-c", _ADD, "add", f"{image()}/.", str(folder)]
         done = subprocess.run([*words, *_SERVER_PACKAGES], capture_output=True, text=True, check=False, timeout=1800)
         if done.returncode:
-            pytest.skip(f"Debian 12 cannot be a server: {(done.stderr or done.stdout).strip().splitlines()[-1:]}")
+            raise LabError(f"Debian 12 cannot be a server: {(done.stderr or done.stdout).strip().splitlines()[-1:]}")
     return str(folder)
-
-
-def _mirror() -> str:
-    """Where this machine has its own packages from; Debian's own place when it does not say."""
-    files = [path for place in map(Path, _SOURCES) for path in (sorted(place.glob("*")) if place.is_dir() else [place])]
-    for path in files:
-        for line in path.read_text(errors="replace").splitlines() if path.is_file() else ():
-            words = line.split()
-            if len(words) > 1 and words[0] in ("URIs:", "deb"):
-                return next(word for word in words[1:] if "://" in word)
-    return "http://deb.debian.org/debian"

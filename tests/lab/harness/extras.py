@@ -8,10 +8,8 @@ import sys
 from functools import cache
 from pathlib import Path
 
-import pytest
-
 from tests.lab.harness import peerlab
-from tests.lab.harness.peerlab import HOME
+from tests.lab.harness.peerlab import HOME, LabError
 from tools.packages import contents
 
 PROGRAMS = ("usr/bin/corosync-qnetd", "usr/sbin/corosync-qdevice", "usr/sbin/corosync-notifyd")
@@ -43,7 +41,7 @@ touch "$layer/.ready"
 
 
 def image() -> str:
-    """The lower folders of a host with Corosync's further programs; skips where they cannot be installed."""
+    """The lower folders of a host with Corosync's further programs; raises LabError if they cannot be installed."""
     plain = peerlab._image()
     if all((Path(plain) / program).exists() for program in PROGRAMS):
         return plain
@@ -66,7 +64,7 @@ def faketime() -> Path:
 
 
 def admin_layer() -> Path:
-    """The files of ssh and booth; skips the test where they cannot be installed."""
+    """The files of ssh and booth; raises LabError if they cannot be installed."""
     return _layer("admin", _ADMIN_PACKAGES)
 
 
@@ -164,7 +162,7 @@ def wheels() -> Path:
         ]
         done = subprocess.run(words, capture_output=True, text=True, check=False, timeout=600)
         if done.returncode:
-            pytest.skip(f"the libraries cannot be downloaded: {done.stderr.strip().splitlines()[-1:]}")
+            raise LabError(f"the libraries cannot be downloaded: {done.stderr.strip().splitlines()[-1:]}")
         stamp.write_text("\n".join(wanted))
     return folder
 
@@ -189,5 +187,5 @@ def _layer(name: str, packages: tuple[str, ...], removed: tuple[str, ...] = ()) 
         ]
         done = subprocess.run(words, capture_output=True, text=True, check=False, timeout=600)
         if done.returncode:
-            pytest.skip(f"{' '.join(packages)} cannot be installed: {done.stderr.strip().splitlines()[-1:]}")
+            raise LabError(f"{' '.join(packages)} cannot be installed: {done.stderr.strip().splitlines()[-1:]}")
     return layer / "upper"

@@ -14,6 +14,8 @@ from functools import cache
 from pathlib import Path
 from typing import TypeVar
 
+from tests.prerequisites import describe_missing
+
 HARNESS = Path(__file__).resolve().parent
 REPO = HARNESS.parents[2]
 PEERLAB = REPO / "tools" / "peerlab" / "peerlab"
@@ -30,6 +32,17 @@ _PROGRAMS = {
     "hashelld": "hashell.stack.hashelld",
     "hashell-remoted": "hashell.stack.remoted.main",
 }
+#: Programs that peerlab and the harness run on this machine, each with its Debian package.
+REQUIRED_PROGRAMS = {
+    "debootstrap": "debootstrap",
+    "git": "git",
+    "ip": "iproute2",
+    "mkfs.ext4": "e2fsprogs",
+    "mount": "mount",
+    "nsenter": "util-linux",
+    "openssl": "openssl",
+    "pgrep": "procps",
+}
 T = TypeVar("T")
 
 
@@ -39,12 +52,7 @@ class LabError(RuntimeError):
 
 def missing() -> str:
     """Why the lab cannot run here, or '' when it can."""
-    if os.geteuid() != 0:
-        return "the lab needs root"
-    for tool in ("debootstrap", "ip", "nsenter"):
-        if not shutil.which(tool):
-            return f"the lab needs {tool}"
-    return ""
+    return describe_missing(REQUIRED_PROGRAMS)
 
 
 def peerlab(*args: str, timeout: float = 600) -> str:

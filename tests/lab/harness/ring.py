@@ -6,14 +6,11 @@ import contextlib
 import json
 import os
 import re
-import shutil
 import signal
 import subprocess
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-
-import pytest
 
 from tests.lab.harness import peerlab
 from tests.lab.harness.peerlab import HOME, NET, PEERLAB, PREFIX, Host, wait_for
@@ -131,8 +128,6 @@ class RingHost(Host):
 
         By a filter instead of netem, which many kernels of virtual machines do not have.
         """
-        if not shutil.which("iptables"):
-            pytest.skip("losing packets needs iptables")
         inside = ["ip", "netns", "exec", f"{PREFIX}{self.number}", "iptables", "-w"]
         subprocess.run([*inside, "-F", "OUTPUT"], check=True)
         if percent:

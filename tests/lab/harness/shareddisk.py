@@ -12,9 +12,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-import pytest
-
-from tests.lab.harness.peerlab import HOME, Host
+from tests.lab.harness.peerlab import HOME, Host, LabError
 
 _WATCHDOG = Path(__file__).with_name("watchdog.py")
 _BYTES = 8 << 20
@@ -31,7 +29,7 @@ def disks(hosts: Sequence[Host], count: int) -> Iterator[None]:
             os.truncate(path, _BYTES)
             made = subprocess.run(["losetup", "-f", "--show", str(path)], capture_output=True, text=True, check=False)
             if made.returncode:
-                pytest.skip(f"there is no loop device: {made.stderr.strip()}")
+                raise LabError(f"there is no loop device: {made.stderr.strip()}")
             loops.append(made.stdout.strip())
         for place, host in enumerate(hosts):
             for number, loop in enumerate(loops[:count], 1):

@@ -10,7 +10,6 @@ import contextlib
 import os
 import random
 import re
-import shutil
 import subprocess
 import time
 from collections import Counter
@@ -137,7 +136,7 @@ def _keep_logs(hosts: list[Host]) -> None:
 
 
 @pytest.mark.timeout(0)
-@pytest.mark.skipif(not shutil.which("iptables"), reason="losing packets needs iptables")
+@pytest.mark.programs({"iptables": "iptables"})
 def test_noise_moves_nothing() -> None:
     chance, counts = random.Random(SEED), Counter[str](fencings=0, moves=0)
     with VisitedLab.up(Ring(token=round(TOKEN * 1000)), visits=NOW_AND_THEN) as lab:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import os
 import random
-import shutil
 import time
 from collections import Counter
 from collections.abc import Iterator
@@ -44,7 +43,7 @@ colocation same inf: ip6 ip
 """
 
 
-pytestmark = pytest.mark.skipif(not shutil.which("iptables"), reason="losing packets needs iptables")
+pytestmark = pytest.mark.programs({"iptables": "iptables"})
 
 
 @pytest.fixture

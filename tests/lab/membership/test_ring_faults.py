@@ -154,6 +154,7 @@ def test_flapping_cable(ring: Ring, victim: RingHost, traffic: Traffic) -> None:
     traffic.end()
 
 
+@pytest.mark.programs({"iptables": "iptables"})
 def test_a_fifth_of_the_packets_lost(ring: Ring, victim: RingHost, traffic: Traffic) -> None:
     """Pass: messages arrive all the time, and the ring is whole when the loss ends."""
     victim.lose(20)
@@ -163,6 +164,7 @@ def test_a_fifth_of_the_packets_lost(ring: Ring, victim: RingHost, traffic: Traf
     traffic.end()
 
 
+@pytest.mark.programs({"iptables": "iptables"})
 def test_one_way_loss(ring: Ring, victim: RingHost, traffic: Traffic) -> None:
     """Pass: nobody hears the node, which hears all: the others have a ring of two; then three again."""
     victim.lose(100)

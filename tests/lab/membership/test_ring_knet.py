@@ -61,6 +61,7 @@ def test_one_ring_in_any_order_of_start(ours: str, order: tuple[int, ...], conf:
     flood(ring, 20, 300_000)
 
 
+@pytest.mark.programs({"iptables": "iptables"})
 def test_messages_under_loss() -> None:
     """Pass: with a fifth of all packets of one real and one own node lost messages go on arriving, and what any two
     clients got came in one order, nothing twice. (The token is lost now and then, also between original nodes alone:

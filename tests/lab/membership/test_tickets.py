@@ -37,8 +37,6 @@ def apt(host: Host, *words: str) -> str:
          "DEBIAN_FRONTEND=noninteractive", "apt-get", *words, "-y", *keep],
         capture_output=True, text=True, timeout=300, stdin=subprocess.DEVNULL, check=False,
     )  # fmt: skip
-    if done.returncode and "Unable to fetch" in done.stderr:
-        pytest.skip("there are no packages")
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 

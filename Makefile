@@ -9,7 +9,7 @@ BUILDS := $(VENV)/.builds
 # Tests start Python hundreds of times: without bytecode on the disk half of the time would go into compiling.
 PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest
 
-.PHONY: demo test stalls check pages site wheel packages film fuzz lab lab-smoke lab-vm lab-vm-smoke \
+.PHONY: demo test test-scheduler-cases stalls check pages site wheel packages film fuzz lab lab-smoke lab-vm lab-vm-smoke \
     soak speakers noise bench conformance simulation simulation-noise simulation-portion simulation-ring planted setup clean help
 
 setup: $(STAMP)
@@ -18,6 +18,8 @@ help:
 	@echo 'make demo          a cluster to look at, in half a minute'
 	@echo 'make setup         .venv with hashell and what its developers need'
 	@echo 'make check test    what has to pass before a change is sent; CONTRIBUTING.md has the rest'
+	@echo 'make lab-smoke     clusters in Linux namespaces, with real Pacemaker nodes (root, Debian)'
+	@echo 'make lab-vm        fencing of virtual machines that share a disk (root, Debian)'
 
 # Several stamps: the demo needs only what runs hashell, and does not wait for the developers' tools.
 $(STAMP): EXTRA := dev
@@ -132,6 +134,10 @@ noise: setup
 
 bench: setup
 	@$(BIN)/python -m tests.benchmarks
+
+# The part of `make test` that is skipped without Pacemaker's scheduler cases.
+test-scheduler-cases: setup
+	$(PYTEST) -q -n 2 -m scheduler_cases
 
 conformance: setup
 	@$(BIN)/python -m tests.conformance

@@ -11,7 +11,7 @@ _EVERY = 8
 _SAMPLE = list(load())[::_EVERY]
 
 
-@pytest.mark.skipif(not _SAMPLE, reason="the scheduler cases are not beside the checkout")
+@pytest.mark.scheduler_cases
 @pytest.mark.parametrize("name", _SAMPLE)
 def test_the_board_does_not_lie(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TZ", "UTC")

@@ -103,7 +103,7 @@ def check(name: str, *, plain: bool) -> int:
     return earlier
 
 
-@pytest.mark.skipif(not load(), reason="the scheduler cases are not beside the checkout")
+@pytest.mark.scheduler_cases
 @pytest.mark.parametrize("name", list(load())[::_EVERY])
 def test_case(name: str) -> None:
     check(name, plain=True)

@@ -10,7 +10,7 @@ _EVERY = 12
 _SAMPLE = list(load().items())[::_EVERY]
 
 
-@pytest.mark.skipif(not _SAMPLE, reason="the scheduler cases are not beside the checkout")
+@pytest.mark.scheduler_cases
 @pytest.mark.parametrize(("name", "args"), _SAMPLE)
 def test_case(name: str, args: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TZ", "UTC")

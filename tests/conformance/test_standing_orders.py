@@ -11,7 +11,7 @@ _EVERY = 8
 _SAMPLE = list(load())[::_EVERY]
 
 
-@pytest.mark.skipif(not _SAMPLE, reason="the scheduler cases are not beside the checkout")
+@pytest.mark.scheduler_cases
 def test_orders_are_what_the_dc_would_do() -> None:
     verdicts = [judge(name) for name in _SAMPLE]
     assert sum(verdict.orders for verdict in verdicts) > 10

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from tests.conformance.scheduler_runner import load
 from tests.conformance.why_claims import check
 
 _SAMPLE = (
@@ -21,7 +20,7 @@ _SAMPLE = (
 )
 
 
-@pytest.mark.skipif(not load(), reason="the scheduler cases are not beside the checkout")
+@pytest.mark.scheduler_cases
 @pytest.mark.parametrize("name", _SAMPLE)
 def test_explanations_do_not_lie(name: str) -> None:
     assert check(name) == []

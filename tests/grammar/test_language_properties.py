@@ -20,11 +20,12 @@ from hashell.grammar.formatter import format_text
 from hashell.grammar.lines import logical_lines, split_words
 from hashell.grammar.parser import CrmParser
 from hashell.model.diagnostics import HashellError
+from tests.conformance.scheduler_runner import cases_dir
 from tests.grammar.language_profile import LANGUAGE
 from tests.grammar.random_scripts import Script, broken
 from tests.hashellcommand import CIB
 
-CASES = Path(__file__).resolve().parents[3] / "shared" / "scheduler-cases" / "xml"
+CASES = cases_dir() / "xml"
 INPUTS = sorted(CASES.glob("*.xml")) if CASES.is_dir() else []
 PARSER = CrmParser()
 seeds = st.integers(min_value=0, max_value=2**40)
@@ -97,7 +98,7 @@ def test_most_scripts_load(seed: int) -> None:
     assert sum(found) >= 5
 
 
-@pytest.mark.skipif(not INPUTS, reason="the scheduler cases are not beside this checkout")
+@pytest.mark.scheduler_cases
 @LANGUAGE
 @given(st.sampled_from(INPUTS or [Path()]))
 def test_every_cib_is_a_fixed_point(path: Path) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -18,9 +19,9 @@ from hashell.grammar.tree import KEYWORDS
 from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import parse
 from tests.conformance import crm_vectors
+from tests.conformance.scheduler_runner import cases_dir
 
 REPO = Path(__file__).resolve().parents[2]
-SCHEDULER_CASES = REPO.parent / "shared" / "scheduler-cases"
 PLAIN = """\
 primitive a Dummy
 primitive b ocf:pacemaker:Dummy fake=1 params op_sleep="a b" meta priority=1 is-managed=false
@@ -122,12 +123,21 @@ def test_any_words(keyword: str, texts: list[str]) -> None:
     assert found == grammar(keyword, split_words(words_as_line([keyword, *texts])), patch)
 
 
-def test_what_it_says_to_be_plain_survives_being_written(monkeypatch: pytest.MonkeyPatch) -> None:
+def _vector_cibs() -> list[bytes]:
+    return [case["cib.xml"].encode() for case in crm_vectors.load().values()][::9]
+
+
+def _scheduler_cibs() -> list[bytes]:
+    return [path.read_bytes() for path in sorted(cases_dir().glob("xml/*.xml"))[::15]]
+
+
+@pytest.mark.parametrize("cibs", [_vector_cibs, pytest.param(_scheduler_cibs, marks=pytest.mark.scheduler_cases)])
+def test_what_it_says_to_be_plain_survives_being_written(
+    cibs: Callable[[], list[bytes]], monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Every object of the scheduler's cases and of the vectors that counts as plain is the same after reading."""
-    cibs = [case["cib.xml"].encode() for case in crm_vectors.load().values()][::9]
-    cibs += [path.read_bytes() for path in sorted(SCHEDULER_CASES.glob("xml/*.xml"))[::40]]
     plain_ones = 0
-    for cib in cibs:
+    for cib in cibs():
         config = Configuration(parse(cib), parser=PARSER)
         style = config.style()
         for element in config.objects():

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 from lxml import etree
@@ -17,8 +16,9 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.tree import keyword_of
 from tests.authoring.forms.desk import DESK, PARSER, configured
 from tests.conformance.crm_vectors import load
+from tests.conformance.scheduler_runner import cases_dir
 
-CASES = Path(__file__).resolve().parents[4] / "shared" / "scheduler-cases" / "xml"
+CASES = cases_dir() / "xml"
 #: A field that every object of a kind has, and a value that it never has.
 _EDITS = {
     "property": ("cluster-delay", "61s"),
@@ -79,7 +79,7 @@ def _plain(element: etree._Element) -> tuple[object, ...]:
     return element.tag, sorted(map(tuple, element.items())), sorted(children, key=repr)
 
 
-@pytest.mark.parametrize("source", [_examples, _recorded, _scheduled])
+@pytest.mark.parametrize("source", [_examples, _recorded, pytest.param(_scheduled, marks=pytest.mark.scheduler_cases)])
 def test_no_object_loses_anything(source: object) -> None:
     assert callable(source)
     seen, wrong = 0, []

@@ -39,7 +39,10 @@ def difference(config: Configuration, style: Style, element: etree._Element) -> 
     return "" if mine == shown else f"{mine!r} instead of {shown!r}"
 
 
-@pytest.mark.parametrize(("source", "configs"), [("recorded", recorded), ("scheduler", of_the_scheduler)])
+@pytest.mark.parametrize(
+    ("source", "configs"),
+    [("recorded", recorded), pytest.param("scheduler", of_the_scheduler, marks=pytest.mark.scheduler_cases)],
+)
 def test_nothing_is_lost(source: str, configs: Callable[[], Iterator[tuple[str, Configuration]]]) -> None:
     """Of constraints that differ in numbers alone, one is enough."""
     found, seen = [], set[bytes]()
@@ -52,8 +55,7 @@ def test_nothing_is_lost(source: str, configs: Callable[[], Iterator[tuple[str, 
             seen.add(shape)
             found.append((name, element.get("id"), difference(config, style, element)))
             assert sentence(element).strip()
-    if not found:
-        pytest.skip("the scheduler cases are not beside the checkout")
+    assert found
     assert [one for one in found if one[2] not in ("", "xml")] == []
     assert sum(one[2] == "xml" for one in found) == _WITHOUT_WORDS[source]
 

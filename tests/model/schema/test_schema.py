@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 
 from hashell.model.ids import is_id, sanitize_id, sanitize_nvpair_id
 from hashell.model.schema import is_valid, problems, schema_names, schema_rank, upgrade_target
 from hashell.model.xmltext import parse
+from tests.conformance.scheduler_runner import cases_dir
 
-CASES = Path(__file__).resolve().parents[3] / "../shared/scheduler-cases/xml"
+CASES = cases_dir() / "xml"
 
 
 def cib(resources: str = "", constraints: str = "", more: str = "", schema: str = "pacemaker-4.0") -> str:
@@ -69,7 +68,7 @@ def test_free_ids_may_repeat():
     assert problems(parse(text)) == []
 
 
-@pytest.mark.skipif(not CASES.is_dir(), reason="the scheduler cases are not beside this checkout")
+@pytest.mark.scheduler_cases
 def test_no_real_configuration_is_refused():
     refused = [file.name for file in sorted(CASES.glob("*.xml"))[::4] if not is_valid(parse(file.read_bytes()))]
     assert refused == []

@@ -46,6 +46,7 @@ def _wait_online(host: Host) -> None:
     wait_for("both online", lambda: "Online: [ node1 node2 ]" in host.run("hashell", "status").stdout, 180, 1)
 
 
+@pytest.mark.smoke
 def test_join_installs_the_shell_on_a_node_of_pacemaker(hosts: list[Host]) -> None:
     """Pass: the cluster has one node more, and nothing else is another than before."""
     theirs, ours = hosts

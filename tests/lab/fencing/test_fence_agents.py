@@ -71,7 +71,10 @@ def test_every_node_knows_which_devices_it_may_use(calm: FencedLab) -> None:
             assert (f"power{number}" in found) is (number != host.number), found
 
 
-@pytest.mark.parametrize("how", ["power loss", "frozen", "frozen DC"])
+@pytest.mark.parametrize(
+    "how",
+    [pytest.param("power loss", marks=pytest.mark.smoke), pytest.param("frozen", marks=pytest.mark.smoke), "frozen DC"],
+)
 def test_a_lost_node_is_fenced_before_its_resource_moves(calm: FencedLab, how: str) -> None:
     """The controller sees exactly one switching off (of a node that is on) and one on, for the lost node alone; the
     resource is started after the controller has confirmed the last, and on another node."""

@@ -142,7 +142,9 @@ def _disturb(kind: str, number: int, seconds: float) -> None:
 
 
 @pytest.mark.parametrize("seconds", [0.35, 2.0])
-@pytest.mark.parametrize("kind", ["freeze", "cut", "deaf", "ring stopped", "ring killed"])
+@pytest.mark.parametrize(
+    "kind", [pytest.param("freeze", marks=pytest.mark.smoke), "cut", "deaf", "ring stopped", "ring killed"]
+)
 def test_never_two_speakers(hosts: list[Host], ears: Ears, kind: str, seconds: float) -> None:
     first = wait_for("somebody speaks", ears.speaker, 60, 0.1)
     began = time.time()

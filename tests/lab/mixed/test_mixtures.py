@@ -24,7 +24,7 @@ MIXTURES = (
     (OURS, NEW, OLD),
     (OLD, OURS, NEW),
     (OURS, OURS, NEW),
-    (NEW, OURS, OURS),
+    pytest.param((NEW, OURS, OURS), marks=pytest.mark.smoke),
     (OURS, OLD, OLD),
     (OLD, OLD, OURS),
     (OURS, NEW, NEW),

@@ -177,7 +177,7 @@ class Demo:
         fenced = await self.wait("the fencing record", lambda: self._fenced(server, other), 30)
         self.say(f"fencing of {server} confirmed: {fenced}, none of its processes is left")
         self.say(f"{self._url} is served by {other} after {seconds:.2f} s")
-        self.say("processes are missed and fenced at once; real machines take half a second with a lease (FAST.md)")
+        self.say("local nodes are fenced at once; for real hosts, see docs/operate/fast-failover.md")
         return other, seconds
 
     async def come_back(self, node: str) -> None:

@@ -1,7 +1,7 @@
 """The nodes that a configuration has, by kind: members of the ring, remote nodes, guests, and those inside bundles.
 
 Only a member needs an entry of its own. The others come with a resource, and get an entry with their first permanent
-attribute. See docs/REMOTE.md.
+attribute. See docs/operate/remote-nodes.md.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """`make bench`: every benchmark, each as a table of ours, the original's and the ratio.
 
 Benchmarks that need the real peers (root and the shared peerlab) say so and are left out elsewhere. What was measured
-beside the real peers is kept in figures/, from where `make pages` takes it into docs/COMPARISON.md.
+beside the real peers is kept in figures/, from where `make pages` takes it into docs/reference/benchmarks.md.
 """
 
 from __future__ import annotations

@@ -16,9 +16,11 @@ from pathlib import Path
 
 import pytest
 
+from tools.site.contents import specifications
+
 REPO = Path(__file__).resolve().parents[2]
 REFERENCE = REPO / "docs" / "reference"
-NAMES = "|".join(sorted(path.stem for path in REFERENCE.glob("*.md") if path.stem != "README"))
+NAMES = "|".join(page.stem for page in specifications())
 _NUMBER = r"\d+(?:\.\d+)*(?![\w%])"
 #: Numbers may have remarks: `3.7 (requests), 3.8 and 3.10 (cleanup)`.
 _NUMBERS = rf"{_NUMBER}(?:(?:\s\([^()]*\))?(?:, and|,|\sand|\sto)\s{_NUMBER})*"

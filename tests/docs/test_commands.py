@@ -1,4 +1,4 @@
-"""The commands on the pages: each is typed by the test that docs/README.md names, or at least exists.
+"""The commands on the pages: each is run by a test, or at least exists.
 
 Statements of the configuration language are read by its parser.
 """
@@ -13,20 +13,14 @@ import pytest
 from hashell.grammar.parser import CrmParser
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.commandtypes import Command, Level
-from tests.lab.harness import guide
+from tests.docs.walkthroughs import Walkthrough
 from tests.readme.reader import PAGES as TYPED
-from tools.site.contents import CONTENTS, REPO, resolved
+from tools.site.contents import REPO, manual_pages
 
-PAGES = sorted(
-    str(path.relative_to(REPO))
-    for folder in (REPO, REPO / "docs", REPO / "docs" / "recipes")
-    for path in folder.glob("*.md")
-    if path.name not in ("CHANGELOG.md", "MANUAL.md")
-)
+PAGES = [page for page in manual_pages() if page not in ("CHANGELOG.md", "docs/reference/commands.md")]
 #: Words after which no level or command of ours follows.
 _END = re.compile(r"[<>|;&…]|^-")
 _PROMPT = re.compile(r"^(?:both|node\d|witness|web\d)# ")
-_RUN = re.compile(r"^\| (?P<pages>[^|]+) \| (?P<how>[^|]+) \|$", re.MULTILINE)
 
 
 def commands(text: str) -> list[str]:
@@ -72,30 +66,15 @@ def test_a_command_that_does_not_exist_is_found() -> None:
     assert [unknown(line) for line in commands(text)] == ["fly", "", "nothing"]
 
 
-def test_the_contents_say_which_test_types_a_page() -> None:
-    """Whoever adds a block to be typed to another page has to say there how it is run."""
-    contents = (REPO / CONTENTS).read_text(encoding="utf-8")
-    told = {
-        str(resolved(CONTENTS, link)): row["how"]
-        for row in _RUN.finditer(contents)
-        for link in re.findall(r"\]\(([^)]+)\)", row["pages"])
-    }
-    by_the_reader = "tests/readme/test_readme.py"
-    told |= {page: by_the_reader for page in TYPED if page.startswith("docs/recipes/")}
-    blocks = re.compile(r"^```\n(?!```)", re.MULTILINE)
-    with_blocks = [page for page in PAGES if re.search(blocks, _only_openings((REPO / page).read_text()))]
-    silent = [page for page in with_blocks if page not in told]
-    assert not silent, f"nothing says how these are run: {silent}"
-    assert {page for page, how in told.items() if by_the_reader in how} == set(TYPED)
-    for how in told.values():
-        assert all((REPO / test).is_file() for test in re.findall(r"`(tests/[^`]+)`", how))
-    for page in (guide.GUIDE, guide.REMOTE, guide.MIGRATE):
-        assert "tests/lab/" in told[str(page.relative_to(REPO))]
-
-
-def _only_openings(text: str) -> str:
-    """The text without the ends of its blocks."""
-    return re.sub(r"(^```\w*\n)(.*?)^```$", r"\1x", text, flags=re.MULTILINE | re.DOTALL)
+def test_every_command_block_is_run_by_a_test() -> None:
+    in_lab = {(page, step.line) for walkthrough in Walkthrough for page, step in walkthrough.read_steps()}
+    needing_hosts = set()
+    for page in PAGES:
+        text = (REPO / page).read_text(encoding="utf-8")
+        for block in re.finditer(r"^```(\w*)\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):
+            if block[1] == "console" or not block[1] and page not in TYPED:
+                needing_hosts.add((page, text.count("\n", 0, block.start(2)) + 1))
+    assert needing_hosts and not needing_hosts - in_lab
 
 
 @pytest.mark.parametrize("page", PAGES)

@@ -15,7 +15,7 @@ import pytest
 from tests.hashellcommand import Hashell
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
-PAGES = ("MIGRATE.md", "FROM-PCS.md", "FROM-PACEMAKER.md")
+PAGES = ("start/alternatives.md", "migrate/pcs.md", "migrate/pacemaker.md")
 _ROW = re.compile(r"^\| `(?!hashell).+` \| `hashell (.+?)`(?:, then .*)? \|$", re.MULTILINE)
 COMMANDS = sorted({command for page in PAGES for command in _ROW.findall((DOCS / page).read_text(encoding="utf-8"))})
 _NOT_HERE = ("corosync ", "cluster ", "monitor", "history ", "simulate -L", "node fence ")

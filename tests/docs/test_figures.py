@@ -1,4 +1,4 @@
-"""What `make bench` measures is kept for docs/COMPARISON.md."""
+"""What `make bench` measures is kept for docs/reference/benchmarks.md."""
 
 from __future__ import annotations
 
@@ -30,13 +30,13 @@ def test_without_the_peers_the_former_figures_stay(tmp_path: Path) -> None:
 
 
 def test_the_page_shows_what_was_kept() -> None:
-    page = (HERE.parents[2] / "docs" / "COMPARISON.md").read_text(encoding="utf-8")
+    page = (HERE.parents[2] / "docs/reference/benchmarks.md").read_text(encoding="utf-8")
     assert all(f"tests/benchmarks/figures/{file.name}" in page for file in HERE.glob("*.txt"))
 
 
 def test_the_summary_is_that_of_the_table() -> None:
     """From the least median to the worst loss."""
-    page = (HERE.parents[2] / "docs" / "COMPARISON.md").read_text(encoding="utf-8")
+    page = (HERE.parents[2] / "docs/reference/benchmarks.md").read_text(encoding="utf-8")
     table = (HERE / "takeover.txt").read_text(encoding="utf-8")
     for who in ("hashell", "Corosync"):
         rows = re.findall(rf"^{who}.*? \d+ +(\d+\.\d\d) +(\d+\.\d\d) ", table, re.MULTILINE)

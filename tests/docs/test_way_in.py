@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
 
 import pytest
 
-REPO = Path(__file__).resolve().parents[2]
-PAGES = sorted(str(path.relative_to(REPO)) for folder in (REPO, REPO / "docs") for path in folder.glob("*.md"))
+from tools.site.contents import REPO, manual_pages
+
+PAGES = manual_pages()
 _LONGEST = 120
 _PATH = re.compile(r"(?<![\w./-])(?:hashell|tests|tools|docs|examples|completions|systemd)/[\w./-]*\w/?")
-_LINK = re.compile(r"\]\(([^)#:]+)\)")
+_LINK = re.compile(r"\]\(([^)#:]+)(?:#[^)]*)?\)")
 #: What a reader puts a name of his own in place of.
 _PLACEHOLDER = re.compile(r"/[A-Z]+\b(?!\.md)")
 
@@ -42,6 +42,6 @@ def test_every_path_that_a_page_names_exists(page: str) -> None:
 
 
 def test_a_path_is_told_from_a_placeholder() -> None:
-    text = "see `hashell/gone.py`, (`tests/lab/`) and hashell/shell/commandtable/LEVEL.py or docs/GUIDE.md."
-    assert named(text) == {"hashell/gone.py", "tests/lab/", "docs/GUIDE.md"}
+    text = "see `hashell/gone.py`, (`tests/lab/`) and hashell/shell/commandtable/LEVEL.py or docs/README.md."
+    assert named(text) == {"hashell/gone.py", "tests/lab/", "docs/README.md"}
     assert not subject('"""A sentence that goes\non."""\n') and not subject("import os\n")

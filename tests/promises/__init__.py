@@ -1,4 +1,4 @@
-"""What docs/PROMISES.md promises of this release: `recorded/` has it, line by line, and nothing of it may go.
+"""The stable interfaces of docs/reference/compatibility.md: `recorded/` lists them, and none may be removed.
 
 After additions `python -m tests.promises` records them, before a release.
 """

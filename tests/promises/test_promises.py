@@ -24,12 +24,14 @@ def promised(name: str) -> set[str]:
 @pytest.mark.parametrize("name", TODAY)
 def test_nothing_that_was_promised_has_gone(name: str) -> None:
     gone = promised(name) - TODAY[name]()
-    assert promised(name) and not gone, f"docs/PROMISES.md promises these to users of 1.x: {sorted(gone)}"
+    assert promised(name) and not gone, (
+        f"docs/reference/compatibility.md promises these to users of 1.x: {sorted(gone)}"
+    )
 
 
 def test_the_page_has_a_line_about_the_wire_of_this_release() -> None:
     release = ".".join(VERSION.split(".")[:2])
-    lines = (REPO / "docs/PROMISES.md").read_text(encoding="utf-8").splitlines()
+    lines = (REPO / "docs/reference/compatibility.md").read_text(encoding="utf-8").splitlines()
     (row,) = (line for line in lines if line.startswith(f"| {release} |"))
     assert (
         f"| {FEATURE_SET} |" in row and f"protocol {PROTOCOL_VERSION} " in row and row.endswith(f"{HIGHEST_SCHEMA} |")

@@ -19,9 +19,9 @@ REPO = Path(__file__).resolve().parents[2]
 #: What is typed, in this order, by one reader: the pages that need neither root nor further machines.
 PAGES = (
     "README.md",
-    "docs/TUTORIAL.md",
+    "docs/start/tutorial.md",
     *sorted(str(path.relative_to(REPO)) for path in (REPO / "docs" / "recipes").glob("*.md")),
-    "docs/FROM-KEEPALIVED.md",
+    "docs/migrate/keepalived.md",
 )
 _SECONDS = 300.0
 #: The number of the command to come, and how the last one ended.

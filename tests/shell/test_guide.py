@@ -39,7 +39,7 @@ def test_every_command_of_the_guide_exists() -> None:
 
 def test_files_that_the_guide_names_are_there() -> None:
     for name in re.findall(r"/root/hashell/([\w./-]+\w)", GUIDE.read_text()) + re.findall(
-        r"\]\(\.\./([\w./-]+)\)", GUIDE.read_text()
+        r"\]\(\.\./\.\./([\w./-]+)\)", GUIDE.read_text()
     ):
         assert (REPO / name).exists(), name
 

@@ -8,19 +8,38 @@ from pathlib import Path
 
 from hashell.shell.commandtable.root import root_level
 from hashell.shell.completionscripts import completion_script
-from tools.pages import access, fromcrmsh, manual, promises, ring, shownfiles
+from tools.pages import (
+    access,
+    clusteroptions,
+    environment,
+    errorcodes,
+    fromcrmsh,
+    manual,
+    metrics,
+    promises,
+    ring,
+    shownfiles,
+)
 from tools.pages.man import man_pages
 
 REPO = Path(__file__).resolve().parents[2]
 
 #: File -> what makes its text.
 PAGES: Mapping[str, Callable[[], str]] = {
-    "docs/MANUAL.md": lambda: manual.page(root_level()),
-    "docs/FROM-CRMSH.md": lambda: fromcrmsh.page(root_level()),
-    "docs/ACCESS.md": access.page,
-    "docs/RING.md": lambda: ring.page((REPO / "docs/RING.md").read_text(encoding="utf-8")),
+    "docs/reference/commands.md": lambda: manual.page(root_level()),
+    "docs/migrate/crmsh.md": lambda: fromcrmsh.page(root_level()),
+    "docs/reference/permissions.md": access.page,
+    "docs/reference/cluster-options.md": clusteroptions.page,
+    "docs/reference/environment.md": environment.page,
+    "docs/reference/error-codes.md": errorcodes.page,
+    "docs/reference/metrics.md": metrics.page,
+    "docs/internals/membership.md": lambda: ring.page(
+        (REPO / "docs/internals/membership.md").read_text(encoding="utf-8")
+    ),
     **shownfiles.pages(),
-    "docs/PROMISES.md": lambda: promises.page((REPO / "docs/PROMISES.md").read_text(encoding="utf-8")),
+    "docs/reference/compatibility.md": lambda: promises.page(
+        (REPO / "docs/reference/compatibility.md").read_text(encoding="utf-8")
+    ),
     "completions/hashell.bash": lambda: completion_script("bash"),
     "completions/_hashell": lambda: completion_script("zsh"),
     "completions/hashell.fish": lambda: completion_script("fish"),

@@ -3,4 +3,4 @@
 from tools.pages import write
 
 for name in write():
-    print(f"{name} written anew")
+    print(f"updated {name}")

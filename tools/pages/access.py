@@ -1,45 +1,44 @@
-"""docs/ACCESS.md, made from the table of who may do what."""
+"""docs/reference/permissions.md, made from the table of who may do what."""
 
 from __future__ import annotations
 
 from hashell.stack.wire.access.table import TABLE
 from hashell.stack.wire.access.verdicts import Line, Who
+from tools.pages.markdown import GENERATED
 
-_INTRODUCTION = """# Who may do what
+_INTRODUCTION = f"""# Permissions
 
-`make pages` makes this page from the table that every daemon asks before it looks at a request
-(`hashell/stack/wire/access/table.py`). A request that is not in the table is refused.
+{GENERATED}
 
-The columns are users on a node of the cluster:
+Every daemon checks each request against this table and refuses requests that it does not list. To grant access, see
+[hardening](../operate/hardening.md#local-users-and-acls).
 
-- **root**, and **hacluster**, the user that the cluster's daemons run as;
-- **haclient**: a member of that group, while access rules (ACLs) are off, or do not bind that user;
-- **read only**: a member of haclient whom access rules let read everything and write nothing;
-- **others** may not even connect.
+- **hacluster** is the daemons' user.
+- **haclient** is a member of that group who is not restricted by ACLs.
+- **Read-only** is a member whose ACLs allow reading everything and writing nothing.
+- **Others** cannot connect.
+- **Pacemaker** shows what Corosync 3.1.9 and Pacemaker 3.0.0 allow a read-only member, if different,
+  and hashell's reason.
 
-"by rules" means that the request changes something in the CIB, itself or through a daemon, and that access rules
-decide. Users may make it if the rules let them write that part of the CIB. For instance, who may write the history
-of a resource (`/cib/status/node_state/lrm/lrm_resources/lrm_resource`) may clean it up, and who may write the state
-of a node (`/cib/status/node_state`) may have that node fenced. "daemons" marks what daemons say to their peers, and
-nobody else.
+"by ACL" requires write access to the affected part of the CIB. For example, a cleanup needs the resource's history
+(`/cib/status/node_state/lrm/lrm_resources/lrm_resource`), and fencing needs the node's state
+(`/cib/status/node_state`).
+"daemons" marks messages that are accepted only from peer daemons.
 
-The last column, **the original**, says what Corosync 3.1.9 and Pacemaker 3.0.0 allow a read-only member, where that
-differs, and why hashell does otherwise.
-
-Members of haclient reach the services of the ring only if haclient is their primary group. Users and groups that
-`uidgid` in corosync.conf names may do there what root may, but they cannot speak as one of Pacemaker's daemons.
+The membership services require haclient as the primary group. Users and groups listed under `uidgid` in corosync.conf
+have root's rights there, but cannot act as a Pacemaker daemon.
 """
 _SERVICES = {
     "cib": "The CIB manager (`cib_rw`, `cib_ro`, `cib_shm`)", "crmd": "The controller (`crmd`)",
     "attrd": "The attribute manager (`attrd`)", "stonith-ng": "The fencer (`stonith-ng`)",
     "lrmd": "The executor (`lrmd`)", "pacemakerd": "The supervisor (`pacemakerd`)",
-    "pengine": "The scheduler (`pengine`)", "cmap": "The ring's keys (`cmap`)", "cfg": "The ring itself (`cfg`)",
+    "pengine": "The scheduler (`pengine`)", "cmap": "Configuration map (`cmap`)", "cfg": "Ring control (`cfg`)",
     "cpg": "Process groups (`cpg`)", "quorum": "Quorum (`quorum`)", "votequorum": "Votes (`votequorum`)",
 }  # fmt: skip
 #: root, hacluster, haclient, read only
 _COLUMNS = {
     Who.MEMBERS: ("yes", "yes", "yes", "yes"),
-    Who.RULES: ("yes", "yes", "yes", "by rules"),
+    Who.RULES: ("yes", "yes", "yes", "by ACL"),
     Who.ADMITTED: ("yes", "yes", "no", "no"),
     Who.CLUSTER: ("yes", "yes", "no", "no"),
     Who.DAEMONS: ("daemons", "daemons", "no", "no"),
@@ -56,7 +55,7 @@ def page() -> str:
     text = _INTRODUCTION
     for service, lines in TABLE.items():
         text += f"\n## {_SERVICES[service]}\n\n"
-        text += "| request | what it does | root | hacluster | haclient | read only | others | the original |\n"
+        text += "| Request | Effect | root | hacluster | haclient | Read-only | Others | Pacemaker |\n"
         text += "| --- | --- | --- | --- | --- | --- | --- | --- |\n"
         text += "".join(_row(line) for line in lines)
     return text

@@ -1,28 +1,28 @@
-"""docs/FROM-CRMSH.md: what somebody who knows crmsh finds here, made of the words beside each command."""
+"""docs/migrate/crmsh.md: what somebody who knows crmsh finds here, made of the words beside each command."""
 
 from __future__ import annotations
 
 from hashell.shell.commandtypes import Level, shown_levels
+from tools.pages.markdown import GENERATED
 
 #: What `Command.crmsh` may begin with, and how the page says it.
-VERDICTS = {"same": "same", "better": "better", "other": "other, on purpose", "new": "new here"}
+VERDICTS = {"same": "same", "better": "extended", "other": "different", "new": "new"}
 _REASONED = ("better", "other")
-_HEAD = """\
-# From crmsh
+_HEAD = f"""\
+# Migrating from crmsh
 
-Made from the command table by `make pages`; do not edit. It compares with crmsh 5.0.
+{GENERATED}
 
-Type what you are used to: levels, commands, abbreviations and the configuration language are the same, and scripts for
-`crm` run with `hashell`. This page lists every command, so that you can look up where something differs.
+hashell has the levels, commands, abbreviations and configuration language of crmsh 5.0, and runs its scripts with a few
+[limitations](../reference/limitations.md#shell-and-scripting).
 
-- **same**: the same words do the same. The wording of what is printed may differ.
-- **better**: the same words do the same, and more.
-- **other, on purpose**: the same words do something else, for the reason given.
-- **new here**: `crm` has no such command. You read what does the same there, if anything does.
-- **refused**: `crm` has it and hashell does not. You read why, and what to do instead.
+- **same**: the same effect; the output may be worded differently.
+- **extended**: the same effect, with additions.
+- **different**: deliberately behaves differently.
+- **new**: not in crmsh.
+- **refused**: not supported; the note gives the reason or an alternative.
 
-A script in which a line fails ends with the exit code of that line, with `hashell` also when its last line is `quit`;
-`crm` ends with 0 then, as if nothing had failed.
+A script with a failing line exits with that line's code. crmsh exits with 0 if the last line is `quit`.
 
 """
 
@@ -46,7 +46,7 @@ def page(root: Level) -> str:
                     rows.append((command.name, *verdict(command.crmsh)))
                 except ValueError as error:
                     raise ValueError(f"{' '.join((*path, command.name))}: {error}") from None
-        out.append(f"## {' '.join(path) or 'The root level'}\n\n| command | beside `crm` | |\n| --- | --- | --- |\n")
+        out.append(f"## {' '.join(path) or 'The root level'}\n\n| Command | Status | Notes |\n| --- | --- | --- |\n")
         for name, kind, reason in sorted(rows):
             counts[kind] += 1
             out.append(f"| `{name}` | {VERDICTS.get(kind, kind)} | {reason.replace('|', chr(92) + '|')} |\n")

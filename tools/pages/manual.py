@@ -1,9 +1,10 @@
-"""docs/MANUAL.md, made of the command table."""
+"""docs/reference/commands.md, made of the command table."""
 
 from __future__ import annotations
 
 from hashell.shell.commandline import USAGE
 from hashell.shell.commandtypes import Command, Level, shown_levels
+from tools.pages.markdown import GENERATED
 
 #: What a command needs, in words.
 NEEDS = {
@@ -12,17 +13,16 @@ NEEDS = {
     "machine": "Changes this machine: needs root, and a machine of its own.",
     "disk": "Changes the machines of a cluster that share a disk.",
 }
-_HEAD = """\
-# The commands of hashell
+_HEAD = f"""\
+# Commands
 
-Made from the command table by `make pages`; do not edit. `help COMMAND` says it at the prompt.
+{GENERATED}
 
-A command can be given at once (`hashell resource move web node2`), typed at its level, or read from a file with `-f` or
-from standard input. The examples are typed at their level: `hashell resource` opens it. In the shell, changes of the
-configuration wait for `commit`; on the command line they are made at once. A test runs each example.
+Give a command as arguments (`hashell resource move web node2`), in [the shell](../operate/shell.md) or in a script.
+The examples assume the command's level, which `hashell resource`, for instance, opens.
 
-Everywhere: `help [COMMAND]`, `ls`, `cd [LEVEL]`, `up`, `quit`. You may shorten a name as long as
-only one fits, by its beginning or by a few of its letters: `cfg`, `rsc`.
+`help [COMMAND]`, `ls`, `cd [LEVEL]`, `up` and `quit` work at every level. Names can be shortened to any unambiguous
+prefix or abbreviation, such as `cfg` or `rsc`.
 
 """
 

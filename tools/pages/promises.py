@@ -1,4 +1,4 @@
-"""The table of exit codes in docs/PROMISES.md."""
+"""The table of exit codes in docs/reference/compatibility.md."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import re
 
 from tools.pages.exitcodes import EXIT_CODES
 
-_HEAD = "| code | meaning |\n| --- | --- |\n"
+_HEAD = "| Code | Meaning |\n| --- | --- |\n"
 
 
 def page(text: str) -> str:

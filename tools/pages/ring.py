@@ -1,4 +1,4 @@
-"""The states of the ring protocol as docs/RING.md draws them: a diagram and a table."""
+"""The states of the ring protocol as docs/internals/membership.md draws them: a diagram and a table."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def diagram() -> str:
 
 def as_markdown() -> str:
     """The table for the manual."""
-    lines = ["| state | event | next | Corosync's number | what is done |", "| --- | --- | --- | --- | --- |"]
+    lines = ["| State | Event | Next state | Corosync reason | Action |", "| --- | --- | --- | --- | --- |"]
     for row in TRANSITIONS:
         number = str(row.reason) if row.reason >= 0 else ""
         lines.append(f"| {row.state.name} | {row.event} | {row.next.name} | {number} | {row.what} |")

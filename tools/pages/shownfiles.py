@@ -16,7 +16,7 @@ _BLOCK = re.compile(r"(<!-- ([\w./-]+) -->\n```\w+\n).*?(^```$)", re.DOTALL | re
 
 def pages() -> Mapping[str, Callable[[], str]]:
     """Every page with such a block, and what makes its text."""
-    found = [path for folder in ("docs", "docs/recipes") for path in sorted((REPO / folder).glob("*.md"))]
+    found = sorted(REPO.glob("docs/**/*.md"))
     texts = {str(path.relative_to(REPO)): path.read_text(encoding="utf-8") for path in found}
     return {name: partial(page, text) for name, text in texts.items() if _BLOCK.search(text)}
 

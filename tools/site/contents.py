@@ -8,6 +8,8 @@ from pathlib import Path, PurePosixPath
 
 REPO = Path(__file__).resolve().parents[2]
 CONTENTS = PurePosixPath("docs/README.md")
+#: The index of the protocol specifications, which share a directory with the user reference.
+PROTOCOLS = PurePosixPath("docs/reference/README.md")
 _ENTRY = re.compile(r"^- \[(?P<title>[^]]+)\]\((?P<target>[^)#]+)\)", re.MULTILINE)
 
 
@@ -41,10 +43,13 @@ def sections() -> list[Section]:
     return found
 
 
-def below(page: PurePosixPath) -> list[PurePosixPath]:
-    """The pages of a folder whose front page is in the contents, and which are not there themselves."""
-    if page.name != "README.md" or page.parent == CONTENTS.parent:
-        return []
-    listed = {file for section in sections() for _, file in section.pages}
-    beside = (PurePosixPath(file.relative_to(REPO)) for file in sorted((REPO / page.parent).glob("*.md")))
-    return [file for file in beside if file not in listed]
+def specifications() -> list[PurePosixPath]:
+    """Return the protocol specifications, which the protocol index lists instead of the contents."""
+    links = re.findall(r"\]\(([\w-]+\.md)\)", (REPO / PROTOCOLS).read_text(encoding="utf-8"))
+    return sorted({resolved(PROTOCOLS, link) for link in links})
+
+
+def manual_pages() -> list[str]:
+    """Return the paths of the top-level pages and of all pages under docs/, except the protocol documents."""
+    paths = {str(path.relative_to(REPO)) for pattern in ("*.md", "docs/**/*.md") for path in REPO.glob(pattern)}
+    return sorted(paths - {str(page) for page in (PROTOCOLS, *specifications())})

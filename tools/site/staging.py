@@ -10,7 +10,7 @@ import re
 import shutil
 from pathlib import Path, PurePosixPath
 
-from tools.site.contents import CONTENTS, REPO, below, resolved, sections
+from tools.site.contents import CONTENTS, PROTOCOLS, REPO, resolved, sections, specifications
 
 HOME = PurePosixPath("README.md")
 _PICTURES = (".svg", ".png")
@@ -21,9 +21,9 @@ _DRAWING = re.compile(r"^```mermaid\n.*?^```\n", re.MULTILINE | re.DOTALL)
 #: The fonts that an exported screen would fetch from elsewhere; every system has others.
 _FONT = re.compile(r"@font-face\s*\{[^}]*\}")
 _TRY = """<div class="try">
-<p>Try it, in one line. Nothing is installed:</p>
+<p>Try it without installing:</p>
 <pre><code>uvx --from <span data-wheel="{wheel}">{wheel}</span> hashell demo</code></pre>
-<p>It needs Linux and <a href="https://docs.astral.sh/uv/">uv</a>. The file is <a href="{wheel}">here</a>, too.</p>
+<p>It needs Linux and <a href="https://docs.astral.sh/uv/">uv</a>. Or <a href="{wheel}">download it</a>.</p>
 </div>
 """
 
@@ -39,7 +39,8 @@ def name_of(page: PurePosixPath) -> str:
 def stage(folder: Path, wheel: str) -> None:
     """Fill a new folder with all pages. `wheel`: the file that the first page offers, "" for none."""
     listed = [file for section in sections() for _, file in section.pages]
-    pages = [HOME, CONTENTS, *listed, *(file for page in listed for file in below(page))]
+    protocols = specifications()
+    pages = [HOME, CONTENTS, *listed, *protocols]
     names = {page: name_of(page) for page in pages}
     titles = {page.name: title for section in sections() for title, page in section.pages}
     for page in pages:
@@ -49,9 +50,9 @@ def stage(folder: Path, wheel: str) -> None:
         text = "".join(pieces)
         if page == HOME:
             text = _home(text, wheel) + _navigation(names)
-        elif inner := below(page):
-            text += _tree("", [("", names[file]) for file in inner])
-        if page.is_relative_to("docs/reference"):
+        elif page == PROTOCOLS:
+            text += _tree("", [("", names[file]) for file in protocols])
+        if page in (PROTOCOLS, *protocols):
             text = f"---\nnosearch: true\n---\n{text}"
         target = folder / f"{names[page]}.md"
         target.parent.mkdir(parents=True, exist_ok=True)

@@ -32,7 +32,7 @@ _INSTEAD = {
     "track_process": "make the process a resource, and the address runs beside it",
     "track_bfd": "the ring itself notices a lost node in a third of a second",
     "virtual_routes": "each is a resource: `ra info ocf:heartbeat:Route`",
-    "virtual_rules": "have a resource of your own set them: docs/AGENTS.md",
+    "virtual_rules": "have a resource of your own set them: docs/operate/agents.md",
     "virtual_ipaddress_excluded": "move these addresses into virtual_ipaddress: there is no limit on their number",
     "lvs_sync_daemon_interface": _BALANCER,
     "preempt_delay": "an address goes back as soon as its node is well; with nopreempt it stays",
@@ -157,7 +157,7 @@ class Translation:
             self._remark(
                 script.place,
                 f"{tracked.name} runs {command}, which the cluster does not",
-                "an agent watches the service itself: `ra list ocf`, or one of your own that calls it: docs/AGENTS.md",
+                "an agent watches the service itself: `ra list ocf`, or your own that calls it: docs/operate/agents.md",
             )
             return ""
         service = found[1]

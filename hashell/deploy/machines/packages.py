@@ -50,7 +50,7 @@ def repository() -> Repository:
     if not entry:
         raise failed(
             "apt of this machine knows no repository with hashell's packages",
-            "install hashell on the other machines by hand, or name a repository here: docs/INSTALL.md",
+            "install hashell on the other machines by hand, or name a repository here: docs/start/installation.md",
         )
     path = Path(entry.rpartition(":")[0])
     text = _naming(path.read_text(), uri.partition(":")[2].strip("/"), stanzas=path.suffix == ".sources")

@@ -160,7 +160,7 @@ def _of_machine(one: Facts, after: Stack) -> Iterator[Diagnostic]:
     if compare_feature_sets(one.feature_set or FEATURE_SET, kept_feature_set(one.feature_set)) < 0:
         yield _obstacle(
             f"{name} has Pacemaker {one.pacemaker}, with which a node of hashell forms no cluster",
-            "with all nodes stopped at once, in maintenance, it goes: docs/LEAVING.md",
+            "with all nodes stopped at once, in maintenance, it goes: docs/migrate/back-to-pacemaker.md",
         )
 
 

@@ -13,8 +13,7 @@ def _membership() -> tuple[Command, ...]:
     return (
         Command("init", "setup:init", "make a new cluster of this machine", (_WORDS,),
                 INIT_HELP, example="init -y -n office -i 192.0.2.11", needs="machine",
-                crmsh="other: does all at once, for our stack or an installed Corosync and Pacemaker, and says first "
-                      "what it will change"),
+                crmsh="other: sets up hashelld, not Pacemaker, in one step, and shows its plan first"),
         Command("join", "setup:join", "take this machine into the cluster of another", (_WORDS,),
                 JOIN_HELP,
                 example="join -y -c node1", needs="machine", crmsh="better: leaves nothing behind when it fails"),

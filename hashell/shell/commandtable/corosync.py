@@ -52,10 +52,10 @@ def corosync_level() -> Level:
                 "as nodelist.node. Values that the ring would\nrefuse are refused here, and so is an address that "
                 "the machine does not have. Some values are only\nright together: set these in one command.",
                 example="set totem.token 1500", needs="cluster",
-                crmsh="better: refuses what the ring would refuse"),
+                crmsh="better: validates with hashell's own parser"),
         Command("edit", "ringconf:edit", "edit corosync.conf in your editor", (),
                 "edit\n\nIn a script, EDITOR names a program that edits by itself, such as 'sed -i s/A/B/'.",
-                example="edit", needs="terminal", crmsh="better: refuses what the ring would refuse"),
+                example="edit", needs="terminal", crmsh="better: validates with hashell's own parser"),
         Command("push", "ringconf:push", "copy corosync.conf to other nodes", (_NODES,),
                 "push [NODE…]\n\nRefused where a node's own file lacks this machine, or has a node that this file "
                 "lacks: this one is\nthen most likely of the past. `hashell -F corosync push` copies it all the same.",

@@ -62,7 +62,7 @@ def test_join_installs_the_shell_on_a_node_of_pacemaker(hosts: list[Host]) -> No
 
 
 def test_a_power_loss_while_dpkg_is_at_work(hosts: list[Host]) -> None:
-    """Pass: the other node serves meanwhile, this one is back with its power, and docs/INSTALL.md has what mends it."""
+    """The other node keeps serving, and the steps in docs/operate/upgrading.md repair this one after it boots."""
     theirs, ours = hosts
     before = _state(theirs)
     again = "DEBIAN_FRONTEND=noninteractive setsid apt-get install -y -q --reinstall hashell hashelld"

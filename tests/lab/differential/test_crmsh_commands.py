@@ -1,4 +1,4 @@
-"""The list of crmsh's commands, beside which docs/FROM-CRMSH.md is held, is what the real crm lists."""
+"""The list of crmsh's commands, beside which docs/migrate/crmsh.md is held, is what the real crm lists."""
 
 from __future__ import annotations
 

@@ -281,15 +281,18 @@ def difference(theirs: Answer, ours: Answer) -> list[str]:
     return lines
 
 
-_ABOUT = """# The tools of others on hashell
+_ABOUT = """# Third-party tools
 
-Written by `python -m tests.lab.differential.tool_session --table docs/TOOLS.md`:
-each command runs, in this order, on node1 of two
-nodes, first of Corosync 3.1.9 with Pacemaker 3.0.0, then of hashell alone; the tools are Debian's, unmodified. What
-both print and return is compared after times, durations, versions, call numbers, generated identities and file names
-have been replaced. "same, other order": the same lines; which node wrote its history first is chance on both.
+<!-- Generated: python -m tests.lab.differential.tool_session --table docs/reference/third-party-tools.md -->
 
-| command | what it prints and returns |
+Debian's unmodified tools ran these commands in order on two nodes, first under Corosync 3.1.9 with Pacemaker 3.0.0,
+then under hashell. Output and exit codes are compared after normalizing times, versions, call numbers, generated ids
+and file names. "same, other order" means that the line order varies, as it does on both stacks.
+
+"same" includes failing in the same way. In particular, **`cibsecret` does not work on hashell nodes**, and neither does
+starting or stopping the cluster with these tools. See the [limitations](limitations.md#pacemaker-and-its-tools).
+
+| Command | Output and exit code |
 | --- | --- |
 """
 

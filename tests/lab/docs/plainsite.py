@@ -11,10 +11,10 @@ import re
 import threading
 from collections.abc import Iterator
 
+from tests.docs.walkthroughs import Walkthrough
 from tests.lab.docs.ipmi import Controllers
 from tests.lab.harness import admin, extras, peerlab
 from tests.lab.harness.fencing import is_on
-from tests.lab.harness.guide import perform, steps
 from tests.lab.harness.peerlab import REPO, Host
 from tests.lab.harness.redfish import Power
 from tests.lab.harness.website import CONTROLLER, VISITOR, Website, run
@@ -59,11 +59,9 @@ class PlainSite(Website):
         self.hosts[0].write("/root/ipmi.crm", statements[1])
         run(self.hosts[0], "-w", "configure", "load", "update", "/root/ipmi.crm")
 
-    def type(self, text: str) -> None:
-        """The commands of a part of a recipe, each on its host."""
-        for step in steps(text, "console"):
-            print(f"{step.prompt}# {step.command}", flush=True)
-            print(perform(step, {host.name: host for host in self.hosts}), flush=True)
+    def type(self, walkthrough: Walkthrough) -> None:
+        """Run a part of a recipe on these hosts."""
+        walkthrough.run({host.name: host for host in self.hosts})
 
     def switch_on(self, host: Host) -> None:
         """Its controller may have done so meanwhile."""

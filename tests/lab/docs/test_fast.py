@@ -1,4 +1,4 @@
-"""docs/FAST.md: every command of it on three nodes with the guide's website, in order, and what it prints."""
+"""The commands of docs/operate/fast-failover.md, on three nodes with the guide's website."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.lab.harness.guide import perform, steps
-from tests.lab.harness.peerlab import REPO, Host
+from tests.docs.walkthroughs import Walkthrough
+from tests.lab.harness.peerlab import Host
 from tests.lab.harness.website import Website, run
 
-#: As docs/GUIDE.md has them, for three nodes.
+#: As docs/start/first-cluster.md has them, for three nodes.
 _FENCING = """\
 primitive power-node{0} stonith:fence_redfish params ip=192.0.2.20{0} username=lab password=secret ssl_insecure=1 \
 pcmk_host_list=node{0} op monitor interval=60s timeout=30s
@@ -39,6 +39,4 @@ def hosts(lab: None) -> Iterator[dict[str, Host]]:
 
 @pytest.mark.timeout(900)
 def test_every_command_of_the_page(hosts: dict[str, Host]) -> None:
-    for step in steps((REPO / "docs" / "FAST.md").read_text()):
-        print(f"line {step.line}: {step.command}", flush=True)
-        print(perform(step, hosts), flush=True)
+    Walkthrough.FAST_FAILOVER.run(hosts)

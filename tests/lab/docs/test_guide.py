@@ -11,8 +11,9 @@ from collections.abc import Iterator
 
 import pytest
 
+from tests.docs.walkthroughs import Walkthrough
 from tests.lab.harness import admin, extras, peerlab
-from tests.lab.harness.guide import GUIDE, bring_checkout, perform, steps
+from tests.lab.harness.guide import bring_checkout
 from tests.lab.harness.peerlab import Host
 from tests.lab.harness.website import Website, controllers
 
@@ -60,6 +61,4 @@ def _prepare(host: Host, name: str) -> None:
 
 @pytest.mark.timeout(1800)
 def test_every_command_of_the_guide(hosts: dict[str, Host]) -> None:
-    for step in steps(GUIDE.read_text()):
-        print(f"line {step.line}: {step.prompt}# {step.command}", flush=True)
-        print(perform(step, hosts), flush=True)
+    Walkthrough.FIRST_CLUSTER.run(hosts)

@@ -1,4 +1,4 @@
-"""docs/INSTALL.md on two bare hosts, in order and as printed, from a repository that is signed."""
+"""The documented package installation, upgrade and removal on two bare hosts, from a signed repository."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from pathlib import Path
 
 import pytest
 
+from tests.docs.walkthroughs import Walkthrough
 from tests.lab.harness import admin, extras, peerlab
-from tests.lab.harness.guide import perform, steps
 from tests.lab.harness.packaged import PLACE, offer, repository, unpacked_rpms
 from tests.lab.harness.peerlab import REPO, Host
 
 pytestmark = pytest.mark.timeout(1800)
-PAGE = REPO / "docs" / "INSTALL.md"
+PAGE = REPO / "docs/operate/upgrading.md"
 
 
 @pytest.fixture
@@ -73,6 +73,4 @@ def test_every_command_of_the_page(lab: None, signed: Path) -> None:
         host.write("/etc/apt/sources.list", "")
     admin.exchange_keys(list(hosts.values()))
     subprocess.run(["cp", "-a", str(signed), str(hosts["node1"].place(PLACE))], check=True)
-    for step in steps(PAGE.read_text()):
-        print(f"line {step.line}: {step.prompt}# {step.command}", flush=True)
-        print(perform(step, hosts), flush=True)
+    Walkthrough.PACKAGES.run(hosts)

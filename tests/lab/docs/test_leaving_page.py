@@ -1,4 +1,4 @@
-"""docs/LEAVING.md, in order and as printed: a cluster goes back to Pacemaker; another is left by both machines.
+"""The documented ways off hashell: one cluster returns to Pacemaker, and another is uninstalled.
 
 Both come from hashell's packages, on hosts without Corosync and Pacemaker. A folder has Debian's packages of these.
 """
@@ -10,15 +10,13 @@ from pathlib import Path
 
 import pytest
 
+from tests.docs.walkthroughs import Walkthrough
 from tests.lab.harness import admin, extras, peerlab
-from tests.lab.harness.guide import perform, steps
 from tests.lab.harness.packaged import apt, offer
-from tests.lab.harness.peerlab import HOME, REPO, Host
+from tests.lab.harness.peerlab import HOME, Host
 from tools.packages import repository
 
 pytestmark = pytest.mark.timeout(1800)
-PAGE = REPO / "docs" / "LEAVING.md"
-_SECOND = "## One machine leaves"
 #: What the page says to answer when Debian asks.
 _KEEP = "force-confold\n"
 
@@ -48,12 +46,6 @@ def _debian() -> Path:
     return folder
 
 
-def _perform(text: str, hosts: dict[str, Host], before: int = 0) -> None:
-    for step in steps("\n" * before + text):
-        print(f"line {step.line}: {step.prompt}# {step.command}", flush=True)
-        print(perform(step, hosts), flush=True)
-
-
 def test_the_way_back_to_pacemaker(lab: None) -> None:
     """Pass: each command does what it should, and the service runs on."""
     hosts = _cluster()
@@ -62,9 +54,7 @@ def test_the_way_back_to_pacemaker(lab: None) -> None:
         host.write("/etc/apt/sources.list", "deb [trusted=yes] file:/srv/debian trixie main\n")
         host.write("/etc/dpkg/dpkg.cfg.d/keep", _KEEP)
         host.run("apt-get", "update", "-q", check=True)
-    first, found, _ = PAGE.read_text().partition(_SECOND)
-    assert found
-    _perform(first, hosts)
+    Walkthrough.BACK_ALL_AT_ONCE.run(hosts)
     state = hosts["node1"].run("crm_mon", "-1").stdout
     assert "Started node" in state and "DISABLED" not in state, state
     peerlab.down()
@@ -72,7 +62,6 @@ def test_the_way_back_to_pacemaker(lab: None) -> None:
 
 def test_one_machine_leaves_and_then_the_last(lab: None) -> None:
     hosts = _cluster()
-    first, _, rest = PAGE.read_text().partition(_SECOND)
-    _perform(_SECOND + rest, hosts, first.count("\n"))
+    Walkthrough.UNINSTALL.run(hosts)
     assert not hosts["node2"].place("/var/lib/pacemaker").exists()
     peerlab.down()

@@ -1,4 +1,4 @@
-"""docs/MIGRATE.md, in order and as printed: a cluster of Pacemaker there and back, and keepalived with its address."""
+"""The documented migrations: from Pacemaker, through an upgrade and back, and from keepalived."""
 
 from __future__ import annotations
 
@@ -7,8 +7,9 @@ import re
 
 import pytest
 
+from tests.docs.walkthroughs import Walkthrough
 from tests.lab.harness import admin, extras, peerlab
-from tests.lab.harness.guide import MIGRATE, bring_checkout, perform, steps
+from tests.lab.harness.guide import bring_checkout
 from tests.lab.harness.peerlab import Host, wait_for
 from tests.lab.harness.visited import Ring
 
@@ -32,13 +33,6 @@ vrrp_instance site {
 """
 #: pip is run over ssh as well, where the reader's environment is not.
 _PIP = "[global]\nno-index = true\nfind-links = /root/wheels\n"
-_UPGRADE, _SECOND = "## Another release", "## From keepalived"
-
-
-def perform_all(text: str, hosts: dict[str, Host], before: int = 0) -> None:
-    for step in steps("\n" * before + text):
-        print(f"line {step.line}: {step.prompt}# {step.command}", flush=True)
-        print(perform(step, hosts), flush=True)
 
 
 def test_the_way_of_a_cluster_there_and_back(lab: None) -> None:
@@ -56,13 +50,12 @@ def test_the_way_of_a_cluster_there_and_back(lab: None) -> None:
     wait_for("both online", lambda: "Online: [ node1 node2 ]" in hosts[0].run("crm_mon", "-1").stdout, 180)
     hosts[0].write("/root/config.crm", CONFIG)
     hosts[0].run("crm", "-F", "configure", "load", "update", "/root/config.crm", timeout=120, check=True)
-    text, _, rest = MIGRATE.read_text().partition(_UPGRADE)
     named = {"node1": hosts[0], "node2": hosts[1]}
-    perform_all(text, named)
+    Walkthrough.FROM_PACEMAKER.run(named)
     # A checkout with a change in it.
     release = hosts[0].read("/root/hashell/hashell/model/release.py")
     hosts[0].write("/root/hashell/hashell/model/release.py", re.sub(r'(\bVERSION = )".*?"', r'\1"9.9.9"', release))
-    perform_all(rest.partition(_SECOND)[0], named, text.count("\n"))
+    Walkthrough.UPGRADE_AND_MIGRATE_BACK.run(named)
     assert all("9.9.9" in host.run("hashell", "--version").stdout for host in hosts)
     peerlab.down()
 
@@ -78,5 +71,4 @@ def test_the_way_of_an_address_of_keepalived(lab: None) -> None:
         for unit in ("nginx", "keepalived"):
             hosts[name].start_unit(unit)
     wait_for("keepalived's address", lambda: "192.0.2.100/" in hosts["node1"].run("ip", "-o", "addr").stdout)
-    first, _, second = MIGRATE.read_text().partition(_SECOND)
-    perform_all(second, hosts, first.count("\n"))
+    Walkthrough.FROM_KEEPALIVED.run(hosts)

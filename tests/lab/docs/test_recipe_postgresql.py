@@ -11,7 +11,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.lab.docs.plainsite import RECIPES, PlainSite
+from tests.docs.walkthroughs import Walkthrough
+from tests.lab.docs.plainsite import PlainSite
 from tests.lab.harness.peerlab import Host, wait_for
 from tests.lab.harness.website import VISITOR, run
 
@@ -33,14 +34,6 @@ _CLIENT = (f"PGHOST={ADDRESS}", "PGUSER=shop", "PGPASSWORD=secret", "PGDATABASE=
 def site(lab: None) -> Iterator[PlainSite]:
     with PlainSite.with_power(2) as made:
         yield made
-
-
-def page() -> tuple[str, str, str]:
-    """The commands for a common disk, those for a copy on each machine, and those when a lost one is back."""
-    text = (RECIPES / "postgresql.md").read_text()
-    disk, _, rest = text.partition("\n## A copy on each machine\n")
-    copies, _, back = rest.partition("\n### When the lost machine is back\n")
-    return disk, copies, back
 
 
 def server(site: PlainSite) -> Host:
@@ -76,7 +69,7 @@ def _ask(statement: str) -> str:
 
 def test_a_common_disk(site: PlainSite) -> None:
     with site.shared_disk(*DISK, formatted=False):
-        site.type(page()[0])
+        site.type(Walkthrough.POSTGRESQL_SHARED)
         lose_the_server(site)
         run(site.alive(), "-w", "resource", "stop", "db")
         run(site.alive(), "-F", "configure", "delete", "db", "db-disk", "db-server", "db-ip")
@@ -84,8 +77,7 @@ def test_a_common_disk(site: PlainSite) -> None:
 
 def test_a_copy_on_each_machine(site: PlainSite) -> None:
     """And the lost machine is fit to take over when it has a new copy."""
-    _, copies, back = page()
-    site.type(copies)
+    site.type(Walkthrough.POSTGRESQL_REPLICATED)
     assert lose_the_server(site).name == "node1"
-    site.type(back)
+    site.type(Walkthrough.POSTGRESQL_REBUILD)
     wait_for("the new copy", lambda: "HS:sync" in site.mon("-A"), 180)

@@ -15,7 +15,7 @@ import pytest
 from tests.tui.browser import Browser, chromium
 from tests.tui.test_web import TOKEN, serving
 
-#: In docs/MONITOR.md and README.md; `pytest --snapshot-update` takes a new one.
+#: In docs/operate/monitor.md and README.md; `pytest --snapshot-update` takes a new one.
 _PICTURE = Path(__file__).resolve().parents[3] / "docs" / "monitor-browser.png"
 
 pytestmark = [pytest.mark.lab, pytest.mark.programs({chromium() or "chromium": "chromium"}), pytest.mark.timeout(300)]

@@ -16,9 +16,7 @@ from tests.lab.harness import extras
 from tests.lab.harness.peerlab import REPO, Host, LabError, wait_for
 from tests.shown import missing_line
 
-GUIDE = REPO / "docs" / "GUIDE.md"
-REMOTE = REPO / "docs" / "REMOTE.md"
-MIGRATE = REPO / "docs" / "MIGRATE.md"
+GUIDE = REPO / "docs/start/first-cluster.md"
 _PROMPT = re.compile(r"^(both|node1|node2|witness|web1|web2)# (.+)$")
 _HERE = re.compile(r"<<'(\w+)'")
 #: Commands that change nothing are repeated until they print what they should, as a reader would do.

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import pytest
 
+from tests.docs.walkthroughs import Walkthrough
 from tests.lab.harness import admin, extras, peerlab
-from tests.lab.harness.guide import REMOTE, perform, steps
 from tests.lab.harness.peerlab import Host, wait_for
 
 pytestmark = pytest.mark.timeout(900)
@@ -132,7 +132,7 @@ def test_what_fails_half_way_is_taken_back(hosts: list[Host]) -> None:
 
 
 def test_every_command_of_the_page_about_remote_nodes(hosts: list[Host]) -> None:
-    """docs/REMOTE.md, in order and as printed, on the same machines with the names that it gives them."""
+    """docs/operate/remote-nodes.md, in order and as printed, on the same machines with the names that it gives them."""
     shell(hosts[1], "cluster", "remove-remote", "-y", "node3")
     shell(hosts[1], "-w", "resource", "stop", "webs")
     shell(hosts[1], "configure", "delete", "webs", "web")
@@ -140,6 +140,4 @@ def test_every_command_of_the_page_about_remote_nodes(hosts: list[Host]) -> None
     for name in ("web1", "web2"):
         named[name].run("hostname", name, check=True)
         hosts[1].run("sh", "-c", f"echo {peerlab.NET}.{named[name].number} {name} >>/etc/hosts", check=True)
-    for step in steps(REMOTE.read_text()):
-        print(f"line {step.line}: {step.prompt}# {step.command}", flush=True)
-        print(perform(step, named), flush=True)
+    Walkthrough.REMOTE_NODES.run(named)

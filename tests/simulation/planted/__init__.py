@@ -1,1 +1,1 @@
-"""Planted faults: what would the simulation find? `CONTRIBUTING.md` says how to run them."""
+"""Planted faults: what would the simulation find? docs/internals/testing.md says how to run them."""

@@ -78,7 +78,7 @@ def only(found: list[LogLine]) -> Loss:
 
 
 def test_a_loss_is_drawn_as_the_page_about_it_shows() -> None:
-    page = (Path(__file__).parents[3] / "docs" / "FAST.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/operate/fast-failover.md").read_text()
     assert f"```text\n{drawn(only(lines(OURS)), 'text')}\n```\n" in page
 
 

@@ -35,7 +35,7 @@ def tree(tmp_path_factory: pytest.TempPathFactory) -> Path:
     shutil.copy(REPO / "hashell/model/release.py", tree / "hashell/model")
     shutil.copytree(REPO / "packaging", tree / "packaging", dirs_exist_ok=True)
     (tree / "docs").mkdir()
-    (tree / "docs/GUIDE.md").write_text("a guide\n")
+    (tree / "docs/README.md").write_text("a guide\n")
     (tree / "CHANGELOG.md").write_text("changes\n")
     (tree / "hashell/man/man8").mkdir(parents=True)
     (tree / "hashell/man/man8/hashelld.8").write_text(".TH HASHELLD 8\n")

@@ -1,4 +1,4 @@
-"""docs/FROM-CRMSH.md: a word for every command of ours and of crmsh."""
+"""docs/migrate/crmsh.md: a word for every command of ours and of crmsh."""
 
 from __future__ import annotations
 

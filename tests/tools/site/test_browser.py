@@ -19,9 +19,9 @@ _HOST = "127.0.0.1"
 _TELEPHONE = (390, 844)
 _PAGES = {
     "index.html": "A tour in five commands",
-    "tutorial.html": "What a cluster is for",
-    "from-pcs.html": "pcs status",
-    "search.html?q=floating+address": "A website that moves",
+    "start/tutorial.html": "Start three nodes",
+    "migrate/pcs.html": "pcs status",
+    "search.html?q=virtual+IP": "Web server with a virtual IP",
 }
 
 

@@ -7,10 +7,10 @@ from pathlib import Path, PurePosixPath
 
 import pytest
 
-from tools.site.contents import REPO, resolved, sections
+from tools.site.contents import manual_pages, resolved, sections
 from tools.site.staging import name_of, stage
 
-_UNLISTED = {"docs/README.md"}
+_UNLISTED = {"README.md", "docs/README.md"}
 
 
 @pytest.fixture(scope="module")
@@ -22,18 +22,17 @@ def pages(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def test_every_page_is_in_the_contents() -> None:
     listed = {str(page) for section in sections() for _, page in section.pages}
-    there = {
-        str(path.relative_to(REPO)) for folder in ("docs", "docs/recipes") for path in (REPO / folder).glob("*.md")
-    }
-    assert there - listed == _UNLISTED
+    assert set(manual_pages()) - listed == _UNLISTED
 
 
 def test_names() -> None:
     assert name_of(PurePosixPath("README.md")) == "index"
     assert name_of(PurePosixPath("docs/README.md")) == "contents"
     assert name_of(PurePosixPath("docs/recipes/README.md")) == "recipes/index"
-    assert name_of(PurePosixPath("docs/FROM-PCS.md")) == "from-pcs"
-    assert resolved(PurePosixPath("docs/recipes/web.md"), "../FAST.md") == PurePosixPath("docs/FAST.md")
+    assert name_of(PurePosixPath("docs/migrate/pcs.md")) == "migrate/pcs"
+    assert resolved(PurePosixPath("docs/recipes/web.md"), "../operate/fast-failover.md") == PurePosixPath(
+        "docs/operate/fast-failover.md"
+    )
 
 
 def test_links_lead_to_files_that_are_there(pages: Path) -> None:
@@ -61,4 +60,5 @@ def test_pictures_fetch_no_fonts(pages: Path) -> None:
 
 def test_the_protocols_are_not_searched(pages: Path) -> None:
     assert (pages / "reference" / "ipc.md").read_text().startswith("---\nnosearch: true\n---\n")
+    assert "nosearch" not in (pages / "reference" / "commands.md").read_text()
     assert "/reference/ipc" in (pages / "reference" / "index.md").read_text()

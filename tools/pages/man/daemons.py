@@ -27,13 +27,13 @@ _SIGNALS = """\
     SIGTERM  stop the node in order: its services move to other nodes first, however long that takes
     SIGQUIT  stop it at once
 """
-_NODE_ENVIRONMENT = """\
+NODE_ENVIRONMENT = """\
 The unit takes these from `/etc/default/pacemaker` and `/etc/default/hashell`:
 
     HASHELL_WATCHDOG  the watchdog that hashelld keeps where sbd is not installed (/dev/watchdog), or `no`
     PCMK_panic_action  how a node that must not go on resets itself: reboot, crash or off
 """
-_NODE_FILES = """\
+NODE_FILES = """\
     /etc/corosync/corosync.conf  the ring: its nodes, links and timeouts
     /etc/corosync/authkey  the key of the ring
     /var/lib/pacemaker/cib  the configuration, with earlier ones
@@ -46,7 +46,7 @@ hashell-remoted makes this machine a remote node: a cluster runs services here, 
 its ring. So it has no vote, and there may be hundreds. Pacemaker's clusters use it as well. `hashell cluster
 add-remote HOST`, typed on a node, sets all this up.
 """
-_REMOTE_ENVIRONMENT = """\
+REMOTE_ENVIRONMENT = """\
 The unit takes these from `/etc/default/pacemaker` and `/etc/default/hashell`:
 
     PCMK_remote_port  the port to listen on (3121)
@@ -55,7 +55,7 @@ The unit takes these from `/etc/default/pacemaker` and `/etc/default/hashell`:
     PCMK_logfile  where to log to, in place of the file below
     PCMK_debug  more in the log
 """
-_REMOTE_FILES = """\
+REMOTE_FILES = """\
     /etc/pacemaker/authkey  the key that the cluster has, too
     /var/log/hashell/hashell.log  the log
 """
@@ -77,8 +77,8 @@ def pages() -> Iterator[Page]:
     node.part("Options", options_of(hashelld.build_parser()))
     node.part("Signals", body(_SIGNALS))
     node.part("Exit status", codes)
-    node.part("Environment", body(_NODE_ENVIRONMENT))
-    node.part("Files", body(_NODE_FILES))
+    node.part("Environment", body(NODE_ENVIRONMENT))
+    node.part("Files", body(NODE_FILES))
     yield node
 
     remote = Page("hashell-remoted", 8, "a remote node of a cluster", ["hashelld(8)", "hashell-cluster(1)"])
@@ -89,8 +89,8 @@ def pages() -> Iterator[Page]:
     remote.part("Options", "".join(entry(bold(term), about) for term, about in rows))
     remote.part("Signals", prose(last))
     remote.part("Exit status", codes)
-    remote.part("Environment", body(_REMOTE_ENVIRONMENT))
-    remote.part("Files", body(_REMOTE_FILES))
+    remote.part("Environment", body(REMOTE_ENVIRONMENT))
+    remote.part("Files", body(REMOTE_FILES))
     yield remote
     yield _fence_lease()
 

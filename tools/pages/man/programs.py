@@ -45,7 +45,7 @@ Why does it run there, and what if that node were lost?
     hashell why web
     hashell simulate -L -S --node-fail node1
 """
-_ENVIRONMENT = """\
+ENVIRONMENT = """\
     CIB_file  work on that CIB file, or file of statements (.crm), in place of a cluster
     CIB_shadow  work on the shadow CIB of that name
     CIB_shadow_dir  where shadow CIBs are
@@ -55,7 +55,7 @@ _ENVIRONMENT = """\
     EDITOR, PAGER  what edits and shows long texts
     NO_COLOR  no colours
 """
-_FILES = """\
+FILES = """\
     ~/.config/hashell  your preferences, which the level options sets
     ~/.local/state/hashell/embedded  the embedded cluster, with the logs of its nodes
     ~/.local/state/hashell/changes  what `configure rollback` can take back
@@ -127,8 +127,8 @@ def _hashell(root: Level) -> Page:
     page.part("Commands", commands(root))
     page.part("Examples", body(_EXAMPLES))
     page.part("Exit status", "These are Pacemaker's, so scripts made for it keep working.\n" + codes_of(EXIT_CODES))
-    page.part("Environment", body(_ENVIRONMENT))
-    page.part("Files", body(_FILES))
+    page.part("Environment", body(ENVIRONMENT))
+    page.part("Files", body(FILES))
     page.part("The name crm", body(_CRM))
     return page
 

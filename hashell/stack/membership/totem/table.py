@@ -2,7 +2,8 @@
 
 See docs/reference/totem.md 1.7 to 1.10.
 
-`tests/stack/membership/test_table.py` plays every row against the core; docs/RING.md draws the rows. The number is
+`tests/stack/membership/test_table.py` plays every row against the core;
+docs/internals/membership.md draws the rows. The number is
 the reason that Corosync logs for the same step.
 """
 

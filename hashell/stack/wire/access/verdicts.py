@@ -1,7 +1,7 @@
 """Who may do what: the rules by which each request of each daemon is carried out or refused. Pure.
 
 `table.py` has the requests; `PacemakerServer` and the ring's services ask here before a daemon sees one, and a
-request that is not in the table is refused. docs/ACCESS.md is made from the same table.
+request that is not in the table is refused. docs/reference/permissions.md is made from the same table.
 
 Access rules (ACLs) of the CIB bind who is neither root nor the cluster's own user. The CIB manager keeps them for what
 is written through it. Other daemons act in the CIB with rights of their own, so they ask first whether the user might

@@ -1,0 +1,72 @@
+"""The parts of the manual that the lab tests run on hosts, in the order in which they run them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from dataclasses import dataclass
+from enum import Enum
+
+from tests.lab.harness.guide import Step, perform, steps
+from tests.lab.harness.peerlab import REPO, Host
+
+
+@dataclass(frozen=True)
+class Excerpt:
+    """The code blocks of one language on a page, or between one of its headings and the next."""
+
+    page: str
+    heading: str = ""
+    language: str = ""
+
+    def read_steps(self) -> list[Step]:
+        """Return the commands with their line numbers on the page. Raise ValueError if there are none."""
+        text = (REPO / self.page).read_text(encoding="utf-8")
+        if self.heading:
+            before, _, rest = text.partition(f"## {self.heading}\n")
+            text = "\n" * (before.count("\n") + 1) + re.split(r"^##+ ", rest, flags=re.MULTILINE)[0]
+        found = steps(text, self.language)
+        if not found:
+            raise ValueError(f"no commands in {self}")
+        return found
+
+
+_UPGRADING = "docs/operate/upgrading.md"
+_UNINSTALLING = "docs/operate/uninstalling.md"
+_BACK = "docs/migrate/back-to-pacemaker.md"
+_POSTGRESQL = "docs/recipes/postgresql.md"
+
+
+class Walkthrough(Enum):
+    """A sequence of excerpts that runs on one set of hosts."""
+
+    FIRST_CLUSTER = (Excerpt("docs/start/first-cluster.md"),)
+    FAST_FAILOVER = (Excerpt("docs/operate/fast-failover.md"),)
+    REMOTE_NODES = (Excerpt("docs/operate/remote-nodes.md"),)
+    PACKAGES = (
+        Excerpt("docs/start/installation.md"),
+        Excerpt(_UPGRADING, "Debian packages"),
+        Excerpt(_UNINSTALLING, "Removing the packages"),
+    )
+    FROM_PACEMAKER = (Excerpt("docs/migrate/pacemaker.md"),)
+    UPGRADE_AND_MIGRATE_BACK = (
+        Excerpt(_UPGRADING, "pip installations"),
+        Excerpt(_UPGRADING, "The operating system"),
+        Excerpt(_BACK, "One node at a time"),
+    )
+    FROM_KEEPALIVED = (Excerpt("docs/migrate/keepalived.md", language="console"), Excerpt("docs/operate/quorum.md"))
+    BACK_ALL_AT_ONCE = (Excerpt(_BACK, "All nodes at once"),)
+    UNINSTALL = (Excerpt(_UNINSTALLING, "Removing nodes"), Excerpt(_UNINSTALLING, "Remaining files"))
+    POSTGRESQL_SHARED = (Excerpt(_POSTGRESQL, "Shared storage", "console"),)
+    POSTGRESQL_REPLICATED = (Excerpt(_POSTGRESQL, "Streaming replication", "console"),)
+    POSTGRESQL_REBUILD = (Excerpt(_POSTGRESQL, "Rebuilding a failed primary", "console"),)
+
+    def read_steps(self) -> Iterable[tuple[str, Step]]:
+        """Return every command with the page that contains it."""
+        return [(excerpt.page, step) for excerpt in self.value for step in excerpt.read_steps()]
+
+    def run(self, hosts: dict[str, Host]) -> None:
+        """Run every command on its hosts. Raise LabError if one fails or prints unexpected output."""
+        for page, step in self.read_steps():
+            print(f"{page}:{step.line}: {step.prompt}# {step.command}", flush=True)
+            print(perform(step, hosts), flush=True)

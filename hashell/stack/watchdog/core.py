@@ -7,8 +7,9 @@ more resets the machine, unless all is well again before.
 
 from __future__ import annotations
 
+from hashell.model.timing import WATCHDOG_CHECK_SHARE
+
 LOOKS = 5  #: in the time after which the watchdog resets the machine
-_LONGEST = 0.5  #: share of that time which a look may take, or a pause between two
 
 
 class Keeper:
@@ -25,9 +26,9 @@ class Keeper:
         After a pause of this process the first answer counts for nothing: whoever gave it may have paused as well, and
         not know yet that the ring went on without us.
         """
-        paused = self.armed and asked - self._last > _LONGEST * self.seconds
+        paused = self.armed and asked - self._last > WATCHDOG_CHECK_SHARE * self.seconds
         self._last = now
-        if not well or paused or now - asked > _LONGEST * self.seconds:
+        if not well or paused or now - asked > WATCHDOG_CHECK_SHARE * self.seconds:
             return False
         self.armed = True
         return True

@@ -12,6 +12,7 @@ from lxml import etree
 
 from hashell.model.document import CallOption, Rc
 from hashell.model.selffencing import OPTIONS, waiting_ms
+from hashell.model.timing import WATCHDOG_CHECK_SHARE, compute_watchdog_timeout
 from hashell.model.values import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.watchdog.core import LOOKS, Keeper
@@ -50,6 +51,7 @@ class WatchdogKeeping:
         self._stopping = stopping
         self._watchdog: Watchdog | None = None
         self._keeper = Keeper(0)
+        self._wanted = 0  #: the timeout in seconds that follows from the option
         self._groups: CpgClient | None = None
         self._votes: VotequorumClient | None = None
         self._node = 0
@@ -79,6 +81,7 @@ class WatchdogKeeping:
             watchdog.disarm()
 
     def _put_away(self) -> None:
+        self._keeper.armed = False
         watchdog, self._watchdog = self._watchdog, None
         if watchdog is not None:
             watchdog.disarm()
@@ -96,13 +99,19 @@ class WatchdogKeeping:
         except _FAILURES as error:
             log.debug("the cluster's options cannot be read: %s", error)
             return False
-        seconds = waiting // 2000
-        if self._over or (self._watchdog is not None and self._watchdog.seconds == seconds):
-            return True
-        self._put_away()
-        if device is not None and seconds >= _LEAST_SECONDS:
-            self._watchdog, self._keeper = Watchdog(device, seconds), Keeper(seconds)
+        self._wanted = compute_watchdog_timeout(waiting / 1000)
+        if not self._over and not self._keeper.armed:
+            self._apply_option()
         return True
+
+    def _apply_option(self) -> None:
+        """Replace the watchdog if the option asks for another timeout. That disarms it until it is fed again."""
+        if self._watchdog is not None and self._watchdog.seconds == self._wanted:
+            return
+        self._put_away()
+        device = own_device()
+        if device is not None and self._wanted >= _LEAST_SECONDS:
+            self._watchdog, self._keeper = Watchdog(device, self._wanted), Keeper(self._wanted)
 
     async def _read_option(self) -> int:
         found = await self._ask_cib(_OPTION)
@@ -126,7 +135,7 @@ class WatchdogKeeping:
     async def _turn(self, watchdog: Watchdog) -> None:
         asked, armed = time.monotonic(), self._keeper.armed
         try:
-            async with asyncio.timeout(self._keeper.seconds / 2):
+            async with asyncio.timeout(self._keeper.seconds * WATCHDOG_CHECK_SHARE):
                 well = await self._is_well()
         except _FAILURES as error:
             log.debug("no sign of life: %s", error or "no answer in time")
@@ -134,6 +143,17 @@ class WatchdogKeeping:
             await self._disconnect()
         if self._watchdog is not watchdog or not self._keeper.looked(well=well, asked=asked, now=time.monotonic()):
             return
+        # Only a healthy node may change an armed watchdog: an isolated one would escape the reset that its peers await.
+        self._apply_option()
+        if self._watchdog is watchdog:
+            self._feed_device(watchdog, armed=armed)
+        elif self._watchdog is not None:
+            now = time.monotonic()
+            self._keeper.looked(well=True, asked=now, now=now)
+            self._feed_device(self._watchdog, armed=False)
+
+    def _feed_device(self, watchdog: Watchdog, *, armed: bool) -> None:
+        """Feed the watchdog, and announce its timeout unless it was `armed` already."""
         try:
             watchdog.feed()
         except OSError as error:

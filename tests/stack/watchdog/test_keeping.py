@@ -177,3 +177,22 @@ async def test_a_cib_manager_that_is_not_there_yet_is_asked_again_soon(
     for task in tasks:
         task.cancel()
     await kept.close()
+
+
+@pytest.mark.parametrize("option", ["0", "4s"])
+async def test_a_changed_option_takes_effect_only_with_quorum(tmp_path, around, device, monkeypatch, option):
+    monkeypatch.setattr(keeping, "_OPTION_SECONDS", 0.01)
+    kept = keeping.WatchdogKeeping(NodeSettings(run_dir=tmp_path))
+    tasks = [asyncio.ensure_future(kept.follow()), asyncio.ensure_future(kept.feed())]
+    await heard(device)
+    around.flags, around.waiting = 0, option
+    for _ in range(3):
+        around.asked.clear()
+        await around.asked.wait()
+    with pytest.raises(BlockingIOError):
+        os.read(device, 1)
+    around.flags = INFO_QUORATE
+    assert (await heard(device))[:2] == (b"V" if option == "0" else b"V\0")
+    for task in tasks:
+        task.cancel()
+    await kept.close()

@@ -1,0 +1,129 @@
+"""Every wait after which the cluster assumes that a lost node has stopped. All times are seconds.
+
+docs/internals/timing.md derives each formula. A change here, or a new shortcut anywhere, belongs in that argument.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from hashell.lightclass import dataclass
+from hashell.model.values import integer
+
+#: The largest token + consensus at which a majority may exclude a node earlier than Corosync would.
+SHORTCUT_LIMIT = 2.5
+#: How long sbd keeps feeding the watchdog after the last good status report: its I/O timeout plus its loop timeout.
+SBD_LAG = 4.0
+#: A health check may take this share of the watchdog timeout and still count.
+WATCHDOG_CHECK_SHARE = 0.5
+#: How much earlier than its holder the other booth sites may consider a ticket expired.
+BOOTH_SKEW = 1.0
+
+#: The least rate of a lost node's clock, relative to a survivor's.
+CLOCK_RATE = 0.99
+#: The length of a lease, relative to the time for which the survivors delay the report of a loss.
+LEASE_SHARE = 0.985
+#: The least rate of the kernel's monotonic clock while it is being slewed.
+SLEWED_RATE = 0.9
+
+TOKEN_KEY, CONSENSUS_KEY = "runtime.config.totem.token", "runtime.config.totem.consensus"
+_HOLD_KEY, _DEVICE_KEY = "runtime.config.totem.hold", "quorum.device.model"
+_DEVICE_TIMEOUTS_MS = (("quorum.device.timeout", 10_000), ("quorum.device.sync_timeout", 30_000))
+#: The cmap keys that `RingTiming.from_cmap` reads. Corosync and the bundled ring both publish them.
+CMAP_KEYS = (TOKEN_KEY, CONSENSUS_KEY, _HOLD_KEY, _DEVICE_KEY, *(key for key, _ in _DEVICE_TIMEOUTS_MS))
+
+_GRACE_PARTS = 6
+_LEAST_GRACE, _GRACE_PER_NODE = 0.030, 0.002
+
+
+def allows_shortcuts(token: float, consensus: float) -> bool:
+    """Return whether a majority may exclude a node before the consensus timeout has expired.
+
+    The excluded node cannot take the same shortcut, so it stays quorate for longer than the survivors assume. sbd and
+    Pacemaker do not allow for that, which is why it must remain small.
+    """
+    return token + consensus <= SHORTCUT_LIMIT
+
+
+def compute_least_grace(nodes: int) -> float:
+    """Return the time that `nodes` nodes need to exchange join messages."""
+    return max(_LEAST_GRACE, _GRACE_PER_NODE * nodes)
+
+
+def compute_grace(token: float, nodes: int) -> float:
+    """Return how long an unresponsive node may still answer once a majority agrees on a new membership."""
+    return max(token / _GRACE_PARTS, compute_least_grace(nodes))
+
+
+@dataclass(frozen=True)
+class RingTiming:
+    """The effective timeouts of the membership layer."""
+
+    token: float = 0.0
+    consensus: float = 0.0
+    hold: float = 0.0  #: how long an idle ring holds its token
+    quorum_device: float = 0.0  #: how long a quorum device may delay the verdict on quorum; 0 without one
+
+    @classmethod
+    def from_cmap(cls, values: Mapping[str, object]) -> RingTiming:
+        """Build the timing from the values of `CMAP_KEYS`."""
+
+        def read(key: str, default_ms: int = 0) -> float:
+            return (integer(str(values.get(key) or "")) or default_ms) / 1000
+
+        device = max(read(key, default) for key, default in _DEVICE_TIMEOUTS_MS) if values.get(_DEVICE_KEY) else 0.0
+        return cls(read(TOKEN_KEY), read(CONSENSUS_KEY), read(_HOLD_KEY), device)
+
+    @property
+    def detection(self) -> float:
+        """The longest time from a node's last packet from the majority until it knows that it has lost quorum."""
+        return max(self.token, self.consensus) + self.consensus + self.token / _GRACE_PARTS + self.quorum_device
+
+    @property
+    def head_start(self) -> float:
+        """The longest time by which the majority learns of the split of a stable ring before the minority does."""
+        shortcut = self.token + self.consensus if allows_shortcuts(self.token, self.consensus) else 0.0
+        return max(shortcut, self.hold) + self.quorum_device
+
+
+def compute_watchdog_timeout(option: float) -> int:
+    """Return the timeout of hashelld's own watchdog for a `stonith-watchdog-timeout` of `option`."""
+    return int(option // 2)
+
+
+def compute_self_fencing_wait(option: float, watchdog: float, detection: float) -> float:
+    """Return how long after a node has left the membership its watchdog has certainly reset it.
+
+    `option` is `stonith-watchdog-timeout`. `watchdog` is the timeout that the node announced, or 0.
+    """
+    return detection + SBD_LAG + max(option, 2 * watchdog)
+
+
+def compute_least_watchdog_option(ring: RingTiming, watchdog: float) -> float:
+    """Return the least `stonith-watchdog-timeout` for a Pacemaker fencer, which waits for nothing else."""
+    return ring.head_start + SBD_LAG + watchdog
+
+
+def compute_least_msgwait(ring: RingTiming, watchdog: float) -> float:
+    """Return the least sbd `msgwait` that outlasts a node which loses its disks and its network together."""
+    if ring.quorum_device > watchdog:  # sbd then distrusts quorum, and never lets a node survive without its disks
+        return SBD_LAG + watchdog
+    return ring.head_start + SBD_LAG + watchdog
+
+
+def compute_least_acquire_after(release: float) -> float:
+    """Return the least booth `acquire-after` for a site that needs `release` to give up a ticket's resources."""
+    return BOOTH_SKEW + release
+
+
+def compute_report_delay(lease: float) -> float:
+    """Return how long the survivors delay the report of a loss so that a lease of length `lease` has expired."""
+    return lease / LEASE_SHARE
+
+
+def compute_kernel_deadline(end: float, now: float, kernel_now: float) -> float:
+    """Convert the end of a lease to a kernel clock value that is reached no later, however that clock is slewed.
+
+    `kernel_now` must have been read before `now`.
+    """
+    return kernel_now + (end - now) * SLEWED_RATE

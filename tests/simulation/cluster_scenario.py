@@ -78,6 +78,7 @@ class ClusterScenario:
         self.cluster.judge.copied = frozenset(self.site.cloned)
         self.trouble = Trouble(self.cluster, self.site.single + self.site.cloned)
         self.stories = Stories(self.cluster, self.site.single, "vip")
+        self.stretch = 1.0  #: scales the length of faults and the time allowed for recovery, for long tokens
         self.longest = 0.0  #: seconds that it took until all was calm
 
     def run(self) -> None:
@@ -104,7 +105,7 @@ class ClusterScenario:
     def _round(self) -> None:
         for _ in range(self.random.choice((0, 1, 1, 2, 4))):
             self.trouble.strike()
-            self.net.run(self.random.choice(_PAUSES))
+            self.net.run(self.stretch * self.random.choice(_PAUSES))
         self.peace()
 
     def begin(self) -> None:
@@ -126,7 +127,7 @@ class ClusterScenario:
         self.cluster.note("peace")
         began = self.net.now
         thawed = max(node.thaws_at for node in self.cluster.nodes.values())
-        while self.net.now < max(began, thawed) + _PATIENCE:
+        while self.net.now < max(began, thawed) + self.stretch * _PATIENCE:
             for node in self.cluster.nodes.values():
                 node.boot()
             self.cluster.end_standby()

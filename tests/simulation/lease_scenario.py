@@ -13,8 +13,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 
+from hashell.model.timing import compute_kernel_deadline, compute_report_delay
 from hashell.stack.effects import Effect
-from hashell.stack.lease.core import Lease, kernel_deadline, silence_for
+from hashell.stack.lease.core import Lease
 from hashell.stack.membership.core import RingConfig, RingNode
 from hashell.stack.membership.effects import QuorumChanged
 from hashell.stack.membership.terms.core import KEYS, RingLease
@@ -59,7 +60,7 @@ class Machine:
         self.shown, self.since, self.slewed = self.kernel_time(), self.net.now, rate
 
     def until(self, end: float | None) -> None:
-        self.deadline = end if not end else kernel_deadline(end, self.steady_time(), self.kernel_time())
+        self.deadline = end if not end else compute_kernel_deadline(end, self.steady_time(), self.kernel_time())
 
     def left_out(self) -> None:
         self.epoch += 1
@@ -115,7 +116,7 @@ class LeaseNetwork(RingNetwork):
         if machine.foreign:
             machine.lease = None
             return
-        silence = silence_for(self.node(node_id).config.totem.brisk().bridge)
+        silence = compute_report_delay(self.node(node_id).config.totem.brisk().bridge)
         lease = self.make(node_id, self.members, silence, closed=closed)
         machine.lease = RingLease(self.node(node_id), lease, machine, lambda effects: self.apply(node_id, effects))
         machine.lease.wanted = self.wanted
@@ -129,7 +130,7 @@ class LeaseNetwork(RingNetwork):
             lease.addresses = ("10.0.0.1",) if self.machines[node_id].started is not None else ()
             if self.trouble.random() < 0.1:  # news that may be on its way when the ring breaks
                 lease.late = self.trouble.random()
-            lease.lease.silence = silence_for(host.node.timing.brisk().bridge)
+            lease.lease.silence = compute_report_delay(host.node.timing.brisk().bridge)
             lease.tick(self.machines[node_id].steady_time())
             lease.beat()
             lease.lease.check_invariants()

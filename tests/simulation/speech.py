@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.stack.lease.core import kernel_deadline
+from hashell.model.timing import compute_kernel_deadline
 
 if TYPE_CHECKING:
     from tests.simulation.node import Node
@@ -22,7 +22,7 @@ class Filter:
 
     def until(self, end: float | None) -> None:
         node = self._node
-        self.deadline = end if not end else kernel_deadline(end, node.world.net.now, node.monotonic)
+        self.deadline = end if not end else compute_kernel_deadline(end, node.world.net.now, node.monotonic)
         if self.addresses:
             self._node.world.judge.listen()
 

@@ -173,7 +173,7 @@ def test_a_ring_bears_the_stalls_of_a_node_that_it_bore(
 
 
 def test_without_leases_a_ring_daemon_that_ends_and_returns_keeps_nobody_waiting() -> None:
-    network = formed(flat((1, 2, 3), 3000))
+    network = formed(flat((1, 2, 3), 1000))
     network.crash(3)
     for n in (1, 2):
         network.do(n, lambda node: node.refused(3))
@@ -184,16 +184,16 @@ def test_without_leases_a_ring_daemon_that_ends_and_returns_keeps_nobody_waiting
 
 def test_a_node_that_comes_and_goes_keeps_nobody_waiting() -> None:
     """Its ring daemon ends again and again, and the silence after a loss is longer than that takes."""
-    network = with_leases(flat((1, 2, 3), 3000))
+    network = with_leases(flat((1, 2, 3), 1000))
     told: list[float] = []
     network.on_effect = lambda n, e: told.append(network.now) if n == 1 and isinstance(e, NodelistChanged) else None
     for _ in range(4):
         network.crash(3)
         for n in (1, 2):
             network.do(n, lambda node: node.refused(3))
-        network.run(1)
+        network.run(0.33)
         network.start(3)
-        network.run(1)
+        network.run(0.33)
     assert told
 
 

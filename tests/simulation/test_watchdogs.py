@@ -9,6 +9,7 @@ import os
 
 import pytest
 
+from hashell.model.timing import SBD_LAG
 from tests.simulation.watchdogs import WatchdogScenario
 
 SEEDS = int(os.environ.get("HASHELL_WATCHDOG_SEEDS", "2"))
@@ -17,6 +18,11 @@ SEEDS = int(os.environ.get("HASHELL_WATCHDOG_SEEDS", "2"))
 @pytest.mark.parametrize("seed", range(SEEDS))
 def test_random_trouble(seed: int) -> None:
     WatchdogScenario(seed).run()
+
+
+@pytest.mark.parametrize("seed", range(SEEDS))
+def test_random_trouble_with_a_long_token(seed):
+    WatchdogScenario(seed, token_ms=(10_000, 30_000, 3650)[seed % 3], lag=SBD_LAG * (seed % 2)).run()
 
 
 def test_a_machine_that_is_up_soon_after_its_reset_is_not_reset_again() -> None:
@@ -33,14 +39,15 @@ def test_a_machine_that_is_up_soon_after_its_reset_is_not_reset_again() -> None:
     assert [line.split(" ", 1)[1] for line in cluster.log].count("the watchdog resets n1") == 1
 
 
-def test_a_node_that_is_cut_off_is_reset_before_its_services_start_elsewhere() -> None:
-    scenario = WatchdogScenario(0)
+@pytest.mark.parametrize(("token_ms", "lag"), [(300, 0), (1000, SBD_LAG), (10_000, 0), (30_000, 0), (60_000, SBD_LAG)])
+def test_a_node_that_is_cut_off_is_reset_before_its_services_start_elsewhere(token_ms, lag):
+    scenario = WatchdogScenario(0, token_ms=token_ms, lag=lag)
     scenario.begin()
     cluster = scenario.cluster
     (home,) = cluster.holders("a")
     lost = next(node for node in cluster.nodes.values() if node.name == home)
     cluster.judge.touch(lost.id)
     cluster.net.partition((lost.id,), tuple(n for n in cluster.nodes if n != lost.id))
-    cluster.net.run(25)
+    cluster.net.run(25 + 5 * token_ms / 1000)
     assert any(f"the watchdog resets {home}" in line for line in cluster.log)
     assert cluster.holders("a") not in ([], [home])

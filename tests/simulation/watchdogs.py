@@ -1,6 +1,6 @@
 """Clusters without a fence device: a watchdog resets each node that hangs or is without the majority.
 
-It is fed by the rules of `hashell.stack.watchdog.core`, and the fencers take a lost node for reset after ten seconds.
+It is fed by the rules of `hashell.stack.watchdog.core`, and `stonith-watchdog-timeout` is ten seconds.
 """
 
 from __future__ import annotations
@@ -17,10 +17,10 @@ _REBOOT = 5.0
 
 
 class Watchdog:
-    """Of one node, from the beginning of the world on."""
+    """The watchdog of one node. It is still fed for `lag` seconds after the last good check, as diskless sbd does."""
 
-    def __init__(self, node: Node) -> None:
-        self._node, self._world = node, node.world
+    def __init__(self, node: Node, lag: float) -> None:
+        self._node, self._world, self._lag = node, node.world, lag
         self._keeper, self._fed, self._booted = Keeper(SECONDS), 0.0, node.started
         self._turn()
 
@@ -35,7 +35,7 @@ class Watchdog:
             if self._keeper.looked(well=well, asked=node.monotonic, now=node.monotonic):
                 self._fed = now
             self._tell()
-        if self._keeper.armed and now >= self._fed + SECONDS:
+        if self._keeper.armed and now >= self._fed + self._lag + SECONDS:
             self._world.note(f"the watchdog resets {node.name}")
             self._world.judge.touch(node.id)
             node.power_off()
@@ -65,9 +65,13 @@ class WatchdogScenario(ClusterScenario):
 
     told = 0.0
 
-    def __init__(self, seed: int, rounds: int = 4, *, verbose: bool = False) -> None:
+    def __init__(
+        self, seed: int, rounds: int = 4, *, token_ms: int = 0, lag: float = 0.0, verbose: bool = False
+    ) -> None:
         super().__init__(seed, rounds, verbose=verbose)
-        self.watchdogs = [Watchdog(node) for node in self.cluster.nodes.values()]
+        if token_ms:
+            self.cluster.token_ms, self.stretch = token_ms, max(1.0, token_ms / 2000)
+        self.watchdogs = [Watchdog(node, lag) for node in self.cluster.nodes.values()]
 
     def configuration(self) -> tuple[tuple[str, str], ...]:
         """With the option in the place of the device."""

@@ -7,26 +7,18 @@ asks for. What Corosync takes where the file is silent, 1.2 times the token, is 
 
 from __future__ import annotations
 
+from math import ceil
+
+from hashell.model.timing import compute_grace
+
 CALM = 300  #: the token timeout of a new cluster on machines that let the ring run in time
 SAFE = 1000  #: that on all others
 LEAST_PONG = 200  #: for how long knet waits for the answer to a ping at least: with less, Corosync does not start
-_PART = 6
-_LEAST = 30
-_PER_NODE = 2
-
-
-def patience(token: float, nodes: int) -> float:
-    """What is left to silent nodes once most of the ring has answered. The joins of many nodes take longer."""
-    return max(token / _PART, least_patience(nodes))
-
-
-def least_patience(nodes: int) -> int:
-    return max(_LEAST, _PER_NODE * nodes)
 
 
 def least_consensus(token: float, nodes: int) -> int:
     """The shortest consensus timeout with which no member gives a node up while that may still act."""
-    return -int(-(token + patience(token, nodes)) // 1)
+    return ceil(round(token + 1000 * compute_grace(token / 1000, nodes), 6))
 
 
 def default_consensus(token: int) -> int:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from time import CLOCK_BOOTTIME, CLOCK_MONOTONIC, CLOCK_MONOTONIC_RAW, clock_gettime
 
-from hashell.stack.lease.core import kernel_deadline
+from hashell.model.timing import compute_kernel_deadline
 
 
 def steady_time() -> float:
@@ -32,4 +32,4 @@ def not_before_now() -> float:
 def deadline_for(end: float) -> float:
     """By CLOCK_BOOTTIME, which the kernel's filter goes by."""
     kernel_now = clock_gettime(CLOCK_BOOTTIME)
-    return kernel_deadline(end, not_before_now(), kernel_now)
+    return compute_kernel_deadline(end, not_before_now(), kernel_now)

@@ -9,11 +9,11 @@ Why no two nodes speak for one address:
    deadline is the arrival of the one *before*, plus the lease (`token`). S has had a token of that ring after the point
    from which H's lease counts.
 2. S calls H silent only when that lease has passed since S's own last token of the ring that they shared (`silent`).
-   H has told how long it is. Each measures with its own clock that nobody slews, and only rates matter; `CLOCKS` has
-   room for the errors of the crystals. A delay of H changes nothing, since the deadline is absolute; a delay of S makes
-   it later. The kernel keeps the deadline by a clock that may be slewed by 10 % at any moment. So what H writes leaves
-   out a tenth of the time that remains (`kernel_deadline`), and H writes it anew every 10 ms, up to the end and never
-   beyond. If its ring daemon does not run, it is silent a little earlier.
+   H has told how long it is. Each measures with its own clock that nobody slews, and only rates matter; `CLOCK_RATE`
+   has room for the errors of the crystals. A delay of H changes nothing, since the deadline is absolute; a delay of S
+   makes it later. The kernel keeps the deadline by a clock that may be slewed by 10 % at any moment. So what H writes
+   leaves out a tenth of the time that remains (`compute_kernel_deadline`), and H rewrites it every 10 ms, up to the
+   end and never beyond. If its ring daemon does not run, it is silent a little earlier.
 3. S calls nobody silent unless a majority came with it, directly, from the ring with H into that without (`installed`).
    H gets a lease in rings with a majority only. Two majorities share a node, so H cannot have been in such a ring
    meanwhile. And S must have a lease itself: if the others have gone on without it, to a ring with H, it is silent
@@ -40,26 +40,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
+from hashell.model.timing import CLOCK_RATE, LEASE_SHARE
+
 Ring = tuple[int, int]
 NO_RING: Ring = (0, 0)
 #: Nodes, the teller too, each with the number of the first ring since which it was in all the teller's rings with a
 #: majority; nothing when there was none since the teller's start.
 Company = tuple[tuple[int, int], ...]
 
-CLOCKS = 0.99  #: of S's time, what H's clock shows at least
-_LENGTH = 0.985  #: of the others' wait, so that they need not wait longer for us
 _NUMBERS = 1 << 64  #: of rings; behind the last comes the first
-_SLEWED = 0.9  #: what the kernel's clock may show of a second
-
-
-def silence_for(lease: float) -> float:
-    """For how long the others have to wait for a lease that lasts so long."""
-    return lease / _LENGTH
-
-
-def kernel_deadline(end: float, now: float, kernel_now: float) -> float:
-    """What the kernel's clock shows before `end`, however it is slewed from now on. It was read before `now` was."""
-    return kernel_now + (end - now) * _SLEWED
 
 
 @dataclass(frozen=True, slots=True)
@@ -210,7 +199,7 @@ class Lease:
         if self.obstacle or (not self.closed and self.missing()):
             return 0.0
         waits = [terms.silence for node, terms in self.others.items() if node in self.members]
-        return _LENGTH * min([self.silence, *waits])
+        return LEASE_SHARE * min([self.silence, *waits])
 
     def length(self) -> float:
         """The shortest lease that anybody believes in."""
@@ -270,7 +259,7 @@ class Lease:
         """The lost nodes whose addresses are silent; `now` by the clock that nobody slews."""
         if not self.closed or self.doubt:
             return ()
-        return tuple(n for n, (lease, parted) in sorted(self._lost.items()) if (now - parted) * CLOCKS >= lease)
+        return tuple(n for n, (lease, parted) in sorted(self._lost.items()) if (now - parted) * CLOCK_RATE >= lease)
 
     def check_invariants(self) -> None:
         """Raise AssertionError where the parts contradict each other."""

@@ -9,9 +9,10 @@ import os
 from collections.abc import Callable
 from pathlib import Path
 
+from hashell.model.timing import compute_report_delay
 from hashell.stack.effects import Effect
 from hashell.stack.lease.clocks import deadline_for, not_before_now, steady_time
-from hashell.stack.lease.core import Lease, silence_for
+from hashell.stack.lease.core import Lease
 from hashell.stack.lease.filter import OPEN, Filter, check_clock, own_folder
 from hashell.stack.lease.keeper import CardKeeper
 from hashell.stack.lease.leftover import put_away
@@ -65,7 +66,7 @@ class LeaseHolder:
         self._elsewhere: dict[str, float] = {}  #: addresses, and when another node had them last
         config = host.node.config.totem
         self._timing = host.node.timing
-        lease = Lease(host.node.node_id, config.members, silence_for(self._timing.brisk().bridge))
+        lease = Lease(host.node.node_id, config.members, compute_report_delay(self._timing.brisk().bridge))
         self.ring = RingLease(host.node, lease, self, host.perform, os.getpid())
 
     # ------------------------------------------------------------------- life
@@ -158,7 +159,7 @@ class LeaseHolder:
         ring.names = {each.nodeid: each.name for each in self.host.facts.nodes}
         if (timing := node.timing) != self._timing:
             self._timing = timing
-            ring.lease.silence = silence_for(timing.brisk().bridge)
+            ring.lease.silence = compute_report_delay(timing.brisk().bridge)
         # A voter has no manager that could ask, and the others have leases only once it has told them how it waits.
         voter = self.host.facts.local.only_ring
         ring.wanted = voter or bool(node.cmap.number_of(WANTED))

@@ -7,6 +7,7 @@ import logging
 import os
 import time
 
+from hashell.model.timing import CONSENSUS_KEY, TOKEN_KEY
 from hashell.stack.background import BackgroundTasks
 from hashell.stack.effects import Effect
 from hashell.stack.membership.autotoken.core import CommonToken
@@ -16,7 +17,6 @@ from hashell.stack.wire.corosync.cmap import CmapType
 
 WISH = "totem.hashell_token"
 ALARMS = "runtime.token.false_alarms"  #: within a day, of all members
-_EFFECTIVE = "runtime.config.totem.token"
 _TICK = 1.0
 
 log = logging.getLogger("membership")
@@ -89,7 +89,8 @@ class TokenKeeper:
         alarms = sum(told[1] for told in self._common.told.values())
 
         def tell() -> None:
-            cmap.put_number(_EFFECTIVE, CmapType.U32, token)
+            cmap.put_number(TOKEN_KEY, CmapType.U32, token)
+            cmap.put_number(CONSENSUS_KEY, CmapType.U32, round(node.timing.consensus * 1000))
             if self._need:
                 cmap.put_number(ALARMS, CmapType.U32, alarms)
             else:

@@ -23,6 +23,7 @@ from lxml import etree
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.agentmeta import AgentMetadata
 from hashell.model.diagnostics import quoted
+from hashell.model.timing import RingTiming
 from hashell.model.values import integer_of
 from hashell.ra.agent import AgentId, FenceResult
 from hashell.stack.effects import AckClient, Effect, LogLine, ReplyClient, SendPeer
@@ -223,11 +224,27 @@ class Fencer(Operations):
 
     # --- peers
 
-    def hear_ring(self, nodes: Sequence[str], *, quorate: bool = True) -> None:
+    def hear_ring(self, nodes: Sequence[str], *, quorate: bool = True) -> list[Effect]:
         """The names of the nodes in the ring, whether a fencer runs there or not, and whether they are the majority."""
+        early = [drive for drive in self._drives.values() if drive.resetting and not self._is_excluded(drive.op.target)]
         self._quorate = quorate
         self._ring.hear(nodes)
         self._needless.quorum(quorate)
+        effects: list[Effect] = []
+        for drive in early:
+            if drive.op.outcome is None and self._is_excluded(drive.op.target):
+                # The target may have fed its watchdog until now.
+                drive.reset_seconds = max(drive.reset_seconds, self._selves.seconds(drive.op.target))
+                effects += self._drive(drive, resetting.start_wait(drive))
+        return effects
+
+    def _is_excluded(self, node: str) -> bool:
+        """Return whether this partition has quorum without `node`."""
+        return self._quorate and node not in self._ring
+
+    def set_timing(self, ring: RingTiming, at: Moment) -> None:
+        """Adopt the membership timeouts, on which the wait for a watchdog depends."""
+        self._selves.set_timing(ring, at.now)
 
     def members(
         self,
@@ -424,7 +441,8 @@ class Fencer(Operations):
             return self._drive(drive, owner.query_over(drive))
         timed_out = Outcome(ExecStatus.TIMEOUT, 1, f"Fencing did not complete within {what} timeout")
         if what == "reset":
-            return self._drive(drive, resetting.reset_over(drive))
+            member = self._is_here(drive.op.target)
+            return self._drive(drive, resetting.reset_over(drive, member=member, quorate=self._quorate))
         if what == "again":
             has_watchdog, _ = self._selves.does(drive.op.target, member=True)
             return self._drive(drive, owner.pause_over(drive, has_watchdog=has_watchdog))

@@ -42,6 +42,7 @@ from hashell.stack.watchdog import guard
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.verdicts import Verdict, name_of
 from hashell.stack.wire.cib.permissions import CibRules
+from hashell.stack.wire.corosync.timing import TimingTracker
 from hashell.stack.wire.pacemaker.server import Client, Request
 from hashell.stack.wire.peers.cache import Peer
 from hashell.stack.wire.stonithd import messages
@@ -79,7 +80,8 @@ class FencerDaemon(Daemon[Fencer]):
         self._runs: dict[int, asyncio.Task[None]] = {}
         self._rebuild: asyncio.Handle | None = None
         self._keeping = asyncio.Lock()
-        self.join("stonith-ng", on_quorum=self._ring)
+        self._timing = self.own(TimingTracker(settings))
+        self.join("stonith-ng", on_quorum=self._ring, before_joining=self._timing.connect)
         rules = self.own(CibRules(settings, "stonith-ng"))
         self.serve("stonith-ng", gate=Gate("stonith-ng", rules.permit))
         self.actions |= {
@@ -102,6 +104,7 @@ class FencerDaemon(Daemon[Fencer]):
 
     async def _look_at_watchdog(self) -> None:
         while True:
+            self.core.set_timing(self._timing.current, self.now())
             found = guard.look(self.settings)
             self.perform(self.core.watchdog(found.resets_in, self.now(), guarded=found.there))
             await asyncio.sleep(_WATCHDOG_PERIOD)
@@ -158,7 +161,8 @@ class FencerDaemon(Daemon[Fencer]):
         self.perform(self.core.members(names[0], names[1], names[2], self.now(), resumed))
 
     def _ring(self, quorate: bool, _ring_id: int, members: list[int]) -> None:
-        self.core.hear_ring([self.link.peers.name_of(nodeid) for nodeid in members], quorate=quorate)
+        self.core.set_timing(self._timing.current, self.now())
+        self.perform(self.core.hear_ring([self.link.peers.name_of(nodeid) for nodeid in members], quorate=quorate))
 
     def opened(self, client: Client) -> None:
         self.perform(self.core.client_opened(client.id, client.pid, privileged=client.privileged))

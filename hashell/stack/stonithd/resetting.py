@@ -1,14 +1,16 @@
 """How the owner of a fencing operation waits for a target that its own watchdog resets. Pure.
 
-Rules (docs/reference/daemons.md 5.3): if its fencer is there, it is told to reset itself at once. Either way the
-operation has succeeded when the time is over that this takes at most. If the node is back before, as the process that
-had left, it lives, and is told anew. One of ours that was told and comes as a new process says whether only its fencer
-was restarted. Then it is told anew as well, but once: it may be wrong.
+Rules (docs/reference/daemons.md 5.3, docs/internals/timing.md): a reachable target is ordered to reset itself at once.
+The operation succeeds when the target has been outside a quorate membership for the whole wait. A target that returns
+earlier with the same fencer process is alive, and gets the order again. A hashell target that returns with a new
+process reports whether only its fencer was restarted. If so it gets the order again, but only once: it may be wrong.
 
 When the target turns out to be unable, `Drive.resetting` ends without an outcome: the owner then looks for another way.
 """
 
 from __future__ import annotations
+
+from math import ceil
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
@@ -21,20 +23,29 @@ from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, Outcome
 #: How often a fencer of ours that lacks its watchdog is told to use it, a second apart: it may just have been started.
 _ORDERS = 5
 _PERHAPS_NOT_RESET = Outcome(ExecStatus.ERROR, 1, "The node is back, and perhaps was not reset")
+_STILL_MEMBER = Outcome(ExecStatus.TIMEOUT, 1, "The node did not reset itself: it is still a cluster member")
+_NO_QUORUM = Outcome(ExecStatus.ERROR, 1, "Watchdog fencing needs quorum: the node may be in the quorate partition")
 
 
 def begin(drive: Drive) -> list[Effect]:
     """Tell the target to reset itself, and wait for as long as its watchdog takes if it does not hear that."""
     op, seconds = drive.op, drive.reset_seconds
-    drive.resetting, drive.tell = True, round(TIMEOUT_SHARE * seconds)
+    drive.resetting = True
     order = command_for(drive, drive.phase, round(seconds), 0, DEVICE)
     if drive.mark:
         order.set(messages.MARK, drive.mark)
     return [
-        LogLine("notice", f"nobody else can fence {op.target}: its watchdog resets it within {seconds:g} s"),
+        LogLine("notice", f"nobody else can fence {op.target}: its watchdog resets it within {ceil(seconds)} s"),
         SendPeer(order, op.target),
-        SetTimer(f"op:reset:{op.id}", seconds),
+        CancelTimer(f"op:total:{op.id}"),  # it was computed for the devices, and may be shorter than this wait
+        *start_wait(drive),
     ]
+
+
+def start_wait(drive: Drive) -> list[Effect]:
+    """Start or restart the wait for the target's watchdog, and extend the client's timeout to match."""
+    drive.tell = round(TIMEOUT_SHARE * drive.reset_seconds)
+    return [SetTimer(f"op:reset:{drive.op.id}", drive.reset_seconds)]
 
 
 def answered(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
@@ -70,8 +81,12 @@ def tell_again(drive: Drive, *, has_watchdog: bool) -> list[Effect]:
     return begin(drive) if has_watchdog else _not_reset(drive, drive.op.target, NO_DEVICE)
 
 
-def reset_over(drive: Drive) -> list[Effect]:
-    """The watchdog of the target has had its time."""
+def reset_over(drive: Drive, *, member: bool, quorate: bool) -> list[Effect]:
+    """End the operation after the wait. The wait proves a reset only if the target cannot have had quorum."""
+    if member:
+        return end(drive, _STILL_MEMBER)
+    if not quorate:
+        return end(drive, _NO_QUORUM)
     drive.op.delegate = drive.op.target
     return end(drive, SUCCESS)
 

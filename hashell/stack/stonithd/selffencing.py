@@ -1,7 +1,7 @@
 """Nodes that fence themselves: which they are, and how long it takes until that is certain. Pure.
 
 Rules (docs/reference/sbd.md 5.2, and ours): a watchdog resets a node that hangs or is without the majority. If nobody
-can fence such a node, the others wait for `stonith-watchdog-timeout` and take it for reset. Pacemaker believes that of
+can fence such a node, the others wait (docs/internals/timing.md) and take it for reset. Pacemaker believes that of
 every node, as it runs nowhere without sbd while the option is set. Our fencers tell each other instead whether it is
 true, with the message by which they greet: a node that says no is not taken for reset, nor one of which nobody knows.
 A fencer that comes later hears from the others what lost nodes had said, and each keeps it for the time after its own
@@ -13,10 +13,12 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
+from math import inf
 
 from lxml import etree
 
 from hashell.model.agentmeta import Action, AgentMetadata
+from hashell.model.timing import RingTiming, compute_self_fencing_wait
 from hashell.model.values import integer_of
 from hashell.stack.effects import Effect
 from hashell.stack.stonithd.devices import DeviceSpec
@@ -37,8 +39,6 @@ METADATA = AgentMetadata(
 _KEPT = "kept"
 #: Seconds for which a node may lack its watchdog beside Pacemaker's: sbd may just be started.
 _PATIENCE = 10.0
-#: Seconds for which sbd goes on feeding the watchdog of a node that has lost the others (docs/reference/sbd.md 3.3).
-_UNNOTICED = 4.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +66,15 @@ class SelfFencing:
         self.resets_in = 0  #: the milliseconds after which this node is reset, 0 for never
         self._told: dict[str, int | None] = {}  #: the same of the others; None of fencers that do not say it
         self._unguarded_since: float | None = None
+        self._detections: dict[float, float] = {}  #: by detection time, until when a lost node may still need it
+
+    def set_timing(self, ring: RingTiming, now: float) -> None:
+        """Adopt the current membership timeouts.
+
+        A node that was cut off before a reload still runs with the old ones, so those count until they have expired.
+        """
+        former = {seconds: min(end, now + seconds) for seconds, end in self._detections.items() if end > now}
+        self._detections = {**former, ring.detection: inf}
 
     def greeting(self) -> etree._Element:
         """What tells the other fencers that we are here, and what they have to know."""
@@ -102,7 +111,8 @@ class SelfFencing:
     def seconds(self, target: str) -> float:
         """How long to wait until a node that fences itself has certainly been reset; 0 if none is to."""
         told = self._known.get(target.lower()) or 0
-        return max(self.waiting_ms, 2 * told) / 1000 + _UNNOTICED if self.waiting_ms else 0.0
+        detection = max(self._detections, default=0.0)
+        return compute_self_fencing_wait(self.waiting_ms / 1000, told / 1000, detection) if self.waiting_ms else 0.0
 
     def does(self, target: str, *, member: bool) -> tuple[bool, Outcome | None]:
         """Does a node certainly fence itself, and if one might be expected to: why not. Of a remote node nobody has

@@ -6,6 +6,7 @@ from lxml import etree
 
 from hashell.model.agentmeta import parse_metadata
 from hashell.model.commandcodes import ExitCode
+from hashell.model.timing import RingTiming
 from hashell.ra.agent import FenceResult
 from hashell.stack.effects import FetchMetadata, KillRun, RunAgent
 from hashell.stack.stonithd import marks
@@ -43,9 +44,7 @@ class FencerProcess(Process):
             self,
             lambda sender, element: self.perform(self.core.peer_message(sender, element, self.now())),
             self._peers,
-            lambda quorate, _ring, members: self.core.hear_ring(
-                [self.link.peers.name_of(n) for n in members], quorate=quorate
-            ),
+            self._ring_changed,
         )
         # Monitors are over before anybody would want them killed.
         self.actions |= {RunAgent: self._run, KillRun: lambda _: None, FetchMetadata: self._fetch, KeepTold: self._keep}
@@ -60,6 +59,12 @@ class FencerProcess(Process):
 
     def opened(self, client: Connection) -> None:
         self.perform(self.core.client_opened(client.id, client.client.number))
+
+    def _ring_changed(self, quorate: bool, _ring: int, members: list[int]) -> None:
+        if self.node.ring_is_up:
+            totem = self.world.net.node(self.node.id).timing
+            self.core.set_timing(RingTiming(totem.token, totem.consensus, totem.hold), self.now())
+        self.perform(self.core.hear_ring([self.link.peers.name_of(n) for n in members], quorate=quorate))
 
     def _peers(self, change: GroupChange) -> None:
         for peer in change.members:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from hashell.model.timing import compute_report_delay
 from hashell.stack.effects import Effect
-from hashell.stack.lease.core import Lease, silence_for
+from hashell.stack.lease.core import Lease
 from hashell.stack.lease.muteness import Muteness
 from hashell.stack.membership.terms.core import KEYS, RingLease
 from hashell.stack.membership.totem.config import TotemConfig
@@ -29,7 +30,7 @@ class RingProcess(Process):
         net.start(node.id)
         ring = net.node(node.id)
         totem = ring.config.totem
-        lease = Lease(node.id, totem.members, silence_for(totem.brisk().bridge), closed=closed)
+        lease = Lease(node.id, totem.members, compute_report_delay(totem.brisk().bridge), closed=closed)
         self._lease = RingLease(ring, lease, gate, lambda effects: net.apply(node.id, effects), self.number)
         self._told: tuple[str, frozenset[int]] = ("", frozenset())
         self._muteness = Muteness()
@@ -117,7 +118,7 @@ class RingProcess(Process):
         lease.nodes = tuple(sorted(ring.config.totem.members))
         if self._timing is not ring.timing:
             self._timing = ring.timing
-            lease.silence = silence_for(self._timing.brisk().bridge)
+            lease.silence = compute_report_delay(self._timing.brisk().bridge)
         self._lease.tick(self.world.net.now)
         self._publish()
         self.node.after(_TICK, lambda: self.take(self._tick))

@@ -20,7 +20,7 @@ FAULTS = (
         "silent-at-once",
         _CORE,
         "Lease.silent",
-        "(now - parted) * CLOCKS >= lease",
+        "(now - parted) * CLOCK_RATE >= lease",
         "True",
         "loss_at_a_return",
         ("kill", "kill"),

@@ -6,7 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from hashell.stack.lease.core import CLOCKS, Company, Lease, Ring, Terms, kernel_deadline
+from hashell.model.timing import CLOCK_RATE, compute_kernel_deadline
+from hashell.stack.lease.core import Company, Lease, Ring, Terms
 
 NODES = (1, 2, 3)
 FIRST: Ring = (1, 4)
@@ -54,7 +55,7 @@ def test_a_lease_counts_from_the_token_before() -> None:
 
 
 def test_others_need_not_wait_for_the_end_of_a_lease_longer_than_they_do() -> None:
-    assert held().length() <= CLOCKS * 0.35
+    assert held().length() <= CLOCK_RATE * 0.35
 
 
 @pytest.mark.parametrize("ready, members", [(False, NODES), (True, (1,))])
@@ -71,7 +72,7 @@ def test_a_lost_node_is_silent_when_its_lease_is_over_by_the_slowest_clock() -> 
     lease = held()
     lease.installed(SECOND, (1, 2), (1, 2), 20.0)
     assert lease.silent(20.0 + 0.3) == ()
-    assert lease.silent(20.0 + 0.3 / CLOCKS + 1e-6) == (3,)
+    assert lease.silent(20.0 + 0.3 / CLOCK_RATE + 1e-6) == (3,)
     lease.installed(THIRD, NODES, (1, 2), 21.0)
     assert lease.silent(30.0) == ()
 
@@ -123,7 +124,7 @@ def newcomer(said: Terms, ring: Ring = THIRD) -> Lease:
 
 def test_who_comes_after_a_loss_learns_when_the_lost_node_is_silent() -> None:
     lease = newcomer(teller())
-    assert lease.silent(22.0 + 0.3) == () and lease.silent(22.0 + 0.3 / CLOCKS + 1e-6) == (3,)
+    assert lease.silent(22.0 + 0.3) == () and lease.silent(22.0 + 0.3 / CLOCK_RATE + 1e-6) == (3,)
     lease.installed((1, 16), NODES, (1, 2), 23.0)
     assert lease.silent(30.0) == ()
 
@@ -275,9 +276,9 @@ def test_a_goodbye_ends_the_lease_at_once() -> None:
 def test_the_kernels_deadline_comes_before_the_end_however_its_clock_is_slewed(rate: float) -> None:
     """And not much before it, when it is written anew every 10 ms."""
     now, end, kernel = 50.0, 50.35, 900.0
-    deadline = kernel_deadline(end, now, kernel)
+    deadline = compute_kernel_deadline(end, now, kernel)
     while kernel < deadline and now < 51:
-        deadline = kernel_deadline(end, now, kernel)
+        deadline = compute_kernel_deadline(end, now, kernel)
         assert now + (deadline - kernel) / rate <= end + 1e-9
         now, kernel = now + 0.01, kernel + 0.01 * rate
     assert end - 0.012 < now < end + 0.01

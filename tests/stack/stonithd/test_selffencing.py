@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 from lxml import etree
 
+from hashell.model.timing import RingTiming
 from hashell.stack.stonithd.cibdevices import FencingConfiguration, read_configuration
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.marks import Process
@@ -254,3 +255,55 @@ def test_beside_pacemaker_a_watchdog_that_waits_longer_than_the_others_is_none()
     assert selves.must_leave(["n1", "n2"], 10, guarded=True)
     selves.resets_in = 4000
     assert not selves.must_leave(["n1", "n2"], 11, guarded=True)
+
+
+SLOW = RingTiming(token=30, consensus=36)
+
+
+def test_the_wait_includes_the_time_that_the_target_needs_to_notice_the_split():
+    bus = cluster(*NAMES)
+    bus.cores["n1"].set_timing(SLOW, bus.at())
+    bus.kill("n3")
+    seconds, outcome = waited(bus)
+    assert seconds > 30 + 36 + 4 + 5 and outcome == ("0", "0")
+
+
+def test_former_timeouts_count_until_an_isolated_node_has_run_through_them():
+    fencing, fast = SelfFencing("n1", {}), RingTiming(token=0.3, consensus=0.36)
+    fencing.waiting_ms = 10_000
+    fencing.set_timing(SLOW, 0)
+    for now in (1000, 1060):
+        fencing.set_timing(fast, now)
+        assert fencing.seconds("n3") > 66
+    fencing.set_timing(fast, 1100)
+    assert fencing.seconds("n3") < 15
+
+
+def test_a_target_that_stays_in_the_membership_is_not_reported_as_fenced():
+    """Its fencer has died, so it never gets the order, and it keeps feeding its watchdog."""
+    bus = cluster(*NAMES)
+    bus.cores["n1"].hear_ring(NAMES)
+    bus.kill("n3")
+    assert waited(bus)[1] != ("0", "0")
+
+
+def test_a_partition_without_quorum_cannot_fence_by_watchdog():
+    bus = cluster(*NAMES)
+    bus.kill("n2")
+    bus.kill("n3")
+    bus.cores["n1"].hear_ring(["n1"], quorate=False)
+    assert waited(bus)[1] != ("0", "0")
+
+
+@pytest.mark.parametrize(("members", "quorate"), [(NAMES, True), (("n1",), False)])
+def test_the_wait_counts_from_the_first_quorate_membership_without_the_target(members, quorate):
+    bus = cluster(*NAMES)
+    fencer, client = bus.cores["n1"], bus.client("n1")
+    fencer.hear_ring(members, quorate=quorate)
+    bus.kill("n3")
+    bus.fence(client, "n3", "reboot")
+    bus.run(12)
+    excluded = bus.now
+    bus.apply("n1", fencer.hear_ring(["n1", "n2"]))
+    bus.run()
+    assert bus.now - excluded == pytest.approx(14, abs=0.1) and status(bus.result(client)) == ("0", "0")

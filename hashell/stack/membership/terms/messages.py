@@ -11,7 +11,7 @@ from hashell.stack.lease.core import Terms
 GROUP = b"hashell-lease\0"
 _VERSION = 1
 _LONGEST = 1 << 18
-_MOST_SECONDS = 60.0  #: a ring that waits for longer has no use for leases
+_MOST_SECONDS = 300.0  #: a ring that waits for longer has no use for leases
 _MOST_NODES = 1024
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from hashell.stack.corosyncconf.timing import least_patience, patience
+from hashell.model.timing import allows_shortcuts, compute_grace, compute_least_grace
 
 NET_MTU_OVERHEAD = 90
 _FORMING = 0.012
@@ -48,9 +48,14 @@ class TotemConfig:
     shorter_patience: float = 0.0  #: than the usual one, where an idle ring holds its token for a shorter time
 
     @property
+    def takes_shortcuts(self) -> bool:
+        """Whether this node may exclude another one before the consensus timeout has expired."""
+        return allows_shortcuts(self.token, self.consensus)
+
+    @property
     def patience(self) -> float:
         """What is left to silent nodes once most of the ring has answered."""
-        return self.shorter_patience or patience(self.token * 1000, len(self.members)) / 1000
+        return self.shorter_patience or compute_grace(self.token, len(self.members))
 
     @property
     def hurried_join(self) -> float:
@@ -61,7 +66,13 @@ class TotemConfig:
     @property
     def silence(self) -> float:
         """For how long after its last token with a node that it lost this one keeps the loss to itself."""
-        return self.token + self.patience
+        return self.token + (self.patience if self.takes_shortcuts else self.consensus)
+
+    @property
+    def sync_timeout(self) -> float:
+        """How long the services of a new ring may take to synchronise. That includes the wait for `silence`."""
+        longer_silence = 0.0 if self.takes_shortcuts else self.consensus
+        return self.token + self.consensus + longer_silence + self.sync_patience
 
     @property
     def bridge(self) -> float:
@@ -87,7 +98,7 @@ class TotemConfig:
         before everything else that a machine does: just when all speak of a loss, and have most to do."""
         least = min(self.hold, max(self.brisk_hold, self.token / _HOLDS))
         hold = min(self.hold, max(least, min(_CALM, 2 * self.token / _HOLDS)))
-        gained = self.hold - least
+        gained = self.hold - least if self.takes_shortcuts else 0.0
         shorter = self._left_of(self.patience, gained)
         token = self.token - gained + self.patience - shorter
         return replace(
@@ -104,7 +115,7 @@ class TotemConfig:
         """Another token timeout, in a ring of nodes that all know it. They change one after the other, so an idle ring
         holds its token for no longer than the shortest timeout bears."""
         factor = token / self.token
-        usual = patience(token * 1000, len(self.members)) / 1000
+        usual = compute_grace(token, len(self.members))
         hold = min(self.hold * factor, _COMMON_HOLD)
         return replace(
             self,
@@ -118,7 +129,7 @@ class TotemConfig:
 
     def _left_of(self, usual: float, gained: float) -> float:
         """The patience when a token that is held for a shorter time has brought that much already."""
-        return max(least_patience(len(self.members)) / 1000, usual - gained)
+        return max(compute_least_grace(len(self.members)), usual - gained)
 
     @classmethod
     def derive(

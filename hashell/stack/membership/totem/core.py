@@ -125,8 +125,11 @@ class Totem(Recovery):
             self._log("notice", f"Token has not been received in {waited} ms ")
 
     def refused(self, nodeid: int) -> None:
-        """The machine of a node says that its ring daemon has ended: there is no token and no answer to wait for."""
-        if not self.started or nodeid in self.failed_list:
+        """Exclude a node at once because its port is unreachable, which usually means that its ring daemon has ended.
+
+        A firewall gives the same answer for a node that still runs, so this counts as a shortcut.
+        """
+        if not self.started or nodeid in self.failed_list or not self.config.takes_shortcuts:
             return
         if self.state is State.OPERATIONAL and nodeid in self.memb_list:
             self._log("notice", f"node {nodeid} does not listen any more, forming new configuration")
@@ -297,7 +300,7 @@ class Totem(Recovery):
         """Most of the old ring has answered, and so has most of the cluster: who is silent has only the patience left.
         It takes one node that does so, Corosync's adopt whom it gave up. A minority has nothing to hurry for, and may
         be what is wrong: it waits for the whole consensus timeout."""
-        if self.state is not State.GATHER or self.hurried:
+        if self.state is not State.GATHER or self.hurried or not self.config.takes_shortcuts:
             return
         here = sum(x in self.consensus for x in self.memb_list)
         if 2 * here > len(self.memb_list) and 2 * len(self.consensus) > len(self.config.members):

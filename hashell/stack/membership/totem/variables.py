@@ -120,7 +120,7 @@ def timers(config: TotemConfig) -> dict[str, SetTimer]:
         "merge": SetTimer("merge", config.merge),
         # A link that loses pings is down for more than a token timeout, and its packets come when it is up again.
         "standstill": SetTimer("standstill", config.token + config.consensus),
-        "sync": SetTimer("sync", config.token + config.consensus + config.sync_patience),
+        "sync": SetTimer("sync", config.sync_timeout),
         "pause": SetTimer("pause", config.token / 5),
         "warning": SetTimer("warning", config.token * config.token_warning / 100),
         "send_join": SetTimer("send_join", config.send_join),

@@ -40,7 +40,7 @@ async def test_plugins_are_found_and_described(agents: FenceAgents) -> None:
     assert agents.path("meatware") is None and agents.path("external/../ipmi") is None
     meta = parse_metadata(await agents.metadata("null"), "stonith:null")
     assert [p.name for p in meta.parameters] == ["hostlist"]
-    assert all(meta.supports(action) for action in ("list", "reboot", "off", "status"))
+    assert all(meta.supports(action) for action in ("list", "reboot", "off", "on", "status"))
 
 
 async def test_plugins_fence(agents: FenceAgents, tmp_path: Path) -> None:
@@ -56,3 +56,13 @@ async def test_plugins_fence(agents: FenceAgents, tmp_path: Path) -> None:
     ]
     refused = await agents.execute("null", [("action", "dance")], 60)
     assert not refused.ok and "dance" in refused.reason
+
+
+@pytest.mark.parametrize(("action", "sent"), [("reboot", "reset"), ("poweroff", "off"), ("on", "on")])
+async def test_parameters_reach_the_plugin_unchanged(
+    agents: FenceAgents, tmp_path: Path, action: str, sent: str
+) -> None:
+    (tmp_path / "stonith").write_text('#!/bin/sh\necho "$*" "$port" "$password" "$name" "$node"')
+    given = {"nodename": "n2", "port": "623", "password": "abc=", "name": "x", "node": "y", "action": action}
+    result = await agents.execute("null", list(given.items()), 60)
+    assert result.stdout == f"-E -s -t null -T {sent} n2 623 abc= x y\n"

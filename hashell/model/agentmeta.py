@@ -142,7 +142,7 @@ def _action(element: etree._Element, agent: str) -> Action:
         start_delay=element.get("start-delay") or "",
         depth=element.get("depth") or "",
         role=element.get("role") or "",
-        automatic=_flag(element.get("automatic")),
+        automatic=_flag(element.get("automatic")) or _flag(element.get("required")),  # the older name
         on_target=_flag(element.get("on_target")),
     )
 

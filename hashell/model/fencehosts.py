@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import re
 
+from hashell.model.durations import parse_interval
+
 _ENTRY_END = re.compile(r"[^A-Za-z0-9_.\-]")
 _SEPARATORS = re.compile(r"[\s,;]+")
 _SKIPPED_ENTRIES = frozenset({"on", "off"})
@@ -61,18 +63,5 @@ def delay_base_seconds(text: str, target: str) -> int:
 
 def seconds(text: str | None) -> int | None:
     """A duration of a fence parameter in whole seconds: a bare number is seconds. None when it is none."""
-    match = re.fullmatch(r"\s*(\d+)\s*([A-Za-z]*)\s*", text or "")
-    if not match:
-        return None
-    value, unit = int(match[1]), match[2].lower()
-    if unit in ("", "s", "sec"):
-        return value
-    if unit in ("m", "min"):
-        return value * 60
-    if unit in ("h", "hr"):
-        return value * 3600
-    if unit in ("ms", "msec"):
-        return value // 1000
-    if unit in ("us", "usec"):
-        return value // 1_000_000
-    return None
+    milliseconds = parse_interval(text.strip()) if text else None
+    return None if milliseconds is None else milliseconds // 1000

@@ -13,7 +13,7 @@ from hashell.model.fencehosts import parse_host_list
 from hashell.model.scores import score
 from hashell.model.selffencing import waiting_ms
 from hashell.model.values import is_true
-from hashell.stack.stonithd.device import REBOOT_ACTION
+from hashell.stack.stonithd.arguments import agent_action
 from hashell.stack.stonithd.devices import DeviceSpec
 from hashell.stack.stonithd.placement import device_id, located, place
 from hashell.stack.stonithd.selffencing import AGENT
@@ -103,7 +103,7 @@ def _read_devices(cib: etree._Element, local: str, wall: float, found: FencingCo
     found.stay_off = frozenset(
         device_id(leaf)
         for leaf in leaves
-        if any(parameters(ws, leaf, node).get(REBOOT_ACTION) == "off" for node in ws.nodes)
+        if any(agent_action(parameters(ws, leaf, node), "reboot") == "off" for node in ws.nodes)
     )
 
 
@@ -115,4 +115,5 @@ def _device(ws: WorkingSet, rsc: Resource, local: str) -> DeviceSpec | None:
 
     params = dict(parameters(ws, rsc, node))
     agent = rsc.xml.get("type") or ""
-    return DeviceSpec(device_id(rsc), agent, params, score(rsc.meta.get("priority"))) if agent else None
+    unfences = rsc.meta.get("provides", "").lower() == "unfencing"
+    return DeviceSpec(device_id(rsc), agent, params, score(rsc.meta.get("priority")), unfences) if agent else None

@@ -32,7 +32,6 @@ from hashell.stack.stonithd.calls import Call, Caller
 from hashell.stack.stonithd.cibdevices import FencingConfiguration
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.devices import DeviceSpec
-from hashell.stack.stonithd.drive import end
 from hashell.stack.stonithd.marks import ANEW, Process
 from hashell.stack.stonithd.moment import Moment
 from hashell.stack.stonithd.needless import ALREADY
@@ -74,7 +73,7 @@ class Fencer(Operations):
             "st_fence_history": self._peer_history,
             "st_relay": self._peer_relay,
             "poke": self._peer_greeting,
-            "st_timeout_update": lambda sender, element, at: [],
+            "st_timeout_update": self._peer_timeout,
         }
 
     # --- clients
@@ -212,7 +211,8 @@ class Fencer(Operations):
         if twin is not None and self._answers_too(twin, op):
             op.state = State.DUPLICATE
             self._duplicates.setdefault(twin.id, []).append(op.id)
-            return [LogLine("notice", f"{action} of {target} is in flight already, its result will be taken")]
+            log = LogLine("notice", f"{action} of {target} is in flight already, its result will be taken")
+            return [log, *self._extend_duplicates(twin.id, [op.id])]
         return self._carry_out(op, call)
 
     def _is_here(self, node: str) -> bool:
@@ -345,6 +345,13 @@ class Fencer(Operations):
         self.history.add(self._needless.note(op, at.now))
         return self._own(op, element, data, relay)
 
+    def _peer_timeout(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
+        """Pass the owner's timeout on to clients whose request was relayed to it or merged with its operation."""
+        op = self.history.ops.get(element.get("st_remote_op") or "")
+        if sender == self.local or op is None or not op.pending:
+            return []
+        return self._extend_timeout(op.id, integer_of(element, "st_timeout"))
+
     def _peer_notify(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
         data = next(element.iter("st_notify_fence"), None)
         ident = (data.get("st_remote_op") or "") if data is not None else ""
@@ -448,7 +455,7 @@ class Fencer(Operations):
             return self._drive(drive, owner.pause_over(drive, has_watchdog=has_watchdog))
         if what == "peer":
             return self._drive(drive, owner.executed(drive, drive.peer, timed_out))
-        return self._drive(drive, end(drive, timed_out))
+        return self._drive(drive, owner.total_timeout_over(drive, timed_out))
 
     def check_invariants(self) -> None:
         """Raises AssertionError when the state contradicts the rules above."""

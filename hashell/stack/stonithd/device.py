@@ -5,21 +5,16 @@ Rules: docs/reference/daemons.md 5.1 and 5.2.
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass, field
 from enum import IntFlag, StrEnum
 
 from hashell.model.agentmeta import AgentMetadata
+from hashell.model.durations import interval_ms, ms_to_s
 from hashell.model.fencehosts import delay_base_seconds, parse_host_list, parse_host_map, seconds
+from hashell.stack.stonithd.arguments import agent_arguments
 
 FENCING_ACTIONS = ("off", "reboot", "on")
 LIST_CACHE_SECONDS = 60.0
-REBOOT_ACTION = "pcmk_reboot_action"
-_OWN_PARAMETERS = frozenset({
-    "action", "provides", "stonith-timeout", "pcmk_action_limit", "pcmk_delay_base", "pcmk_delay_max",
-    "pcmk_host_argument", "pcmk_host_check", "pcmk_host_list", "pcmk_host_map", "crm_feature_set",
-})  # fmt: skip
-_OWN_ACTION_PARAMETER = re.compile(r"pcmk_[a-z]+_(action|timeout|retries)\Z")
 
 
 class Support(IntFlag):
@@ -68,6 +63,7 @@ class Device:
     params: dict[str, str]
     priority: int = 0  #: devices with a higher one are tried first
     meta: AgentMetadata | None = None
+    provides_unfencing: bool = False  #: the meta attribute `provides=unfencing`
     from_cib: bool = False
     from_api: bool = False
     verified: bool = False
@@ -110,11 +106,11 @@ class Device:
         return HostCheck.STATUS if Support.STATUS in self.support else HostCheck.NONE
 
     def names(self, target: str) -> bool:
-        """Whether the known list of targets holds the node or its alias. The map's keys count as well, unless the agent
-        is asked what there is."""
-        mapped = target.lower() in self.aliases and self.host_check() == HostCheck.STATIC
-        wanted = {target.lower(), self.aliases.get(target.lower(), target).lower()}
-        return mapped or any(name.lower() in wanted for name in self.targets)
+        """Return whether the device's static list, or the list last printed by its agent, covers the node."""
+        name, listed = target.lower(), {entry.lower() for entry in self.targets}
+        if self.host_check() == HostCheck.STATIC:
+            return name in listed or name in self.aliases
+        return self.listed_at is not None and self.aliases.get(name, name).lower() in listed
 
     def effective(self, action: str) -> str:
         """`reboot` of an agent that cannot reboot is `off`."""
@@ -122,7 +118,7 @@ class Device:
 
     def timeout(self, action: str) -> int | None:
         """Configured timeout of an action in seconds, None without one."""
-        return seconds(self.params.get(f"pcmk_{self.effective(action)}_timeout"))
+        return ms_to_s(interval_ms(self.params.get(f"pcmk_{self.effective(action)}_timeout"))) or None
 
     def retries(self, action: str) -> int:
         """How often the action is tried in all, at least once."""
@@ -150,7 +146,7 @@ class Device:
     def unfences(self) -> bool:
         """Whether `on` has to be carried out whenever a node joins."""
         spec = self.meta.action("on") if self.meta else None
-        return spec is not None and spec.automatic
+        return spec is not None and (spec.automatic or self.provides_unfencing)
 
     def allowed_on(self, action: str, target: str, local: str, allow_self: bool) -> bool:
         """Whether this node may carry out the action on the target: what it does to itself needs permission, and some
@@ -165,27 +161,10 @@ class Device:
 
     def options(self, action: str, target: str, nodeid: str) -> list[tuple[str, str]]:
         """What the agent gets on stdin (section 5.2); `nodeid` is '' when the target's is not known."""
-        action = self.effective(action)
-        named = self.params.get(f"pcmk_{action}_action") or action
-        found = {k: v for k, v in self.params.items() if not _own(k)}
-        found["action"] = named
-        if target:
-            found["nodename"] = target
-            if self.meta and self.meta.parameter("nodeid") and "nodeid" not in found and nodeid:
-                found["nodeid"] = nodeid
-            argument = self.params.get("pcmk_host_argument") or self._host_argument()
-            if argument != "none" and found.get(argument, "dynamic") == "dynamic":
-                found[argument] = self.aliases.get(target.lower(), target)
-        return list(found.items())
-
-    def _host_argument(self) -> str:
-        if Support.PORT in self.support:
-            return "port"
-        return "plug" if Support.PLUG in self.support else "none"
-
-
-def _own(name: str) -> bool:
-    return name in _OWN_PARAMETERS or "CRM_meta_" in name or _OWN_ACTION_PARAMETER.match(name) is not None
+        declared = [parameter.name for parameter in self.meta.parameters] if self.meta else []
+        if self.agent == "fence_legacy" or not self.agent.startswith("fence_"):
+            declared = []  # cluster-glue plugins take the node's name; their `port` is a network port
+        return agent_arguments(self.params, declared, self.effective(action), target, nodeid)
 
 
 def _essential(params: dict[str, str]) -> dict[str, str]:

@@ -15,12 +15,12 @@ from hashell.model.agentmeta import AgentMetadata
 from hashell.model.fencehosts import parse_host_list
 from hashell.ra.agent import AgentId, FenceResult
 from hashell.stack.effects import CancelTimer, Effect, FetchMetadata, LogLine, SetTimer
-from hashell.stack.stonithd.device import LIST_CACHE_SECONDS, REBOOT_ACTION, Device, HostCheck, Support
+from hashell.stack.stonithd.arguments import agent_action
+from hashell.stack.stonithd.device import LIST_CACHE_SECONDS, Device, HostCheck, Support
 from hashell.stack.stonithd.queues import RunQueue
 
 METADATA_RETRY = 10.0
 METADATA_RETRY_MAX = 160.0
-_CHECK_TIMEOUT = 60.0
 
 Found = Callable[[list[Device], float], list[Effect]]
 Permission = Callable[[Device, str], bool]
@@ -34,12 +34,15 @@ class DeviceSpec:
     agent: str
     params: dict[str, str]
     priority: int = 0
+    provides_unfencing: bool = False
 
 
 @dataclass(eq=False)
 class _Search:
     action: str
     target: str
+    nodeid: str
+    timeout: float
     done: Found
     undecided: list[str] = field(default_factory=list)
     capable: list[Device] = field(default_factory=list)
@@ -75,14 +78,17 @@ class DeviceTable:
             device = Device(spec.id, spec.agent, dict(spec.params))
             if old is not None:
                 device.from_api, device.from_cib, device.priority = old.from_api, old.from_cib, old.priority
+                device.provides_unfencing = old.from_cib and old.provides_unfencing
                 effects += self.runs.drop_delayed(spec.id, now)
             self.devices[spec.id] = device
             effects.append(LogLine("notice", f"fence device {spec.id} ({spec.agent}) registered"))
             effects += self._want_metadata(device)
         if api:
             device.from_api = True
+            device.provides_unfencing |= spec.provides_unfencing
         else:
             device.from_cib, device.priority = True, spec.priority
+            device.provides_unfencing = spec.provides_unfencing
         return effects
 
     def remove(self, ident: str, *, api: bool, now: float) -> list[Effect]:
@@ -111,7 +117,7 @@ class DeviceTable:
 
     def stay_off(self) -> frozenset[str]:
         """Devices that leave a node off when it is to be rebooted."""
-        here = (device.id for device in self.devices.values() if device.params.get(REBOOT_ACTION) == "off")
+        here = (device.id for device in self.devices.values() if agent_action(device.params, "reboot") == "off")
         return self.configured_off.union(here)
 
     # --- metadata
@@ -169,14 +175,23 @@ class DeviceTable:
         return permitted
 
     def search(
-        self, action: str, target: str, *, allow_self: bool, now: float, done: Found, parts: bool = False
+        self,
+        action: str,
+        target: str,
+        *,
+        nodeid: str,
+        timeout: float,
+        allow_self: bool,
+        now: float,
+        done: Found,
+        parts: bool = False,
     ) -> list[Effect]:
         """Find the devices that can carry out `action` on `target` ('' = all devices), highest priority first.
 
         With `parts` one that can do a part of a reboot counts. `done(devices, now)` is called once, perhaps before this
-        returns.
+        returns. `timeout` is the default for the `list` and `status` calls that this may need.
         """
-        search = _Search(action, target, done)
+        search = _Search(action, target, nodeid, timeout, done)
         eligible = list(self.devices.values())
         if target:
             permitted = self.permission(action, target, allow_self)
@@ -207,7 +222,7 @@ class DeviceTable:
             case HostCheck.STATUS:
                 return self._ask_status(search, device, now)
             case HostCheck.DYNAMIC:
-                if device.listed_at is not None and now - device.listed_at < LIST_CACHE_SECONDS:
+                if device.targets and device.listed_at is not None and now - device.listed_at < LIST_CACHE_SECONDS:
                     return self._decide(search, device, device.names(search.target), now)
                 return self._ask_list(search, device, now)
 
@@ -226,7 +241,7 @@ class DeviceTable:
                 effects.append(LogLine("warning", text))
             return effects + self._decide(search, device, device.names(search.target), then)
 
-        timeout = device.timeout("list") or _CHECK_TIMEOUT
+        timeout = device.timeout("list") or search.timeout
         return self.runs.submit(device, "list", "", nodeid="", timeout=timeout, delay=0, now=now, done=listed)
 
     def _ask_status(self, search: _Search, device: Device, now: float) -> list[Effect]:
@@ -234,9 +249,9 @@ class DeviceTable:
             answer_given = result.rc in (0, 2) and result.status in (ExecStatus.DONE, ExecStatus.ERROR)
             return self._decide(search, device, answer_given, then)
 
-        timeout = device.timeout("status") or _CHECK_TIMEOUT
+        timeout = device.timeout("status") or search.timeout
         return self.runs.submit(
-            device, "status", search.target, nodeid="", timeout=timeout, delay=0, now=now, done=answered
+            device, "status", search.target, nodeid=search.nodeid, timeout=timeout, delay=0, now=now, done=answered
         )
 
     def _decide(self, search: _Search, device: Device, capable: bool, now: float) -> list[Effect]:

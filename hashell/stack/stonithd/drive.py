@@ -47,6 +47,7 @@ class Drive:
     answers: dict[str, PeerAnswer] = field(default_factory=dict)
     started: bool = False
     all_in: bool = False
+    overdue: bool = False  #: the timeout of the request has passed; devices may still use up their own
     phase: str = ""  #: the action now: as requested, or off and on of a reboot in parts
     level: int = 0
     position: int = 0

@@ -18,7 +18,7 @@ from hashell.ra.agent import FenceResult
 from hashell.stack.effects import Effect, LogLine
 from hashell.stack.stonithd.device import Device
 from hashell.stack.stonithd.devicelist import device_list
-from hashell.stack.stonithd.devices import DeviceTable
+from hashell.stack.stonithd.devices import DeviceTable, Found
 from hashell.stack.stonithd.history import History
 from hashell.stack.stonithd.moment import Moment
 from hashell.stack.stonithd.needless import ALREADY, Needless
@@ -52,13 +52,26 @@ class Execution:
 
     def list_devices(self, command: etree._Element, action: str, target: str, at: Moment, send: Send) -> list[Effect]:
         """Answer with the devices of this node that can do something for `action` on `target` ('' = all)."""
-        allow_self = bool(integer_of(command, "st_callopt") & CallOption.ALLOW_SELF)
-        permitted = self._table.permission(action, target, allow_self)
+        permitted = self._table.permission(action, target, _allows_self(command))
 
         def found(devices: list[Device], now: float) -> list[Effect]:
             return send(messages.reply(command, SUCCESS, device_list(devices, action, target, permitted)))
 
-        return self._table.search(action, target, allow_self=allow_self, now=at.now, done=found, parts=True)
+        return self._search(command, action, target, at, found, parts=True)
+
+    def _search(
+        self, command: etree._Element, action: str, target: str, at: Moment, found: Found, *, parts: bool
+    ) -> list[Effect]:
+        return self._table.search(
+            action,
+            target,
+            nodeid=self._nodes.cluster_id(target),
+            timeout=_timeout(command),
+            allow_self=_allows_self(command),
+            now=at.now,
+            done=found,
+            parts=parts,
+        )
 
     def execute(self, command: etree._Element, at: Moment, send: Send) -> list[Effect]:
         """A client wants monitor, list, status … of one device."""
@@ -74,7 +87,7 @@ class Execution:
         def done(result: FenceResult, now: float) -> list[Effect]:
             return send(messages.execution_reply(command, ident, _outcome(result), result.stdout))
 
-        timeout = device.timeout(action) or integer_of(command, "st_timeout") or DEFAULT_TIMEOUT
+        timeout = device.timeout(action) or _timeout(command)
         return self._table.runs.submit(
             device,
             action,
@@ -93,12 +106,11 @@ class Execution:
         if named := command.get("st_device_id"):
             device = self._table.devices.get(named)
             return self._try(command, op, [device] if device else [], at, send)
-        allow_self = bool(integer_of(command, "st_callopt") & CallOption.ALLOW_SELF)
 
         def found(devices: list[Device], now: float) -> list[Effect]:
-            return self._try(command, op, devices, at, send)
+            return self._try(command, op, devices, _later(at, now), send)
 
-        return self._table.search(action, target, allow_self=allow_self, now=at.now, done=found)
+        return self._search(command, action, target, at, found, parts=False)
 
     def _try(
         self, command: etree._Element, op: FenceOp | None, devices: list[Device], at: Moment, send: Send
@@ -112,7 +124,7 @@ class Execution:
             log: list[Effect] = []
             if result.stderr.strip():
                 log.append(LogLine("warning", f"{device.id} says: {result.stderr.strip()[-500:]}"))
-            then = Moment(now, at.wall + now - at.now, at.fresh, at.chance)
+            then = _later(at, now)
             whole = action != "on" and not command.get("st_device_id")
             if op is not None and whole and result.ok and result.reason != ALREADY.reason:
                 self._needless.fenced(op, now, member=self.is_member(target))
@@ -123,9 +135,10 @@ class Execution:
                 return log + self._try(command, op, rest, then, send)
             return log + send(messages.execution_reply(command, device.id, _outcome(result), result.stdout))
 
-        timeout = device.timeout(action) or integer_of(command, "st_timeout") or DEFAULT_TIMEOUT
+        timeout = device.timeout(action) or _timeout(command)
         requested = integer_of(command, "st_delay")
-        goes_on = bool(command.get("st_device_id")) and requested < 0  # a part of the machine may be off already
+        # A part of the node may be off already. Release 1.0.0 signals that only by disabling the delay.
+        goes_on = command.get(messages.CONTINUES) == "true" or (bool(command.get("st_device_id")) and requested < 0)
         delay = device.start_delay(action, target, requested, at.chance)
         return self._table.runs.submit(
             device,
@@ -147,6 +160,18 @@ class Execution:
     def is_member(self, node: str) -> bool:
         """Whether it is one of the ring; the id of a remote node is its name."""
         return bool(self._nodes.cluster_id(node))
+
+
+def _timeout(command: etree._Element) -> int:
+    return integer_of(command, "st_timeout") or DEFAULT_TIMEOUT
+
+
+def _allows_self(command: etree._Element) -> bool:
+    return bool(integer_of(command, "st_callopt") & CallOption.ALLOW_SELF)
+
+
+def _later(at: Moment, now: float) -> Moment:
+    return Moment(now, at.wall + now - at.now, at.fresh, at.chance)
 
 
 def _outcome(result: FenceResult) -> Outcome:

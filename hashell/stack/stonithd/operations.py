@@ -16,7 +16,7 @@ from hashell.stack.effects import CancelTimer, Effect, LogLine, ReplyClient, Sen
 from hashell.stack.stonithd import owner
 from hashell.stack.stonithd.calls import Call, Callers, timeout_events
 from hashell.stack.stonithd.devices import DeviceTable
-from hashell.stack.stonithd.drive import TIMERS, Drive, end
+from hashell.stack.stonithd.drive import TIMEOUT_SHARE, TIMERS, Drive, end
 from hashell.stack.stonithd.execution import DEFAULT_TIMEOUT, Execution
 from hashell.stack.stonithd.history import History
 from hashell.stack.stonithd.marks import Marks
@@ -52,6 +52,7 @@ class Operations:
         self._calls: dict[str, list[Call]] = {}  #: by operation id: who waits for its end
         self._duplicates: dict[str, list[str]] = {}
         self._relayed: dict[str, str] = {}  #: by operation id: the peer that is to own it, until it does
+        self._timeouts: dict[str, int] = {}  #: by operation id: the seconds that its owner announced last
 
     @property
     def nodeids(self) -> dict[str, str]:
@@ -120,12 +121,27 @@ class Operations:
         return [drive for drive in self._drives.values() if drive.op.target.lower() == target.lower()]
 
     def _drive(self, drive: Drive, effects: list[Effect]) -> list[Effect]:
-        """After each step of an owned operation: pass on a new timeout to the client that waits."""
+        """After each step of an owned operation: pass on a new timeout to the clients that wait."""
         if drive.tell is None:
             return effects
         drive.life = self._ring.life(drive.op)
         seconds, drive.tell = drive.tell, None
-        return effects + timeout_events(self._calls.get(drive.op.id, []), seconds)
+        effects = effects + self._extend_timeout(drive.op.id, seconds)
+        if seconds > round(TIMEOUT_SHARE * drive.base_timeout):  # longer than clients on other nodes expect
+            effects.append(SendPeer(messages.timeout_update(drive.op, drive.call["st_callid"], seconds)))
+        return effects
+
+    def _extend_timeout(self, ident: str, seconds: int) -> list[Effect]:
+        """Notify the local clients that wait for an operation of how long it may take from now."""
+        self._timeouts[ident] = seconds
+        duplicates = self._extend_duplicates(ident, self._duplicates.get(ident, []))
+        return timeout_events(self._calls.get(ident, []), seconds) + duplicates
+
+    def _extend_duplicates(self, ident: str, duplicates: list[str]) -> list[Effect]:
+        """Give the timeout of an operation to the clients of its duplicates, unless they asked for a longer one."""
+        seconds = self._timeouts.get(ident, 0)
+        calls = [call for duplicate in duplicates for call in self._calls.get(duplicate, [])]
+        return timeout_events([call for call in calls if integer_of(call.element, "st_timeout") < seconds], seconds)
 
     def _answer_op(self, op: FenceOp) -> list[Effect]:
         """Answer all clients that wait for the operation."""
@@ -148,6 +164,7 @@ class Operations:
         """An operation has ended, everywhere: answer, tell, and close its duplicates."""
         op.completed = wall
         self._relayed.pop(op.id, None)
+        self._timeouts.pop(op.id, None)
         drive = self._drives.pop(op.id, None)
         effects: list[Effect] = []
         if drive is not None:

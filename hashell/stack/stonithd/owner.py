@@ -11,11 +11,12 @@ Rules (docs/reference/daemons.md 5.3):
 - With levels, all devices of a level must succeed in order; otherwise the next level is tried at once, so that a
   device that hangs leaves it its time. Only when all have failed other peers are asked for what failed.
 - A reboot by a level with several devices is `off` for all, then `on` for all, whose failures do not count. `on` is
-  left out for a device whose reboot is configured as `off`, and for one that unfences: that gives a node its disks
-  back, which is for the controller to ask when the node has joined.
+  left out for a device that lacks it or whose reboot is configured as `off`, and for one that unfences: that gives a
+  node its disks back, which is for the controller to ask when the node has joined.
 - `on` is complete when every device that unfences the node has done so: some can on the node itself only.
 - A node that nobody can fence may fence itself (`resetting.py`).
-- The requested delay holds for the first device of the first level only.
+- The requested delay holds for the first device of the first level only. Every device adds its own delay, unless the
+  requested one is -1. Each agent has its own timeout, which excludes delays; the owner's timers include them.
 """
 
 from __future__ import annotations
@@ -70,7 +71,7 @@ def answered(drive: Drive, host: str, answer: etree._Element) -> list[Effect]:
 
 def query_over(drive: Drive) -> list[Effect]:
     """The time for answers is over: use what is there."""
-    drive.all_in = True
+    drive.all_in = drive.overdue = True
     if not drive.started:
         return _start(drive)
     return _advance(drive) if not drive.peer else []
@@ -98,6 +99,11 @@ def executed(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
     if drive.levels and not _is_epilogue(drive):
         _change_level(drive)
     return effects + _advance(drive)
+
+
+def total_timeout_over(drive: Drive, timed_out: Outcome) -> list[Effect]:
+    """End an operation whose time for all levels has passed. A node that only failed to power on again is fenced."""
+    return end(drive, SUCCESS if _is_epilogue(drive) else timed_out)
 
 
 def pause_over(drive: Drive, *, has_watchdog: bool) -> list[Effect]:
@@ -145,8 +151,12 @@ def _count(drive: Drive) -> None:
 
 
 def _first_phase(drive: Drive) -> str:
-    several = len(drive.levels.get(drive.level, [])) > 1
-    return "off" if drive.op.action == "reboot" and several else drive.op.action
+    return _phases(drive, drive.levels.get(drive.level, []))[0]
+
+
+def _phases(drive: Drive, level: list[str]) -> tuple[str, ...]:
+    """Return the actions that the devices of a level carry out, in order."""
+    return ("off", "on") if drive.op.action == "reboot" and len(level) > 1 else (drive.op.action,)
 
 
 def _is_epilogue(drive: Drive) -> bool:
@@ -227,8 +237,17 @@ def _advance(drive: Drive) -> list[Effect]:
         elif not _change_level(drive):
             if drive.fences_itself and drive.phase != "on":
                 return resetting.begin(drive)
-            return end(drive, drive.last or NO_DEVICE)
+            return end(drive, _failure(drive))
     return []
+
+
+def _failure(drive: Drive) -> Outcome:
+    """Return the result when nothing is left to try. Without levels a late failure is a timeout, as in Pacemaker."""
+    if drive.last is None:
+        return NO_DEVICE
+    if drive.overdue and not drive.levels and drive.op.delegate:
+        return Outcome(ExecStatus.TIMEOUT, 1, drive.last.why)
+    return drive.last
 
 
 def _change_level(drive: Drive) -> bool:
@@ -246,10 +265,21 @@ def _change_level(drive: Drive) -> bool:
     return False
 
 
-def _time_of(drive: Drive, offers: list[Offer]) -> tuple[int, int]:
-    """Seconds for the agents and for their delays."""
-    work = sum(offer.timeouts.get(drive.phase) or drive.base_timeout for offer in offers)
-    return work, sum(offer.delays.get(drive.phase, 0) for offer in offers)
+def _agent_timeout(drive: Drive, offer: Offer, phase: str) -> int:
+    return offer.timeouts.get(phase) or drive.base_timeout
+
+
+def _device_time(drive: Drive, offer: Offer, phase: str) -> int:
+    """Return the seconds that a device may take, its own delay included."""
+    return _agent_timeout(drive, offer, phase) + (offer.delays.get(phase, 0) if drive.delay >= 0 else 0)
+
+
+def _requested_delay(drive: Drive, offers: list[Offer]) -> int:
+    """Return st_delay for the next order: seconds to add to the device's own delay, or -1 to disable that too."""
+    if drive.done and not any(offer.delays.get(drive.phase) for offer in offers):
+        return -1  # the same as 0 here, and what release 1.0.0 understands in place of CONTINUES
+    first = not drive.done and not drive.again and drive.level == min(drive.levels, default=0)
+    return drive.delay if first else min(drive.delay, 0)
 
 
 def _order(drive: Drive, chosen: PeerAnswer, device: str) -> list[Effect]:
@@ -258,12 +288,14 @@ def _order(drive: Drive, chosen: PeerAnswer, device: str) -> list[Effect]:
     drive.peer, drive.device = chosen.host, device
     if drive.reset_seconds and _is_target(drive, chosen.host) and _has_watchdog_only(chosen):
         return resetting.begin(drive)
-    first = drive.position == 0 and drive.phase == _first_phase(drive) and drive.level == min(drive.levels, default=0)
     offers = [chosen.offers[drive.device]] if drive.device else list(chosen.offers.values())
-    work, pause = _time_of(drive, offers)
-    delay = drive.delay if first and not drive.again else -1
-    command = command_for(drive, drive.phase, work, delay, drive.device)
-    limit = TIMEOUT_SHARE * (max(delay, 0) + work + pause)
+    timeout = _agent_timeout(drive, offers[0], drive.phase) if device else drive.base_timeout
+    delay = _requested_delay(drive, offers)
+    command = command_for(drive, drive.phase, timeout, delay, device)
+    if drive.done:
+        command.set(messages.CONTINUES, "true")
+    # A peer that chooses its devices waits for the requested delay before each of them.
+    limit = TIMEOUT_SHARE * sum(max(delay, 0) + _device_time(drive, offer, drive.phase) for offer in offers)
     effects: list[Effect] = [LogLine("notice", f"{_what(drive)} is asked of {chosen.host}")]
     if not drive.levels:
         drive.tell = round(limit)
@@ -281,11 +313,12 @@ def _has_watchdog_only(answer: PeerAnswer) -> bool:
 
 def _whole_time(drive: Drive) -> float:
     """Seconds that all devices of all levels may take together."""
-    best: dict[str, float] = {}
-    for answer in drive.answers.values():
-        for offer in answer.offers.values():
-            work, pause = _time_of(drive, [offer])
-            best[offer.id] = max(best.get(offer.id, 0.0), work + pause)
-    devices = [device for level in drive.levels.values() for device in level]
-    phases = 2 if drive.op.action == "reboot" else 1
-    return TIMEOUT_SHARE * (max(drive.delay, 0) + phases * sum(best.get(d, drive.base_timeout) for d in devices))
+    offers = [offer for answer in drive.answers.values() for offer in answer.offers.values()]
+    calls = [(device, phase) for level in drive.levels.values() for phase in _phases(drive, level) for device in level]
+    if drive.op.action == "on":
+        calls += dict.fromkeys((offer.id, "on") for offer in offers if offer.unfences)
+    seconds = sum(
+        max((_device_time(drive, offer, phase) for offer in offers if offer.id == device), default=drive.base_timeout)
+        for device, phase in calls
+    )
+    return TIMEOUT_SHARE * (max(drive.delay, 0) + seconds)

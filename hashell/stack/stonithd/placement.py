@@ -44,6 +44,11 @@ def place(rsc: Resource, name: str) -> Node | None:
     """The node of that name, if it may use the device: None when that is switched off or banned there."""
     if (rsc.meta.get("target-role") or "").lower() == "stopped":
         return None
+    if rsc.parent is not None and rsc.parent.group is not None:
+        # A ban of a group is applied to its first member only.
+        candidates = rsc.parent.allowed_nodes.values()
+        if any(c.score < 0 and c.node.name.lower() == name.lower() for c in candidates):
+            return None
     allowed = next((c for c in rsc.allowed_nodes.values() if c.node.name.lower() == name.lower()), None)
     return None if allowed is None or allowed.score < 0 else allowed.node
 

@@ -4,7 +4,7 @@ Rules (docs/reference/daemons.md 5.1): at most `pcmk_action_limit` actions of a 
 wait in order, monitors after all others: a node that is to be fenced holds up its services until then. A monitor that
 others wait for is ended after some seconds, and run anew afterwards. A failed try that was no timeout is repeated after
 one second, as often as `pcmk_ACTION_retries` says, while less than 70 % of the timeout has passed; the next try has
-what is left of it.
+what is left of it. A start delay runs from the request, and holds up only monitors.
 """
 
 from __future__ import annotations
@@ -39,7 +39,6 @@ class Run:
     target: str
     nodeid: str
     timeout: float
-    delay: float
     done: Done
     needless: NeedlessResult
     tries: int = 0
@@ -79,24 +78,33 @@ class RunQueue:
 
         For `yields` seconds everything else that is to be done with the device goes first.
         """
+        contended = self._is_contended(device)
         self._next += 1
-        run = Run(self._next, device, action, target, nodeid, timeout, delay, done, needless, yields=yields > 0)
+        run = Run(
+            self._next, device, action, target, nodeid, timeout, done, needless, delayed=delay > 0, yields=yields > 0
+        )
         self._waiting.setdefault(device.id, []).append(run)
-        effects: list[Effect] = [SetTimer(f"run:{run.id}", yields)] if run.yields else []
+        effects: list[Effect] = [SetTimer(f"run:{run.id}", max(delay, yields))] if delay or yields else []
+        if run.delayed:
+            effects.append(LogLine("notice", f"{action} of {target} with {device.id} waits for {delay:g} s"))
         effects += self._advance(device.id, now)
-        if self._urgent(device.id) == [run]:
+        if not contended and self._is_contended(device):
             looks = [r for r in self._active.values() if r.device.id == device.id and r.is_look]
             effects += [SetTimer(f"look:{look.id}", _PATIENCE) for look in looks]
         return effects
 
-    def _urgent(self, device_id: str) -> list[Run]:
-        """What waits for a device and is no monitor."""
-        return [run for run in self._waiting.get(device_id, []) if not run.is_look]
+    def _is_contended(self, device: Device) -> bool:
+        """Return whether an action other than a monitor waits, and the device has no room for it."""
+        waiting = sum(not run.is_look for run in self._waiting.get(device.id, []))
+        return waiting > 0 and 0 <= device.limit < waiting + self._count_active(device.id)
+
+    def _count_active(self, device_id: str) -> int:
+        return sum(run.device.id == device_id for run in self._active.values())
 
     def look_over(self, ident: int) -> list[Effect]:
         """Others have waited for a monitor for long enough."""
         run = self._active.get(ident)
-        if run is None or not self._urgent(run.device.id):
+        if run is None or not self._is_contended(run.device):
             return []
         return [LogLine("notice", f"monitor of {run.device.id} is ended: the device is needed"), KillRun(ident)]
 
@@ -105,26 +113,21 @@ class RunQueue:
         while (run := self._next_of(device_id)) is not None:
             self._waiting[device_id].remove(run)
             self._active[run.id] = run
-            if run.delay > 0:
-                run.delayed = True
-                text = f"{run.action} of {run.target} with {device_id} waits for {run.delay:g} s"
-                effects += [LogLine("notice", text), SetTimer(f"run:{run.id}", run.delay)]
-            else:
-                effects += self._try(run, now)
+            effects += self._try(run, now)
         if not self._waiting.get(device_id):
             self._waiting.pop(device_id, None)
         return effects
 
     def _next_of(self, device_id: str) -> Run | None:
         """What may begin now."""
-        ready = [run for run in self._waiting.get(device_id, []) if not run.yields]
-        busy = sum(1 for r in self._active.values() if r.device.id == device_id)
-        if not ready or 0 <= ready[0].device.limit <= busy:
+        waiting = self._waiting.get(device_id, [])
+        run = min((r for r in waiting if not r.yields and not r.delayed), key=lambda r: r.is_look, default=None)
+        if run is None:
             return None
-        return min(ready, key=lambda run: run.is_look)
+        reserved = sum(r.delayed for r in waiting) if run.is_look else 0
+        return None if 0 <= run.device.limit <= self._count_active(device_id) + reserved else run
 
     def _try(self, run: Run, now: float) -> list[Effect]:
-        run.delayed = False
         if (result := run.needless()) is not None:
             return self.finished(run.id, result, now)
         if run.begun is None:
@@ -142,7 +145,7 @@ class RunQueue:
         for device_id, queue in self._waiting.items():
             for run in queue:
                 if run.id == ident:
-                    run.yields = False
+                    run.yields = run.delayed = False
                     return self._advance(device_id, now)
         return []
 
@@ -151,7 +154,7 @@ class RunQueue:
         run = self._active.get(ident)
         if run is None:
             return []
-        if run.is_look and (result.status == ExecStatus.CANCELLED or not result.ok and self._urgent(run.device.id)):
+        if run.is_look and (result.status == ExecStatus.CANCELLED or not result.ok and self._is_contended(run.device)):
             return self._put_back(run, now)
         elapsed = now - (run.begun if run.begun is not None else now)
         again = not result.ok and result.status not in _FINAL
@@ -178,9 +181,6 @@ class RunQueue:
         result = FenceResult(1, ExecStatus.NO_FENCE_DEVICE, f"{device_id} was removed")
         effects: list[Effect] = []
         for run in self._waiting.pop(device_id, []):
-            effects += run.done(result, now)
-        for run in [r for r in self._active.values() if r.device.id == device_id and r.delayed]:
-            del self._active[run.id]
             effects += [CancelTimer(f"run:{run.id}"), *run.done(result, now)]
         return effects
 

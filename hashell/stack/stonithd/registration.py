@@ -36,7 +36,8 @@ def change_devices(table: DeviceTable, element: etree._Element, now: float) -> R
     if not new:
         return Registered(SUCCESS, ident, table.remove(ident, api=True, now=now))
     params = {str(k): str(v) for a in data.iterfind("attributes") for k, v in a.items()}
-    return Registered(SUCCESS, ident, table.register(DeviceSpec(ident, agent, params), api=True, now=now))
+    spec = DeviceSpec(ident, agent, params, provides_unfencing=data.get("rsc_provides", "").lower() == "unfencing")
+    return Registered(SUCCESS, ident, table.register(spec, api=True, now=now))
 
 
 def change_levels(topology: Topology, element: etree._Element) -> Registered:

@@ -28,6 +28,8 @@ MARK = "hashell-mark"
 FIRST = "hashell-first"
 #: Our attribute of a greeting: the milliseconds after which a watchdog resets the sender's node, 0 for never.
 RESETS_IN = "hashell-resets-in"
+#: In an order to fence: another device has already acted for this operation, so the order must not be skipped.
+CONTINUES = "hashell-continues"
 
 
 class CallOption(IntFlag):
@@ -143,6 +145,15 @@ def relay(op: FenceOp, command: etree._Element, data: etree._Element, timeout: i
     message.set("st_target", op.target)
     message.set("st_remote_op", op.id)
     message.set("st_origin", op.origin)
+    message.set("st_clientnode", op.origin)  # where a Pacemaker peer sends its timeout update
+    return message
+
+
+def timeout_update(op: FenceOp, call_id: str, seconds: int) -> etree._Element:
+    """Return the message by which the owner announces how long an operation may take from now."""
+    message = command("st_timeout_update", call_id, 0, seconds, None)
+    message.set("st_remote_op", op.id)
+    message.set("st_clientid", op.client_id)
     return message
 
 

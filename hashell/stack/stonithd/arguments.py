@@ -1,0 +1,66 @@
+"""The arguments of a fence agent call, from a device's parameters (docs/reference/daemons.md 5.2). Pure."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping
+
+from hashell.model.fencehosts import parse_host_map
+
+_FENCER_PARAMETERS = frozenset({
+    "provides", "stonith-timeout", "pcmk_action_limit", "pcmk_delay_base", "pcmk_delay_max",
+    "pcmk_host_argument", "pcmk_host_check", "pcmk_host_list", "pcmk_host_map", "crm_feature_set",
+})  # fmt: skip
+_PER_ACTION_PARAMETER = re.compile(r"pcmk_[^_]*_(action|timeout|retries)\Z")
+#: In the fence-agents library these are two names of one option, and the later line wins.
+_OUTLET_NAMES = ("port", "plug")
+
+
+def agent_action(params: Mapping[str, str], action: str) -> str:
+    """Return the action that the agent is called with when the device is asked for `action`.
+
+    `action=off` keeps a fenced node off, as in Pacemaker 2. Other values of that parameter are ignored, as in
+    Pacemaker 3: with `status` or `on`, a running node would count as fenced.
+    """
+    default = "off" if action == "reboot" and params.get("action") == "off" else action
+    return params.get(f"pcmk_{action}_action") or default
+
+
+def agent_arguments(
+    params: Mapping[str, str], declared: Collection[str], action: str, target: str, nodeid: str
+) -> list[tuple[str, str]]:
+    """Return the agent's input lines in order. A configured value wins over one derived from the target.
+
+    `declared` are the parameter names in the agent's metadata. `target` and `nodeid` are "" when there is none.
+    """
+    arguments = {name: value for name, value in params.items() if not _is_for_fencer(name)}
+    arguments["action"] = agent_action(params, action)
+    if target:
+        outlet = parse_host_map(params.get("pcmk_host_map", "")).get(target.lower(), target)
+        for name in _host_arguments(params, declared):
+            if params.get(name, "").lower() in ("", "dynamic"):
+                arguments[name] = outlet
+        arguments.setdefault("nodename", target)
+        if nodeid and "nodeid" in declared:
+            arguments.setdefault("nodeid", nodeid)
+    if "port" in arguments and "plug" in arguments:
+        winner = "plug" if arguments["plug"] else "port"
+        arguments[winner] = arguments.pop(winner)
+    return list(arguments.items())
+
+
+def _host_arguments(params: Mapping[str, str], declared: Collection[str]) -> list[str]:
+    """Return the parameters that select the outlet: no second name is added beside a configured one."""
+    if explicit := params.get("pcmk_host_argument"):
+        return [] if explicit.lower() == "none" else [explicit]
+    names = [name for name in _OUTLET_NAMES if name in declared]
+    return [name for name in names if params.get(name)] or names[:1]
+
+
+def _is_for_fencer(name: str) -> bool:
+    return (
+        name.lower() == "action"
+        or name in _FENCER_PARAMETERS
+        or "CRM_meta" in name
+        or _PER_ACTION_PARAMETER.match(name) is not None
+    )

@@ -9,10 +9,12 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
+from hashell.model.dates import from_epoch
 from hashell.model.fencehosts import parse_host_list
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import find_fence_devices, has_fence_device
 from hashell.model.scores import score
 from hashell.model.selffencing import waiting_ms
-from hashell.model.values import is_true
 from hashell.stack.stonithd.arguments import agent_action
 from hashell.stack.stonithd.devices import DeviceSpec
 from hashell.stack.stonithd.placement import device_id, located, place
@@ -64,33 +66,33 @@ def read_configuration(cib: etree._Element, local: str, wall: float) -> FencingC
     if status is not None:
         status.clear()
     found = FencingConfiguration()
-    _read_nodes(copy, found)
-    _read_self_fencing(copy, found)
+    query = CibQuery(copy, from_epoch(int(wall)))
+    _read_nodes(query, found)
+    _read_self_fencing(query, found)
     for element in copy.iterfind("configuration/fencing-topology/fencing-level"):
         if (level := read_level(element)) is not None:
             found.levels.append(level)
-    if copy.find("configuration/resources//*[@class='stonith']") is not None:
+    if has_fence_device(query):
         _read_devices(copy, local, wall, found)
     return found
 
 
-def _read_nodes(cib: etree._Element, found: FencingConfiguration) -> None:
-    for node in cib.iterfind("configuration/nodes/node"):
+def _read_nodes(query: CibQuery, found: FencingConfiguration) -> None:
+    for node in query.root.iterfind("configuration/nodes/node"):
         name = node.get("uname")
         if not name:
             continue
         found.nodeids[name] = node.get("id") or ""
-        pairs = [pair for block in node.iterfind("instance_attributes") for pair in block.iterfind("nvpair")]
-        found.attributes[name.lower()] = {pair.get("name") or "": pair.get("value") or "" for pair in pairs}
+        found.attributes[name.lower()] = dict(query.attributes(node, "instance_attributes"))
 
 
-def _read_self_fencing(cib: etree._Element, found: FencingConfiguration) -> None:
-    options = cib.findall("configuration/crm_config//nvpair")
-    found.waiting_ms = waiting_ms(options)
-    found.have_watchdog = any(p.get("name") == "have-watchdog" and is_true(p.get("value")) for p in options)
-    for device in cib.iterfind(f"configuration/resources//primitive[@type='{AGENT}']"):
-        pairs = device.iterfind("instance_attributes/nvpair[@name='pcmk_host_list']")
-        found.self_fencing = frozenset(name.lower() for p in pairs for name in parse_host_list(p.get("value") or ""))
+def _read_self_fencing(query: CibQuery, found: FencingConfiguration) -> None:
+    found.waiting_ms = waiting_ms(query.options().sources())
+    found.have_watchdog = query.options().flag("have-watchdog")
+    for device in find_fence_devices(query):
+        if device.agent == AGENT:
+            names = parse_host_list(device.params.get("pcmk_host_list", ""))
+            found.self_fencing = frozenset(map(str.lower, names)) or None
 
 
 def _read_devices(cib: etree._Element, local: str, wall: float, found: FencingConfiguration) -> None:

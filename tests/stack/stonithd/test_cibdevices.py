@@ -7,6 +7,7 @@ import pytest
 from hashell.model.fencehosts import delay_base_seconds, parse_host_list, parse_host_map, seconds
 from hashell.model.xmltext import compact, parse
 from hashell.stack.stonithd.cibdevices import FencingConfiguration, concerns_fencing, read_configuration
+from hashell.stack.stonithd.devices import DeviceSpec
 from hashell.stack.stonithd.topology import LevelKey
 
 CIB = """<cib validate-with="pacemaker-4.0" crm_feature_set="3.20.0" epoch="1" num_updates="0" admin_epoch="0">
@@ -71,6 +72,35 @@ def test_devices_with_parameters_for_this_node() -> None:
 )
 def test_where_a_device_may_be_used(local: str, options: dict[str, str], expected: list[str]) -> None:
     assert [device.id for device in read(local, **options).devices] == expected
+
+
+def test_templates_and_references_are_resolved() -> None:
+    cib = parse("""<cib validate-with="pacemaker-4.0"><configuration><crm_config/><nodes>
+    <node id="1" uname="n1"><instance_attributes id="a"><nvpair id="r" name="rack" value="1"/></instance_attributes>
+    </node><node id="2" uname="n2"><instance_attributes id-ref="a"/></node></nodes><resources>
+    <template id="T" class="stonith" type="fence_x"><instance_attributes id="t">
+    <nvpair id="h" name="pcmk_host_list" value="N2"/><nvpair id="o" name="action" value="off"/></instance_attributes>
+    <meta_attributes id="m"><nvpair id="p" name="provides" value="unfencing"/></meta_attributes></template>
+    <template id="W" class="stonith" type="fence_watchdog"/><primitive id="F" template="T"/>
+    <primitive id="watchdog" template="W"><instance_attributes id="w"><nvpair id-ref="h"/></instance_attributes>
+    </primitive></resources><constraints/></configuration><status/></cib>""")
+    found = read_configuration(cib, "n1", 0.0)
+    params = {"pcmk_host_list": "N2", "action": "off"}
+    assert found.devices == [DeviceSpec("F", "fence_x", params, provides_unfencing=True)]
+    assert (found.stay_off, found.self_fencing, found.attributes["n2"]) == ({"F"}, {"n2"}, {"rack": "1"})
+
+
+@pytest.mark.parametrize(("local", "expected"), [("n1", ["F"]), ("n2", ["F", "H", "G"])])
+def test_a_ban_of_a_group_covers_all_its_devices(local: str, expected: list[str]) -> None:
+    text = CIB.format(config="", meta="", constraints=BAN.replace('rsc="F"', 'rsc="C"'))
+    group = '<group id="C"><primitive id="H" class="stonith" type="fence_y"/>'
+    cib = parse(text.replace('<clone id="C">', group).replace("</clone>", "</group>"))
+    assert [device.id for device in read_configuration(cib, local, 0.0).devices] == expected
+
+
+def test_a_watchdog_device_without_a_host_list_is_for_all_nodes() -> None:
+    cib = parse(CIB.format(config="", meta="", constraints="").replace("fence_y", "fence_watchdog"))
+    assert read_configuration(cib, "n1", 0.0).self_fencing is None
 
 
 def test_levels_and_nodes() -> None:

@@ -12,7 +12,7 @@ from hashell.settings import NodeSettings
 
 #: Passed on verbatim instead of as OCF_RESKEY_…
 _VERBATIM = frozenset({"OCF_CHECK_LEVEL"})
-_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 #: Where Debian's agents look for Pacemaker's tools when they do not search PATH.
 _THEIR_TOOLS = Path("/usr/sbin")
 
@@ -42,7 +42,7 @@ def daemon_environment(settings: NodeSettings, inherited: Mapping[str, str], pyt
     if settings.embedded:
         env["HASHELL_EMBEDDED"] = "1"
         env["HA_VARRUN"] = str(settings.agent_dir)  # instead of /run, which belongs to root and is one for all nodes
-    env.update(_tools(settings, env.get("PATH") or _PATH))
+    env.update(_tools(settings, env.get("PATH") or DEFAULT_PATH))
     if not (settings.ocf_root / "lib/heartbeat/ocf-shellfuncs").exists():
         env.setdefault("OCF_FUNCTIONS_DIR", str(SHELL_FUNCTIONS))
     return env
@@ -60,7 +60,7 @@ def _tools(settings: NodeSettings, path: str) -> dict[str, str]:
     """
     if settings.embedded:
         # A user's PATH may lack the folders where ip, fping and others are.
-        further = [folder for folder in _PATH.split(":") if folder not in path.split(":")]
+        further = [folder for folder in DEFAULT_PATH.split(":") if folder not in path.split(":")]
         return {"PATH": ":".join([str(TOOLS), path, *further]), "HA_SBIN_DIR": str(TOOLS)}
     theirs = (_THEIR_TOOLS / "attrd_updater").exists()
     return {"PATH": f"{path}:{TOOLS}", **({} if theirs else {"HA_SBIN_DIR": str(TOOLS)})}

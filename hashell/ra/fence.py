@@ -28,15 +28,37 @@ _LOG_PREFIX = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d+ [A-Z]+: ")
 _USAGE = "Please use '-h' for usage"
 #: Plugins of the STONITH library, which crmsh and Pacemaker take as agents, too: `external/ipmi`, `meatware`.
 PLUGINS = Path("/usr/lib/stonith/plugins")
+_PLUGINS_64 = Path("/usr/lib64/stonith/plugins")  #: on SUSE and Red Hat
+_SCRIPT_RUNNERS = ("external", "rhcs")  #: plugins that run the scripts in the directory of their name
 _SYSTEM_FOLDERS = ("/usr/sbin", "/sbin", "/usr/local/sbin")
 
 
 def plugin_names() -> list[str]:
     """The plugins of the STONITH library that are installed."""
-    scripts = [f"external/{p.name}" for p in (PLUGINS / "external").glob("*") if bundled.runnable(p)]
-    runners = ("external", "rhcs")  # plugins that run others
-    own = [p.stem for p in (PLUGINS / "stonith2").glob("*.so") if p.stem not in runners]
-    return sorted(own + scripts)
+    names: set[str] = set()
+    for root in (PLUGINS, _PLUGINS_64):
+        names.update(p.stem for p in root.glob("stonith2/*.so") if p.stem not in _SCRIPT_RUNNERS)
+        for runner in _SCRIPT_RUNNERS:
+            names.update(f"{runner}/{p.name}" for p in root.glob(f"{runner}/*") if bundled.runnable(p))
+    return sorted(names)
+
+
+def candidate_paths(name: str, search_path: str) -> list[Path]:
+    """Return the files that can provide a fence agent or plugin on any host, in order. Bundled agents are left out."""
+    if name.startswith("fence_"):
+        return [directory / name for directory in _directories(search_path)]
+    return [root / (name if "/" in name else f"stonith2/{name}.so") for root in (PLUGINS, _PLUGINS_64)]
+
+
+def pacemaker_candidate_paths(name: str) -> list[Path]:
+    """Return the files in which Pacemaker looks for a fence agent or plugin: it has no search path."""
+    plugins = [] if name.startswith("fence_") else candidate_paths(name, "")
+    return [*plugins, Path(_SYSTEM_FOLDERS[0], name)]
+
+
+def _directories(search_path: str) -> list[Path]:
+    names = [*_SYSTEM_FOLDERS, *search_path.split(os.pathsep)]
+    return [Path(name) for name in dict.fromkeys(names) if name.startswith("/")]
 
 
 class FenceAgents:
@@ -59,8 +81,7 @@ class FenceAgents:
         self._cwd = cwd
 
     def _folders(self) -> list[Path]:
-        names = [*_SYSTEM_FOLDERS, *self._env.get("PATH", "").split(os.pathsep)]
-        return [Path(name) for name in dict.fromkeys(names) if name.startswith("/")]
+        return _directories(self._env.get("PATH", ""))
 
     def types(self) -> list[str]:
         found = set(bundled.fence_types() if self._with_bundled else ())
@@ -77,9 +98,9 @@ class FenceAgents:
             return bundled.AGENTS / "plugin.sh" if name in plugin_names() else None
         if "/" in name or "\0" in name:
             return None
-        for folder in self._folders():
-            if bundled.runnable(folder / name):
-                return folder / name
+        for path in candidate_paths(name, self._env.get("PATH", "")):
+            if bundled.runnable(path):
+                return path
         return bundled.fence_path(name) if self._with_bundled else None
 
     def places(self) -> tuple[str, ...]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 
 from hashell.client.hosts import Host
 from hashell.deploy.migration import stacks
@@ -21,7 +21,7 @@ echo "free $(df -Pk {state} /var/log 2>/dev/null | awk 'NR > 1 {{ print $4 }}' |
 echo "conf $(sha256sum < {conf})"
 echo "sbd $(systemctl is-enabled sbd.service 2>/dev/null)"
 echo "qdevice $(systemctl cat corosync-qdevice.service 2>/dev/null | head -n 1)"
-for one in {files}; do test -e "$one" || echo "lacks $one"; done
+{files}
 true"""
 
 _RELEASE = re.compile(r"\d+(?:\.\d+)+")
@@ -51,14 +51,22 @@ class Facts:
         return [("hashell", self.hashell), ("Pacemaker", self.pacemaker), ("Corosync", self.corosync)]
 
 
-def look(host: Host, files: Collection[str]) -> Facts:
-    """files: of the agents that the configuration needs. Raises HashellError when the machine is not reached."""
+def look(host: Host, files: Collection[Sequence[str]]) -> Facts:
+    """Inspect a host. Raises HashellError when it cannot be reached.
+
+    `files` has the alternative paths of each required file. A missing file is reported under its first path.
+    """
     command = _LOOK.format(
         state=shlex.quote(str(host.settings.state_dir)),
         conf=shlex.quote(str(host.settings.corosync_conf)),
-        files=" ".join(map(shlex.quote, sorted(files))) or "/",
+        files="\n".join(map(_file_test, files)),
     )
     return read(host.name, host.run(command).stdout.decode("utf-8", "replace"), stacks.look(host))
+
+
+def _file_test(paths: Sequence[str]) -> str:
+    tests = [f"test -e {shlex.quote(path)}" for path in paths]
+    return " || ".join([*tests, f"printf 'lacks %s\\n' {shlex.quote(paths[0])}"])
 
 
 def read(name: str, said: str, services: Services) -> Facts:

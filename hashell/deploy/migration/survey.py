@@ -8,24 +8,25 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from pathlib import PurePath
 
-from lxml import etree
-
 from hashell.client.diagnostics import CommandFailed, Note, Warned
 from hashell.deploy.migration.facts import Facts
 from hashell.deploy.migration.stacks import HASHELL, Stack
 from hashell.deploy.ring.check import checked, doubts
 from hashell.grammar.cib import Cib, object_id
-from hashell.grammar.fencedevices import is_fencing_on
 from hashell.model.clusteroptions import NEWER_NAMES, PROPERTIES, SET_BY_CLUSTER
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.featureset import kept_feature_set
 from hashell.model.nodekinds import remote_nodes
+from hashell.model.query import Agent, CibQuery
+from hashell.model.query.fencing import find_fence_primitives, has_watchdog_fencing, is_fencing_enabled
 from hashell.model.release import FEATURE_SET, VERSION
-from hashell.model.selffencing import waiting_ms
 from hashell.model.values import is_true
 from hashell.model.version import compare_feature_sets
 from hashell.ra.bundled import PROVIDER, fence_path, ocf_path
+from hashell.ra.environment import DEFAULT_PATH
+from hashell.ra.fence import candidate_paths, pacemaker_candidate_paths
 from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.stonithd.selffencing import AGENT as WATCHDOG_AGENT
 
 _LEAST_FREE = 100  #: MiB
 #: What only hashell obeys, among the options of the cluster and the meta attributes of resources.
@@ -43,11 +44,18 @@ def agent_files(cib: Cib, after: Stack) -> dict[str, list[str]]:
     Those that hashell brings along are left out when it is to run them.
     """
     found: dict[str, list[str]] = {}
-    for element in cib.configuration.iterfind("resources//primitive"):
-        path = _agent_file(element, after)
-        if path:
-            found.setdefault(path, []).append(object_id(element))
+    query = CibQuery(cib.root)
+    for element in query.primitives():
+        if paths := _agent_paths(query.agent(element), after):
+            found.setdefault(paths[0], []).append(object_id(element))
     return found
+
+
+def required_files(cib: Cib, after: Stack) -> list[tuple[str, ...]]:
+    """Return the files to look for on each host, each as its alternative paths."""
+    query = CibQuery(cib.root)
+    agents = {_agent_paths(query.agent(element), after) for element in query.primitives()}
+    return [*sorted(filter(None, agents)), (schema_file(cib),)]
 
 
 def schema_file(cib: Cib) -> str:
@@ -55,16 +63,16 @@ def schema_file(cib: Cib) -> str:
     return f"/usr/share/pacemaker/{cib.schema}.rng"
 
 
-def _agent_file(primitive: etree._Element, after: Stack) -> str:
-    """ "" for an agent that is no file, or that the stack has itself."""
-    kind, provider, name = (primitive.get(key, "") for key in ("class", "provider", "type"))
-    if kind == "ocf":
-        if (provider, name) == ("pacemaker", "remote") or (after is HASHELL and ocf_path(provider, name)):
-            return ""
-        return str(_OCF / provider / name)
-    if kind == "stonith" and not (after is HASHELL and fence_path(name)):
-        return f"/usr/sbin/{name}"
-    return ""
+def _agent_paths(agent: Agent, after: Stack) -> tuple[str, ...]:
+    """Return where the stack looks for an agent; nothing for one that is not a file or is part of the stack."""
+    if agent.is_fencing:
+        if after is not HASHELL:
+            return tuple(map(str, pacemaker_candidate_paths(agent.type)))
+        built_in = agent.type == WATCHDOG_AGENT or fence_path(agent.type)
+        return () if built_in else tuple(map(str, candidate_paths(agent.type, DEFAULT_PATH)))
+    if agent.klass != "ocf" or agent.is_remote or (after is HASHELL and ocf_path(agent.provider, agent.type)):
+        return ()
+    return (str(_OCF / agent.provider / agent.type),)
 
 
 # -- before any change -------------------------------------------------------------------------------------------
@@ -110,7 +118,7 @@ def of_quorum(conf: str) -> Iterator[Diagnostic]:
 
 def of_configuration(cib: Cib) -> Iterator[Diagnostic]:
     """Fencing, and what the restart of a node ends."""
-    if not is_fencing_on(cib):
+    if not is_fencing_enabled(CibQuery(cib.root)):
         yield Warned(
             message="fencing is disabled: a node that is lost meanwhile can hold its services for ever",
             hint="help Fencing",
@@ -141,11 +149,32 @@ def of_exchange(cib: Cib, conf: str, machines: Sequence[Facts], after: Stack) ->
             yield _obstacle(what, "install its agent")
         elif without:
             yield Warned(message=what, hint="no harm if it is not to run there")
+    yield from _check_action_parameters(CibQuery(cib.root), machines)
     yield from _of_ring(conf, machines, after)
     yield from _to_hashell(cib) if after is HASHELL else _to_pacemaker(cib, machines)
     names = [node.name for node in remote_nodes(cib.configuration)]
     if names:
         yield Note(message=f"remote nodes and guests keep their daemon, and their services go on: {' '.join(names)}")
+
+
+def _check_action_parameters(query: CibQuery, machines: Sequence[Facts]) -> Iterator[Diagnostic]:
+    """Warn of fence devices whose `action` parameter has another effect under the installed Pacemaker."""
+    obeys = {one.pacemaker.startswith(("1.", "2.")) for one in machines if one.pacemaker}
+    for device in find_fence_primitives(query):
+        params = query.parameters(device)
+        for value in params.possible("action"):
+            if value == "off" and False in obeys and "pcmk_reboot_action" not in params:
+                yield Warned(
+                    message=f"{object_id(device)} has action=off: hashell leaves a fenced node off, "
+                    "while Pacemaker 3 ignores the parameter and reboots the node",
+                    hint="remove it; to keep fenced nodes off, set pcmk_reboot_action=off",
+                )
+            elif value not in ("", "off", "reboot") and True in obeys:
+                yield Warned(
+                    message=f"{object_id(device)} has action={value}: hashell ignores the parameter, "
+                    "while Pacemaker 2 uses it in place of off and reboot",
+                    hint="remove it; if the agent needs that action, set pcmk_off_action and pcmk_reboot_action",
+                )
 
 
 def _of_machine(one: Facts, after: Stack) -> Iterator[Diagnostic]:
@@ -187,15 +216,15 @@ def _of_ring(conf: str, machines: Sequence[Facts], after: Stack) -> Iterator[Dia
 
 
 def _to_hashell(cib: Cib) -> Iterator[Diagnostic]:
-    for pair in cib.configuration.iterfind("crm_config/cluster_property_set/nvpair"):
-        name = pair.get("name", "")
+    for name in CibQuery(cib.root).options():
         if name not in PROPERTIES and name not in NEWER_NAMES and name not in SET_BY_CLUSTER:
             yield Warned(message=f"hashell does not know the option {name}, and ignores it")
 
 
 def _to_pacemaker(cib: Cib, machines: Sequence[Facts]) -> Iterator[Diagnostic]:
+    query = CibQuery(cib.root)
     without = [one.name for one in machines if not one.sbd]
-    if without and waiting_ms(cib.configuration.iterfind("crm_config/cluster_property_set/nvpair")):
+    if without and has_watchdog_fencing(query):
         yield _obstacle(
             f"nodes fence themselves by their watchdogs, and Pacemaker needs sbd for that on {', '.join(without)}",
             "have a fencing device do it, and: configure property stonith-watchdog-timeout=0",
@@ -210,11 +239,7 @@ def _to_pacemaker(cib: Cib, machines: Sequence[Facts]) -> Iterator[Diagnostic]:
     for name in _OURS:
         if cib.configuration.find(f".//nvpair[@name='{name}']") is not None:
             yield Warned(message=f"Pacemaker does not know {name}, and ignores it")
-    own = [
-        object_id(element)
-        for element in cib.configuration.iterfind("resources//primitive")
-        if element.get("provider") == PROVIDER
-    ]
+    own = [object_id(element) for element in query.primitives() if query.agent(element).provider == PROVIDER]
     if own:
         yield _obstacle(f"only hashell has the agents of {' '.join(own)}", "give them agents of others first")
 

@@ -45,7 +45,7 @@ def migrate(session: Session, words: list[str]) -> ExitCode:
         ordered,
         Exchange(after),
         lambda cib, conf, machines: survey.of_exchange(cib, conf, machines, after),
-        lambda cib: [*survey.agent_files(cib, after), survey.schema_file(cib)],
+        lambda cib: survey.required_files(cib, after),
     )
     if _CHECK in typed.flags:
         return look(session, hosts, job, form)

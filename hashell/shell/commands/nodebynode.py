@@ -35,7 +35,7 @@ class Job:
     ordered: Order
     work: Work
     findings: Callable[[Cib, str, Sequence[Facts]], Iterable[Diagnostic]]  #: of the CIB, corosync.conf and the machines
-    files: Callable[[Cib], Collection[str]] = lambda _: ()  #: that the machines need
+    files: Callable[[Cib], Collection[Sequence[str]]] = lambda _: ()  #: that the machines need
     alone: bool = False  #: nobody changes another node from the first look on: several machines may order this at once
 
 

@@ -3,12 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from pathlib import Path
 
 import pytest
 
-from hashell.deploy.migration.facts import Facts, read
+from hashell.client.hosts import this_host
+from hashell.deploy.migration.facts import Facts, look, read
 from hashell.deploy.migration.stacks import HASHELL, PACEMAKER, Services, Stack
-from hashell.deploy.migration.survey import of_boot, of_configuration, of_exchange, of_machines, of_quorum
+from hashell.deploy.migration.survey import (
+    of_boot,
+    of_configuration,
+    of_exchange,
+    of_machines,
+    of_quorum,
+    required_files,
+)
 from hashell.grammar.cib import Cib
 from hashell.model.diagnostics import Diagnostic, Severity
 from hashell.model.release import VERSION
@@ -78,6 +87,47 @@ def test_agents_that_the_other_stack_does_not_have() -> None:
     assert "only hashell has the agents of web" in obstacles(of_exchange(found, CONF, [WELL], PACEMAKER))
     told = obstacles(of_exchange(found, CONF, [WELL], HASHELL))
     assert told == ["power cannot run under hashell on node1: there is no /usr/sbin/fence_none"]
+
+
+@pytest.mark.parametrize(
+    ("agent", "file", "runs_under"),
+    [
+        ("external/ipmi", "lib/external/ipmi", [HASHELL, PACEMAKER]),
+        ("external/sbd", "lib64/external/sbd", [HASHELL, PACEMAKER]),
+        ("meatware", "lib/stonith2/meatware.so", [HASHELL, PACEMAKER]),
+        ("external/it's missing", "lib/external/ipmi", []),
+        ("fence_site", "sbin/fence_site", [HASHELL, PACEMAKER]),
+        ("fence_site", "local/fence_site", [HASHELL]),
+        ("fence_watchdog", "other", [HASHELL]),
+        ("power", "sbin/power", [PACEMAKER]),
+    ],
+)
+def test_fence_agents_are_looked_for_where_each_stack_finds_them(
+    agent: str, file: str, runs_under: list[Stack], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hashell.ra.fence.PLUGINS", tmp_path / "lib")
+    monkeypatch.setattr("hashell.ra.fence._PLUGINS_64", tmp_path / "lib64")
+    monkeypatch.setattr("hashell.ra.fence._SYSTEM_FOLDERS", (f"{tmp_path}/sbin", f"{tmp_path}/local"))
+    monkeypatch.setattr("hashell.deploy.migration.stacks.look", lambda host: Services({}))
+    (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
+    (tmp_path / file).touch(0o755)
+    found = cib(resources=f'<template id="t" class="stonith" type="{agent}"/><primitive id="pdu" template="t"/>')
+    for after in (HASHELL, PACEMAKER):
+        machine = look(this_host(), required_files(found, after))
+        blocked = any(text.startswith("pdu ") for text in obstacles(of_exchange(found, CONF, [machine], after)))
+        assert blocked is (after not in runs_under)
+
+
+@pytest.mark.parametrize("after", [HASHELL, PACEMAKER])
+@pytest.mark.parametrize(("release", "differs"), [("2.1.5", "poweroff"), ("3.0.0", "off")])
+def test_an_action_parameter_is_reported_where_its_effect_changes(after: Stack, release: str, differs: str) -> None:
+    devices = "".join(
+        f'<primitive id="{value}" class="stonith" type="fence_x"><instance_attributes id="{value}-a">'
+        f'<nvpair id="{value}-p" name="action" value="{value}"/></instance_attributes></primitive>'
+        for value in ("off", "reboot", "poweroff")
+    )
+    found = of_exchange(cib(resources=devices), CONF, [Facts("node1", pacemaker=release)], after)
+    assert [one.text().split()[0] for one in found if one.severity is Severity.WARNING] == [differs]
 
 
 def test_an_agent_that_one_node_lacks_is_only_a_warning() -> None:

@@ -1,0 +1,1 @@
+"""Clusters on guests with their own kernels, installed from Debian packages: `make lab-vm`."""

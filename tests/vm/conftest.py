@@ -1,0 +1,91 @@
+"""Fixtures that share a cluster between cases, and the report of their failover times."""
+
+from __future__ import annotations
+
+import os
+import tempfile
+from collections.abc import Generator, Iterator
+from contextlib import ExitStack, closing
+from pathlib import Path
+
+import pytest
+
+from tests.prerequisites import require
+from tests.vm.cluster import Cluster
+from tests.vm.images import ensure_image, export_source
+from tests.vm.lab import REPO, open_lab
+from tests.vm.methods import FencingMethod
+
+_PROGRAMS = {
+    "debootstrap": "debootstrap",
+    "ip": "iproute2",
+    "pgrep": "procps",
+    "dpkg-deb": "dpkg",
+    **dict.fromkeys(("mke2fs", "e2fsck", "debugfs"), "e2fsprogs"),
+    **dict.fromkeys(("nsenter", "unshare", "taskset"), "util-linux"),
+}
+_CACHE = pytest.StashKey["ClusterCache"]()
+
+
+class ClusterCache:
+    """Keeps the latest cluster running, because rebooting one node is much faster than setting up three."""
+
+    def __init__(self, home: Path, source: Path) -> None:
+        self.cluster: Cluster | None = None
+        self._home = home
+        self._source = source
+        self._cleanup = ExitStack()
+
+    def acquire(self, method: FencingMethod, token_ms: int) -> Cluster:
+        """Return a cluster with these settings, all nodes online and the resource stopped."""
+        if self.cluster and self.cluster.method == method:
+            self.cluster.restore(token_ms)
+            return self.cluster
+        self.close()
+        image = ensure_image(self._home, self._source, method.packages)
+        lab = self._cleanup.enter_context(open_lab(self._home, image))
+        logs = Path(self._cleanup.enter_context(tempfile.TemporaryDirectory(prefix="vmlab-logs-")))
+        self.cluster = self._cleanup.enter_context(closing(Cluster(lab, method, logs)))
+        self.cluster.create(token_ms)
+        return self.cluster
+
+    def close(self) -> None:
+        """Remove the cluster and its guests."""
+        self.cluster = None
+        self._cleanup.close()
+
+
+@pytest.fixture(scope="session", autouse=True)
+def prerequisites() -> None:
+    require(_PROGRAMS)
+
+
+@pytest.fixture(scope="session")
+def clusters(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterCache]:
+    source = tmp_path_factory.mktemp("source")
+    export_source(os.environ.get("HASHELL_REVISION", ""), source)
+    with closing(ClusterCache(Path(os.environ.get("VMLAB_HOME", "/var/tmp/vmlab")).resolve(), source)) as cache:
+        pytestconfig.stash[_CACHE] = cache
+        yield cache
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Save the logs of a failed case and discard its cluster, so that the next case starts from a known state."""
+    report = yield
+    cache = item.config.stash.get(_CACHE, None)
+    if report.failed and cache and cache.cluster:
+        target = REPO / "build/vm-logs" / item.name.replace("[", "-").removesuffix("]")
+        cache.cluster.save_logs(target)
+        cache.close()
+        report.sections.append(("guest logs", str(target)))
+    return report
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """Print the `failover` property of each case."""
+    reports = terminalreporter.getreports("passed") + terminalreporter.getreports("failed")
+    lines = sorted(text for report in reports for name, text in report.user_properties if name == "failover")
+    if lines:
+        terminalreporter.section("failover times, relative to the fault")
+        terminalreporter.line("\n".join(lines))

@@ -1,0 +1,79 @@
+"""Guest images with hashell's Debian packages installed, cached by the content of their inputs."""
+
+from __future__ import annotations
+
+import fcntl
+import hashlib
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+from tests.vm.lab import REPO, Lab
+
+_PACKAGED = ("hashell", "packaging", "completions", "pyproject.toml", "CHANGELOG.md", "COPYING")
+#: The build needs these for hashell-doc, which the guests do not install.
+_DOCUMENTATION = ("docs", "README.md")
+_BUILDERS = ("tools/packages", "tests/vm/images.py")
+_CACHED_IMAGES = 4
+_INSTALL = """
+apt-get update -q
+apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io \
+    /lab/hashell_*.deb /lab/hashelld_*.deb "$@"
+for program in corosync pacemakerd cibadmin; do
+    if command -v $program; then echo "$program was installed as a dependency" >&2; exit 1; fi
+done
+systemctl unmask systemd-modules-load.service
+"""
+
+
+def export_source(revision: str, target: Path) -> None:
+    """Copy the packaged files of a git revision to `target`, or those of the working tree if `revision` is empty."""
+    command = ["git", "archive", revision] if revision else ["tar", "-c", "--exclude=__pycache__"]
+    archive = subprocess.check_output([*command, *_PACKAGED, *_DOCUMENTATION], cwd=REPO)
+    subprocess.run(["tar", "-x"], input=archive, cwd=target, check=True)
+
+
+def hash_files(root: Path, names: Iterable[str]) -> str:
+    """Return a digest of the paths, executable bits and contents of the named files and directories in `root`."""
+    digest = hashlib.sha256()
+    for name in names:
+        for path in sorted([root / name, *(root / name).rglob("*")]):
+            if path.is_file() and "__pycache__" not in path.parts:
+                content = path.read_bytes()
+                digest.update(f"{path.relative_to(root)} {path.stat().st_mode & 0o100} {len(content)}\0".encode())
+                digest.update(content)
+    return digest.hexdigest()
+
+
+def ensure_image(home: Path, source: Path, packages: Sequence[str]) -> Path:
+    """Return an image with hashell built from `source` and further Debian `packages`, building it if necessary."""
+    cache = home / "images"
+    cache.mkdir(parents=True, exist_ok=True)
+    with (home / "images.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        base = Path(Lab(home, home).call("image").strip())
+        inputs = [hash_files(base, [".ready"]), hash_files(REPO, _BUILDERS), hash_files(source, _PACKAGED), *packages]
+        image = cache / hashlib.sha256(" ".join(inputs).encode()).hexdigest()[:16]
+        if not (image / "root.img").exists():  # It is renamed into place as the last step of a build.
+            _build_image(base, source, packages, image)
+        image.touch()
+        for old in sorted(cache.iterdir(), key=lambda path: path.stat().st_mtime)[:-_CACHED_IMAGES]:
+            shutil.rmtree(old)
+    return image
+
+
+def _build_image(base: Path, source: Path, packages: Sequence[str], image: Path) -> None:
+    shutil.rmtree(image, ignore_errors=True)
+    image.mkdir()
+    subprocess.run(["cp", "-a", "--reflink=auto", base, image / "root"], check=True)
+    with tempfile.TemporaryDirectory() as debs:
+        build = [sys.executable, "-m", "tools.packages", "--for", "debian13", "--source", source, "--to", debs]
+        subprocess.run(build, cwd=REPO, check=True)
+        lab = Lab(Path(debs), image)
+        lab.call("edit", "sh", "-ec", _INSTALL, "install", *packages)
+        lab.call("disk")
+    # Otherwise the write-back of the image would stall the first fsync in the guests.
+    subprocess.run(["sync", "--file-system", image], check=True)

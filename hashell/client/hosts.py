@@ -72,6 +72,11 @@ class Host:
             start_new_session=True,
         )
 
+    def read_optional(self, path: Path) -> bytes | None:
+        """Return the contents of a file, or None if it cannot be read. Raises HashellError for an unreachable host."""
+        result = self.run(f"cat -- {shlex.quote(str(path))}")
+        return None if result.returncode else result.stdout
+
     def read(self, path: Path) -> bytes:
         """The contents of a file. Raises HashellError."""
         result = self.run(f"cat -- {shlex.quote(str(path))}")

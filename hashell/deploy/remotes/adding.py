@@ -19,7 +19,7 @@ from hashell.deploy.machines.unit import open_firewall
 from hashell.deploy.plan import Plan, Step
 from hashell.deploy.remotes import connection, credentials, fencing, machine
 from hashell.deploy.remotes.credentials import Credentials
-from hashell.deploy.remotes.machine import SETTINGS, Machine
+from hashell.deploy.remotes.machine import Machine
 from hashell.deploy.remotes.settings import PORT, Settings
 from hashell.deploy.ring.conffile import cluster_of
 from hashell.deploy.running import Running, configuration
@@ -95,7 +95,7 @@ def look(tell: Tell, running: Running, members: Sequence[Host], options: RemoteO
     _check_name(config, known, name, address, port)
     machine.check(found, host, port, connected_to_us=known is not None)
     given = credentials.of_cluster(members)
-    files = {path: credentials.read(host, path) for path in given.files_of(found)}
+    files = {path: host.read_optional(path) for path in given.files_of(found)}
     state = running.node_state(name) if known is not None else ""
     fenced = fencing.of_node(config, name)
     return Adding(host, found, name, address, port, members, given, known is not None, state, fenced, files)
@@ -195,7 +195,7 @@ def _equip(adding: Adding, tell: Tell) -> None:
     host, found = adding.host, adding.found
     credentials.give(host, adding.credentials.files_of(found))
     if adding.settings != found.settings:
-        host.write(SETTINGS, adding.settings.text.encode())
+        host.write(machine.locate_settings(host), adding.settings.text.encode())
     if open_firewall(host):
         note(tell, f"{host.name}: firewalld lets the cluster through")
     machine.start(host, found)
@@ -213,7 +213,7 @@ def _strip(adding: Adding) -> None:
     """Make the machine what it was."""
     credentials.put_back(adding.host, adding.files)
     if adding.settings != adding.found.settings:
-        adding.host.write(SETTINGS, adding.found.settings.text.encode())
+        adding.host.write(machine.locate_settings(adding.host), adding.found.settings.text.encode())
     machine.put_back(adding.host, adding.found)
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, at_once, own_of
-from hashell.deploy.remotes.machine import SETTINGS, Machine
+from hashell.deploy.remotes.machine import Machine, locate_settings
 from hashell.deploy.remotes.settings import Settings
 from hashell.lightclass import dataclass, field
 from hashell.stack.wire.remote.credentials import CERTIFICATES, DEFAULT_KEY, KEY
@@ -43,12 +43,13 @@ class Credentials:
 
 def of_cluster(members: Sequence[Host]) -> Credentials:
     """Those that its members have, a new key if they have none. Raises HashellError when they differ."""
-    settings = Settings((read(own_of(members), SETTINGS) or b"").decode("utf-8", "replace"))
+    local = own_of(members)
+    settings = Settings((local.read_optional(locate_settings(local)) or b"").decode("utf-8", "replace"))
     if paths := settings.certificates:
         here = own_of(members)
         return Credentials({Path(path): here.read(Path(path)) for path in paths}, dict(zip(CERTIFICATES, paths)))
     path = Path(settings.get(KEY) or DEFAULT_KEY)
-    keys = at_once(members, lambda host: read(host, path))
+    keys = at_once(members, lambda host: host.read_optional(path))
     having = [(host, key) for host, key in zip(members, keys) if key]
     for host, key in having:
         if key != having[0][1]:
@@ -58,12 +59,6 @@ def of_cluster(members: Sequence[Host]) -> Credentials:
             )
     key = having[0][1] if having else os.urandom(_KEY_BYTES)
     return Credentials({path: key}, {}, [host for host, known in zip(members, keys) if not known], new=not having)
-
-
-def read(host: Host, path: Path) -> bytes | None:
-    """The contents of a file, None where there is none. Raises HashellError when the machine is not reached."""
-    result = host.run(f"cat -- {shlex.quote(str(path))}")
-    return None if result.returncode else result.stdout
 
 
 def give(host: Host, files: Mapping[Path, bytes]) -> None:

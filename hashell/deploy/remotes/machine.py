@@ -10,10 +10,10 @@ from hashell.client.hosts import Host, last_line
 from hashell.deploy.machines.unit import write_unit
 from hashell.deploy.remotes.settings import Settings
 from hashell.lightclass import dataclass
+from hashell.stack.envfiles import find_settings
 
 #: What the units of the two daemons are called, by the names of the programs: ours first.
 SERVICES = {"hashell-remoted": "hashell-remoted", "pacemaker-remoted": "pacemaker_remote"}
-SETTINGS = Path("/etc/default/pacemaker")
 _LISTENS, _CONNECTED = "0A", "01"
 _LOOK = f"""\
 PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
@@ -57,10 +57,15 @@ class Machine:
         return self.program == next(iter(SERVICES))
 
 
+def locate_settings(host: Host) -> Path:
+    """Return the path of the file with the PCMK_* variables on a host."""
+    return find_settings("pacemaker", host.read_optional)
+
+
 def look(host: Host) -> Machine:
     """Raises HashellError when it is not reached."""
     said = [line.split(" ") for line in host.run(_LOOK).stdout.decode("utf-8", "replace").splitlines()]
-    text = host.run(f"cat -- {SETTINGS} 2>/dev/null").stdout.decode("utf-8", "replace")
+    text = (host.read_optional(locate_settings(host)) or b"").decode("utf-8", "replace")
     return read(said, text)
 
 

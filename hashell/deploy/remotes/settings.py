@@ -1,4 +1,4 @@
-"""The settings of Pacemaker's daemons, which ours read as well: variables in /etc/default/pacemaker (pure)."""
+"""The settings of Pacemaker's daemons, which ours read as well: the PCMK_* variables (pure)."""
 
 from __future__ import annotations
 

@@ -44,7 +44,7 @@ def plan_end(running: Running, hosts: Sequence[Host], devices: Sequence[str]) ->
             Step("delete the fencing devices that use sbd", lambda tell: fencing.take_out_devices(tell, running)),
             Step(f"end sbd on {', '.join(names)}", lambda _: _uninstall(hosts)),
             Step("", free),
-            remark(f"sbd is ended on {', '.join(names)}; its settings are kept as {machine.SETTINGS}.bak"),
+            remark(f"sbd is ended on {', '.join(names)}; its settings are kept as sbd.bak in the same directory"),
         ],
     )
 
@@ -105,7 +105,7 @@ def _start_anew(hosts: Sequence[Host], setup: Setup, delay: int) -> None:
     written = {path: machine.create(hosts[0], path, setup.timeouts) for path in setup.fresh}
     at_once(hosts, lambda host: _check_written(hosts[0], host, written))
     at_once(hosts, machine.start)
-    at_once(hosts, lambda host: host.write(machine.SETTINGS, delayed(setup, delay).encode()))
+    at_once(hosts, lambda host: host.write(machine.locate_settings(host), delayed(setup, delay).encode()))
 
 
 def _check_written(writer: Host, host: Host, written: Mapping[str, str]) -> None:
@@ -139,7 +139,7 @@ def _take_back(
                 warn(
                     tell,
                     f"not taken back: {error.diagnostics[0].text()}",
-                    f"see there: {machine.SETTINGS}, journalctl -u sbd",
+                    "see there: hashell sbd configure show sysconfig, journalctl -u sbd",
                 )
 
     def restore(host: Host) -> None:

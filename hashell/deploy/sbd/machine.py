@@ -13,10 +13,10 @@ from hashell.client.hosts import Host, last_line
 from hashell.deploy.machines.unit import UNIT
 from hashell.deploy.sbd.settings import Header, Timeouts, read_dump, unit_seconds
 from hashell.lightclass import dataclass
+from hashell.stack.envfiles import find_settings
 from hashell.stack.supervisor.prepare import WITH_SBD
-from hashell.stack.watchdog.variables import Variables
+from hashell.stack.watchdog.sbd import read_variables
 
-SETTINGS = Path("/etc/default/sbd")
 _SBD_PART = Path("/etc/systemd/system/sbd.service.d/hashelld.conf")
 _MODULE = Path("/etc/modules-load.d/hashell-watchdog.conf")
 WATCHDOG = "/dev/watchdog"
@@ -191,14 +191,19 @@ class Files:
     enabled: bool
 
 
+def locate_settings(host: Host) -> Path:
+    """Return the path of sbd's settings file on a host."""
+    return find_settings("sbd", host.read_optional)
+
+
 def former_settings(host: Host) -> str:
     """The text that settings are made from: those there are, or were before sbd was purged."""
-    return host.run(f"cat -- {SETTINGS} 2>/dev/null || cat -- {SETTINGS}.bak").stdout.decode("utf-8", "replace")
+    path = locate_settings(host)
+    return host.run(f"cat -- {path} 2>/dev/null || cat -- {path}.bak").stdout.decode("utf-8", "replace")
 
 
 def read_settings(host: Host) -> bytes | None:
-    result = host.run(f"cat -- {SETTINGS}")
-    return None if result.returncode else result.stdout
+    return host.read_optional(locate_settings(host))
 
 
 def files_of(host: Host) -> Files:
@@ -210,7 +215,7 @@ def install(host: Host, settings: str, delay: int) -> None:
 
     delay: what SBD_DELAY_START says, in seconds.
     """
-    host.write(SETTINGS, settings.encode())
+    host.write(locate_settings(host), settings.encode())
     host.write(WITH_SBD, _NODE_TEXT.encode())
     host.write(_SBD_PART, _SBD_TEXT.format(seconds=unit_seconds(delay)).encode())
     result = host.run("systemctl daemon-reload && systemctl enable sbd.service")
@@ -220,20 +225,17 @@ def install(host: Host, settings: str, delay: int) -> None:
 
 def sbd_delay() -> int:
     """Seconds that sbd waits here before the node starts; 0 without it."""
-    try:
-        text = SETTINGS.read_text(encoding="utf-8", errors="replace") if WITH_SBD.exists() else ""
-    except OSError:
-        return 0
-    said = Variables(text).get("SBD_DELAY_START")
+    said = read_variables().get("SBD_DELAY_START", "") if WITH_SBD.exists() else ""
     return int(said) if said.isdigit() else 0
 
 
 def uninstall(host: Host, *, keep: bool = True) -> None:
     """End sbd and take its set-up off a machine. What is not there is no fault. keep: the settings stay beside."""
     stop(host)
-    aside = f"mv -f -- {SETTINGS} {SETTINGS}.bak" if keep else f"rm -f -- {SETTINGS}"
+    path = locate_settings(host)
+    aside = f"mv -f -- {path} {path}.bak" if keep else f"rm -f -- {path}"
     host.run(
-        f"rm -f -- {WITH_SBD} {_SBD_PART} {_MODULE}; test ! -e {SETTINGS} || {aside}; "
+        f"rm -f -- {WITH_SBD} {_SBD_PART} {_MODULE}; test ! -e {path} || {aside}; "
         "systemctl disable sbd.service; systemctl daemon-reload; systemctl reset-failed sbd.service"
     )
 
@@ -243,7 +245,7 @@ def put_back(host: Host, before: Files) -> None:
     if not before.enabled:
         uninstall(host, keep=False)
     if before.settings is not None:
-        host.write(SETTINGS, before.settings)
+        host.write(locate_settings(host), before.settings)
 
 
 def stop(host: Host) -> None:

@@ -1,4 +1,4 @@
-"""The settings of sbd: the variables of /etc/default/sbd, and timeouts that depend on each other (pure)."""
+"""The settings of sbd: the variables of its settings file, and timeouts that depend on each other (pure)."""
 
 from __future__ import annotations
 

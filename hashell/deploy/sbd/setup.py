@@ -22,7 +22,7 @@ WATCHDOG_DEVICE, CRASHDUMP = "watchdog-device", "crashdump-watchdog-timeout"
 class Setup:
     """What is to be on every node."""
 
-    settings: str  #: the text of /etc/default/sbd, without the delay at the start
+    settings: str  #: the text of sbd's settings file, without the delay at the start
     timeouts: Timeouts
     fresh: tuple[str, ...] = ()  #: disks that are initialised
     erased: Mapping[str, str] = field(default_factory=dict)  #: data on those disks; whoever owns them has to agree

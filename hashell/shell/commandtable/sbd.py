@@ -43,7 +43,8 @@ def sbd_level() -> Level:
         Command("purge", "sbd:purge", "end the use of sbd on all nodes", (
             Argument("crashdump", "", ("crashdump",), optional=True),),
                 "purge\npurge crashdump\n\nRemoves the fencing device from the configuration, and keeps the settings "
-                "as /etc/default/sbd.bak.\nIf no other fencing device is left, fencing is switched off. `purge "
+                "as sbd.bak\nin /etc/default or /etc/sysconfig.\n"
+                "If no other fencing device is left, fencing is switched off. `purge "
                 "crashdump` only ends the dumps\nof memory.", example="purge", needs="disk",
                 crmsh="better: removes the fencing device as well"),
     ), help="Set up with `cluster init -s DEVICE`, or `cluster init sbd -s DEVICE` where a cluster runs.")  # fmt: skip

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -9,10 +10,8 @@ from lxml import etree
 
 from hashell.model.durations import milliseconds
 from hashell.stack.supervisor.nodelock import process_facts
-from hashell.stack.watchdog.sbd import PID_FILE
-
-#: Seconds of sbd's watchdog where its settings do not say.
-_USUAL = "5"
+from hashell.stack.watchdog.sbd import PID_FILE, read_variables, resets_in
+from hashell.stack.watchdog.sbdoptions import parse_options
 
 
 def guards(request: etree._Element, environment: Mapping[str, str], pid_file: Path = PID_FILE) -> bool:
@@ -25,4 +24,8 @@ def guards(request: etree._Element, environment: Mapping[str, str], pid_file: Pa
         name = process_facts(int(pid_file.read_text()))[0]
     except (OSError, ValueError):
         return False
-    return name.startswith("sbd") and (milliseconds(environment.get("SBD_WATCHDOG_TIMEOUT") or _USUAL) or 0) < limit
+    variables = {key: value for key, value in environment.items() if key.startswith("SBD_")} or read_variables()
+    options = parse_options(variables, os.uname().machine)
+    # The settings count too: sbd may open its watchdog only after the cluster has connected.
+    timeout = max(resets_in(), options.timeout_ms if variables else 0)
+    return name.startswith("sbd") and not options.problem and 0 < timeout < limit

@@ -11,6 +11,35 @@ from pathlib import Path
 
 _SET_TIMEOUT, _GET_TIMEOUT, _SET_OPTIONS = 0xC0045706, 0x80045707, 0x80045704
 _DISABLE = 1
+_SYSFS = Path("/sys/class/watchdog")
+_LEGACY_DEVICE = os.makedev(10, 130)  #: /dev/watchdog, an alias of watchdog0
+
+
+def _find_sysfs_directory(path: Path) -> Path | None:
+    with contextlib.suppress(OSError):
+        if not path.is_char_device():
+            return None
+        number = path.stat().st_rdev
+        if number == _LEGACY_DEVICE:
+            return _SYSFS / "watchdog0"
+        for directory in _SYSFS.iterdir():
+            if (directory / "dev").read_text().strip() == f"{os.major(number)}:{os.minor(number)}":
+                return directory
+    return None
+
+
+def is_watchdog(path: Path) -> bool:
+    """Return whether a path is a watchdog device, without opening and so arming it."""
+    return _find_sysfs_directory(path) is not None
+
+
+def read_attribute(path: Path, name: str) -> int | None:
+    """Return a watchdog's numeric sysfs attribute, such as "timeout"; None if the kernel does not provide it."""
+    directory = _find_sysfs_directory(path)
+    try:
+        return int((directory / name).read_text()) if directory else None
+    except (OSError, ValueError):
+        return None
 
 
 class Watchdog:

@@ -4,42 +4,138 @@ from __future__ import annotations
 
 import contextlib
 import os
+import shlex
 import signal
+from dataclasses import dataclass
 from pathlib import Path
 
-from hashell.model.durations import milliseconds
-from hashell.model.selffencing import USUAL_WATCHDOG_MS
+from hashell.stack.envfiles import find_settings
+from hashell.stack.watchdog.device import is_watchdog, read_attribute
+from hashell.stack.watchdog.sbdoptions import SbdOptions, parse_options
 from hashell.stack.watchdog.variables import Variables
 
 PID_FILE = Path("/run/sbd.pid")
-SETTINGS = Path("/etc/default/sbd")
 PROGRAM = Path("/usr/sbin/sbd")
+_PROC = Path("/proc")
+_TITLE, _WATCHER = "sbd: ", "sbd: watcher: "
+
+
+@dataclass(frozen=True)
+class SbdState:
+    """How sbd protects this node. Exactly one field is set."""
+
+    resets_in: int = 0  #: milliseconds until diskless sbd resets a node that hangs or has lost quorum
+    has_disk: bool = False  #: such a node is then not reset while it can read the disk
+    problem: str = ""  #: why no reset can be relied on
 
 
 def process(pid_file: Path | None = None, name: str = "sbd") -> int:
     """The process whose id that file begins with, if it lives and is called so; 0 where sbd does not run."""
     try:
         pid = int((pid_file or PID_FILE).read_text().split()[0])
-        return pid if Path(f"/proc/{pid}/comm").read_text().startswith(name) else 0
+        return pid if (_PROC / f"{pid}/comm").read_text().startswith(name) else 0
     except (OSError, ValueError, IndexError):
         return 0
 
 
 def resets_in() -> int:
-    """The milliseconds after which it resets a machine that hangs or has lost the majority, 0 for never: with a disk it
-    leaves such a machine alone as long as it can read that."""
+    """Return the milliseconds after which sbd resets a node that hangs or has lost quorum; 0 unless that is certain."""
+    return read_state().resets_in
+
+
+def read_variables() -> dict[str, str]:
+    """Return the variables in sbd's settings file; none if it is missing or unreadable."""
     try:
-        variables = Variables(SETTINGS.read_text(encoding="utf-8", errors="replace"))
+        return Variables(find_settings("sbd").read_text(encoding="utf-8-sig", errors="replace")).to_dict()
     except OSError:
-        variables = Variables("")
-    usual = milliseconds(variables.get("SBD_WATCHDOG_TIMEOUT")) or USUAL_WATCHDOG_MS
-    return 0 if variables.devices else usual
+        return {}
+
+
+def read_state() -> SbdState:
+    """Return how the running sbd protects this node, or how the configured one would if none runs."""
+    variables, pid = read_variables(), process()
+    command = _read_strings(pid, "cmdline")
+    if command and command[0].startswith(_TITLE):
+        return _observe(pid, variables)
+    variables |= dict(entry.partition("=")[::2] for entry in _read_strings(pid, "environ") if entry.startswith("SBD_"))
+    if not variables:
+        return SbdState(problem=f"cannot read its settings from {find_settings('sbd')}")
+    if command[1:]:
+        variables["SBD_OPTS"] = shlex.join(command[1:])
+    options = parse_options(variables, os.uname().machine)
+    if options.has_disk:
+        return SbdState(has_disk=True)
+    return SbdState(problem=options.problem) if options.problem else SbdState(options.timeout_ms)
+
+
+def _observe(pid: int, variables: dict[str, str]) -> SbdState:
+    """Return the state of an sbd whose process title has overwritten its command line and environment.
+
+    The settings file may not be what sbd was started with, so its watcher processes and the kernel must confirm it.
+    """
+    options, watchers = parse_options(variables, os.uname().machine), _list_watchers(pid)
+    is_current = bool(variables) and _settings_predate_start()
+    if watchers - {"Pacemaker", "Cluster"} or (options.has_disk and is_current):
+        return SbdState(has_disk=True)
+    if options.has_disk:  # either added since, or its watcher is being restarted
+        return SbdState(problem="it does not watch the disk that its settings name")
+    if options.problem:
+        return SbdState(problem=options.problem)
+    if "Pacemaker" not in watchers:
+        return SbdState(problem="it ignores quorum: no Pacemaker watcher runs")
+    device = _find_open_watchdog(pid, options)
+    if device is None:
+        return SbdState(problem="it has not opened a watchdog")
+    configured = options.timeout_ms if is_current else 0
+    if actual := read_attribute(device, "timeout"):
+        return SbdState(max(actual * 1000, configured))
+    if configured and (options.sets_timeout or device.is_fifo()):  # a FIFO is an emulated watchdog, which needs -T
+        return SbdState(configured)
+    return SbdState(problem=f"its timeout is unknown: {find_settings('sbd')} is unreadable, newer than sbd, or has -T")
+
+
+def _settings_predate_start() -> bool:
+    try:
+        return find_settings("sbd").stat().st_ctime_ns <= PID_FILE.stat().st_mtime_ns
+    except OSError:
+        return False
+
+
+def _read_strings(pid: int | str, name: str) -> list[str]:
+    """Return the NUL-separated strings in a file of /proc/PID; none if it cannot be read."""
+    try:
+        return [os.fsdecode(part) for part in (_PROC / f"{pid}/{name}").read_bytes().split(b"\0") if part]
+    except OSError:
+        return []
+
+
+def _list_watchers(pid: int) -> set[str]:
+    """Return what sbd's child processes watch: "Pacemaker", "Cluster" and each disk."""
+    try:
+        children = (_PROC / f"{pid}/task/{pid}/children").read_text().split()
+    except OSError:  # a kernel without CONFIG_PROC_CHILDREN
+        stats = {name: "".join(_read_strings(name, "stat")) for name in os.listdir(_PROC) if name.isdigit()}
+        children = [name for name, text in stats.items() if text.rpartition(")")[2].split()[1:2] == [str(pid)]]
+    titles = (title for child in children for title in _read_strings(child, "cmdline")[:1])
+    return {title.removeprefix(_WATCHER).strip() for title in titles if title.startswith(_WATCHER)}
+
+
+def _find_open_watchdog(pid: int, options: SbdOptions) -> Path | None:
+    """Return the watchdog that sbd holds open. Only root can see that; other users get the configured one."""
+    configured = Path(os.path.realpath(options.watchdog))
+    try:
+        opened = [Path(os.path.realpath(link)) for link in (_PROC / f"{pid}/fd").iterdir()]
+    except PermissionError:
+        return configured
+    except OSError:
+        return None
+    return next((path for path in opened if path == configured or is_watchdog(path)), None)
 
 
 def end_without_disk() -> None:
     """End it in order, which disarms the watchdog, unless it has a disk to live on."""
     pid = process()
-    if pid and resets_in():
+    if pid and not read_state().has_disk:
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGTERM)
 

@@ -1,13 +1,15 @@
-"""The variables of /etc/default/sbd, which sbd, Pacemaker and hashell read (pure)."""
+"""The variables of sbd's settings file, which sbd, Pacemaker and hashell read (pure)."""
 
 from __future__ import annotations
 
 import re
 import shlex
 
+_ASSIGNMENT = re.compile(r"""^[ \t]*(\w+)[ \t]*=[ \t]*((?:"[^"]*"|'[^']*')?(?:\\\n|.)*)""", re.MULTILINE)
+
 
 class Variables:
-    """The text of /etc/default/sbd; comments and what is not changed stay."""
+    """The text of sbd's settings file; comments and what is not changed stay."""
 
     def __init__(self, text: str) -> None:
         self._lines = text.rstrip("\n").split("\n") if text.strip() else []
@@ -16,19 +18,17 @@ class Variables:
         return "\n".join(self._lines) + "\n"
 
     def get(self, name: str, default: str = "") -> str:
-        """The value as the shell would read it; the last assignment counts."""
-        found = [line.partition("=")[2] for line in self._lines if re.match(rf"\s*{re.escape(name)}=", line)]
-        if not found:
-            return default
-        try:
-            return "".join(shlex.split(found[-1], comments=True)[:1])
-        except ValueError:
-            return found[-1].strip().strip("\"'")
+        """Return the value of the last assignment to a variable."""
+        return self.to_dict().get(name, default)
+
+    def to_dict(self) -> dict[str, str]:
+        """Return all variables. As for systemd, a value may have unquoted blanks and continue on further lines."""
+        return {name: _unquote(value) for name, value in _ASSIGNMENT.findall(str(self).replace("\r\n", "\n"))}
 
     def set(self, name: str, value: str) -> None:
         """Change an assignment where it is, or where it stands as a comment; else add it."""
         line = f"{name}={value}" if re.fullmatch(r"[\w./,:=-]*", value) else f'{name}="{value}"'
-        places = [n for n, old in enumerate(self._lines) if re.match(rf"\s*{re.escape(name)}=", old)][-1:]
+        places = [n for n, old in enumerate(self._lines) if re.match(rf"\s*{re.escape(name)}\s*=", old)][-1:]
         if not places:
             places = [n for n, old in enumerate(self._lines) if re.match(rf"\s*#\s*{re.escape(name)}=", old)][:1]
         if places:
@@ -42,6 +42,13 @@ class Variables:
 
     def assignments(self) -> list[str]:
         return [line for line in self._lines if re.match(r"\s*[A-Za-z_]+=", line)]
+
+
+def _unquote(value: str) -> str:
+    try:
+        return " ".join(shlex.split(value.replace("\\\n", ""), comments=True))
+    except ValueError:
+        return value.strip().strip("\"'")
 
 
 def split_devices(words: list[str]) -> tuple[str, ...]:

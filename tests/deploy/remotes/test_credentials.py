@@ -11,7 +11,7 @@ import pytest
 
 from hashell.client.hosts import Host
 from hashell.deploy.remotes.credentials import DEFAULT_KEY, of_cluster
-from hashell.deploy.remotes.machine import SETTINGS, Machine
+from hashell.deploy.remotes.machine import Machine
 from hashell.deploy.remotes.settings import Settings
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
@@ -64,8 +64,9 @@ def test_a_remote_node_gets_the_key_where_its_daemon_looks() -> None:
     assert given.settings(machine(NAMED)) == Settings("")  # with certificates it would not look at its key
 
 
-def test_certificates_go_to_whoever_has_none() -> None:
-    files = {SETTINGS: NAMED.encode(), **{Path(f"/{name}"): name.encode() for name in CERTIFICATES}}
+@pytest.mark.parametrize("settings", ["/etc/default/pacemaker", "/etc/sysconfig/pacemaker"])
+def test_certificates_go_to_whoever_has_none(settings: str) -> None:
+    files = {Path(settings): NAMED.encode(), **{Path(f"/{name}"): name.encode() for name in CERTIFICATES}}
     given = of_cluster([member("node1", files)])
     assert not given.lacking and given.settings(machine()) == Settings(NAMED)
     assert set(given.files_of(machine())) == {Path(f"/{name}") for name in CERTIFICATES}

@@ -16,7 +16,8 @@ from hashell.stack.watchdog.guard import Guard, look
 @pytest.fixture
 def settings(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> NodeSettings:
     monkeypatch.setattr(sbd, "PID_FILE", tmp_path / "sbd.pid")
-    monkeypatch.setattr(sbd, "SETTINGS", tmp_path / "sbd")
+    monkeypatch.setattr(sbd, "find_settings", lambda name: tmp_path / name)
+    (tmp_path / "sbd").write_text("SBD_PACEMAKER=yes\n")
     monkeypatch.setattr(sbd, "PROGRAM", tmp_path / "no-program")
     return NodeSettings(run_dir=tmp_path, corosync_conf=tmp_path / "corosync.conf")
 
@@ -44,9 +45,9 @@ def test_sbd(settings: NodeSettings, running: dict[str, int]) -> None:
     assert look(settings) == Guard(), "the number is another's by now"
     sbd.PID_FILE.write_text(f"{running['sbd']:>10}\n")
     assert look(settings) == Guard(True, 5000)
-    sbd.SETTINGS.write_text("SBD_WATCHDOG_TIMEOUT=15\n")
+    sbd.find_settings("sbd").write_text("SBD_WATCHDOG_TIMEOUT=15\n")
     assert look(settings) == Guard(True, 15000)
-    sbd.SETTINGS.write_text("SBD_DEVICE=/dev/disk\n")
+    sbd.find_settings("sbd").write_text("SBD_DEVICE=/dev/disk\n")
     assert look(settings) == Guard(True, 0)
 
 
@@ -81,5 +82,5 @@ def test_of_two_nodes_each_has_the_majority(settings: NodeSettings, running: dic
     settings.corosync_conf.write_text(PAIR.replace("two_node: 1", "device {\n        model: net\n    }"))
     assert not guard.obstacle(settings)
     settings.corosync_conf.write_text(PAIR)
-    sbd.SETTINGS.write_text("SBD_DEVICE=/dev/disk\n")
+    sbd.find_settings("sbd").write_text("SBD_DEVICE=/dev/disk\n")
     assert not guard.obstacle(settings)

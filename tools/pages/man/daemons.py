@@ -28,7 +28,7 @@ _SIGNALS = """\
     SIGQUIT  stop it at once
 """
 NODE_ENVIRONMENT = """\
-The unit takes these from `/etc/default/pacemaker` and `/etc/default/hashell`:
+The unit takes these from `/etc/default/pacemaker`, `/etc/sysconfig/pacemaker` and `/etc/default/hashell`:
 
     HASHELL_WATCHDOG  the watchdog that hashelld keeps where sbd is not installed (/dev/watchdog), or `no`
     PCMK_panic_action  how a node that must not go on resets itself: reboot, crash or off
@@ -47,7 +47,7 @@ its ring. So it has no vote, and there may be hundreds. Pacemaker's clusters use
 add-remote HOST`, typed on a node, sets all this up.
 """
 REMOTE_ENVIRONMENT = """\
-The unit takes these from `/etc/default/pacemaker` and `/etc/default/hashell`:
+The unit takes these from `/etc/default/pacemaker`, `/etc/sysconfig/pacemaker` and `/etc/default/hashell`:
 
     PCMK_remote_port  the port to listen on (3121)
     PCMK_remote_address  the address to listen on (all)

@@ -112,7 +112,7 @@ class Netlink:
     def cards(self) -> list[Card]:
         """Every card of this network namespace."""
         body = bytes(16) + attribute(29, struct.pack("=I", _SKIP_STATISTICS))
-        answers = [answer for kind, answer in self._dump(_GET_LINK, body) if kind == _NEW_LINK]
+        answers = [answer for kind, answer in self.dump(_GET_LINK, body) if kind == _NEW_LINK]
         found = {card.index: card for card in map(_card, answers)}
         parts = {index: _part_of(answer) for index, answer in zip(found, answers)}
 
@@ -125,7 +125,7 @@ class Netlink:
     def addresses(self, version: int, card: int = 0) -> list[Placed]:
         """The addresses of IP version 4 or 6, on one card or on all."""
         body = struct.pack("=BBBBI", _family(version), 0, 0, 0, card)
-        found = [placed(answer) for kind, answer in self._dump(_GET_ADDRESS, body) if kind == NEW_ADDRESS]
+        found = [placed(answer) for kind, answer in self.dump(_GET_ADDRESS, body) if kind == NEW_ADDRESS]
         return [one for one in found if one and one.address.version == version and card in (0, one.card)]
 
     def routes(self, version: int) -> list[Route]:
@@ -133,7 +133,7 @@ class Netlink:
         body = struct.pack("=BBBBBBBBI", _family(version), 0, 0, 0, _MAIN_TABLE, 0, 0, 0, 0)
         found = []
         try:
-            for kind, answer in self._dump(_GET_ROUTE, body, _MANY):
+            for kind, answer in self.dump(_GET_ROUTE, body, _MANY):
                 if kind == _NEW_ROUTE and (route := _route(answer)):
                     found.append(route)
         except OSError as error:
@@ -160,7 +160,7 @@ class Netlink:
         for _ in self.ask(kind, flags | _ACKNOWLEDGE, body):
             pass
 
-    def _dump(self, kind: int, body: bytes, most: int = 0) -> list[tuple[int, bytes]]:
+    def dump(self, kind: int, body: bytes, most: int = 0) -> list[tuple[int, bytes]]:
         """A whole list, of no more than `most` entries if that is given."""
         for _ in range(_TRIES - 1):
             with suppress(BlockingIOError):

@@ -8,6 +8,7 @@ from __future__ import annotations
 import errno
 import socket
 import struct
+from contextlib import suppress
 from dataclasses import dataclass
 
 from hashell.ra.address.netlink import (
@@ -19,13 +20,15 @@ from hashell.ra.address.netlink import (
     NEW_ADDRESS,
     Netlink,
     attribute,
+    attributes,
     messages,
     placed,
 )
 
-_NEW_QUEUE, _NEW_FILTER, _DELETE_FILTER, _GET_FILTER = 36, 44, 45, 46
+_HEADER = struct.Struct("=BxxxiIII")  #: struct tcmsg
+_NEW_QUEUE, _GET_QUEUE, _NEW_FILTER, _DELETE_FILTER, _GET_FILTER = 36, 38, 44, 45, 46
 _REPLACE = 0x100
-_CLSACT, _CLSACT_HANDLE, _ON_THE_WAY_OUT = 0xFFFFFFF1, 0xFFFF0000, 0xFFFFFFF3
+_CLSACT, _CLSACT_HANDLE, _INGRESS, _EGRESS = 0xFFFFFFF1, 0xFFFF0000, 0xFFFFFFF2, 0xFFFFFFF3
 _KIND, _OPTIONS = 1, 2
 _BPF_DESCRIPTOR, _BPF_NAME, _BPF_FLAGS = 6, 7, 8
 _DIRECT = 1
@@ -105,11 +108,11 @@ def read_news(sock: socket.socket) -> list[tuple[str, bool]]:
 
 
 def _tc(card: int, handle: int, parent: int, info: int = 0) -> bytes:
-    return struct.pack("<BxxxiIII", 0, card, handle, parent, info)
+    return _HEADER.pack(0, card, handle, parent, info)
 
 
-def _ours(card: int) -> bytes:
-    return _tc(card, _OURS, _ON_THE_WAY_OUT, _FIRST) + attribute(_KIND, b"bpf\0")
+def _ours(card: int, direction: int = _EGRESS) -> bytes:
+    return _tc(card, _OURS, direction, _FIRST) + attribute(_KIND, b"bpf\0")
 
 
 def put_filter(card: int, program: int) -> None:
@@ -123,19 +126,48 @@ def put_filter(card: int, program: int) -> None:
         try:
             queue = _tc(card, _CLSACT_HANDLE, _CLSACT) + attribute(_KIND, b"clsact\0")
             kernel.change(_NEW_QUEUE, CREATE | EXCLUSIVE, queue)
-        except OSError as error:
-            if error.errno != errno.EEXIST:
-                raise
-        kernel.change(_NEW_FILTER, CREATE | _REPLACE, _ours(card) + attribute(_OPTIONS, options))
+            has_egress = True
+        except FileExistsError:
+            has_egress = _is_clsact(kernel, card)
+        if has_egress:
+            kernel.change(_NEW_FILTER, CREATE | _REPLACE, _ours(card) + attribute(_OPTIONS, options))
+    if not has_filter(card):
+        with suppress(OSError):
+            drop_filter(card)  # on incoming traffic it would drop the packets of an address's next owner
+        try:
+            name = socket.if_indextoname(card)
+        except OSError:
+            raise OSError(errno.ENODEV, "the interface was removed") from None
+        raise OSError(
+            errno.EBUSY,
+            f"{name} has an ingress qdisc, which excludes egress filters before Linux 6.6; "
+            f"run `tc qdisc del dev {name} ingress` and attach its filters to a clsact qdisc",
+        )
+
+
+def _is_clsact(kernel: Netlink, card: int) -> bool:
+    """Return whether an interface has a clsact qdisc. An ingress qdisc has the same handle and parent."""
+    return any(
+        _HEADER.unpack_from(body)[1:4] == (card, _CLSACT_HANDLE, _CLSACT)
+        and attributes(body[_HEADER.size :]).get(_KIND) == b"clsact\0"
+        for _, body in kernel.dump(_GET_QUEUE, _tc(card, 0, 0))
+    )
 
 
 def has_filter(card: int) -> bool:
-    """Is our filter on a card still? Who deletes the card's queue deletes it as well."""
+    """Return whether the lease filter is attached to the egress of an interface.
+
+    An ingress qdisc has one list of filters and returns it for both directions, so the filter must be in only one.
+    """
     with Netlink() as kernel:
-        try:
-            return any(kind == _NEW_FILTER for kind, _ in kernel.ask(_GET_FILTER, 0, _ours(card)))
-        except OSError:
-            return False
+        return _is_attached(kernel, card, _EGRESS) and not _is_attached(kernel, card, _INGRESS)
+
+
+def _is_attached(kernel: Netlink, card: int, direction: int) -> bool:
+    try:
+        return any(kind == _NEW_FILTER for kind, _ in kernel.ask(_GET_FILTER, 0, _ours(card, direction)))
+    except OSError:
+        return False
 
 
 def drop_filter(card: int) -> None:

@@ -244,7 +244,7 @@ class Filter:
 
     def covers(self, index: int) -> bool:
         """Is the filter on this card?"""
-        return self._link(index) is not None or (self.folder / f"tc-{index}").exists()
+        return self._link(index) is not None or ((self.folder / f"tc-{index}").exists() and cards.has_filter(index))
 
     def _link(self, index: int) -> int | None:
         """The link to a card, which stays open."""
@@ -313,6 +313,7 @@ class Filter:
         for index in covered:
             if index not in there:
                 self._uncover_card(index)
+        failures: list[OSError] = []  # one interface must not leave the others without the filter
         for card in there.values():
             if not card.speaks and card.index not in covered:
                 continue
@@ -320,4 +321,6 @@ class Filter:
                 self.cover_card(card)
             except OSError as error:
                 if error.errno != errno.ENODEV:  # it is gone meanwhile
-                    raise
+                    failures.append(error)
+        if failures:
+            raise failures[0]

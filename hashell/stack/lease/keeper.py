@@ -129,7 +129,7 @@ class CardKeeper:
                 self.failure = ""
             except OSError as error:
                 self._lost = True
-                self.failure = f"a card cannot have the filter: {error.strerror or error}"
+                self.failure = f"cannot attach the lease filter: {error.strerror or error}"
                 self._retry = self._retry or self._loop.call_later(AGAIN, self._try_again)
 
     def _do(self, listed: ListedAddresses, wanted: tuple[str, ...], moves: list[tuple[str, bool]], lost: bool) -> None:
@@ -143,5 +143,7 @@ class CardKeeper:
         if lost:
             listed.look()
         listed.follow(wanted)
-        self._filter.cover_cards(list_cards())
-        self.doubles.look(self._elsewhere)
+        try:
+            self._filter.cover_cards(list_cards())
+        finally:  # an interface may refuse the filter for good
+            self.doubles.look(self._elsewhere)

@@ -15,7 +15,7 @@ from collections.abc import Callable
 from pathlib import Path
 from unittest.mock import patch
 
-from hashell.stack.lease import kernel
+from hashell.stack.lease import cards, kernel
 from hashell.stack.lease.assembler import Assembler
 from hashell.stack.lease.cards import has_filter, list_cards
 from hashell.stack.lease.doubles import Doubles
@@ -174,6 +174,44 @@ def keep(found: Filter) -> None:
     again.close()
 
 
+def _replace_qdisc(*commands: str) -> None:
+    for words in commands:
+        subprocess.run(["tc", "qdisc", *words.split()], check=True)
+
+
+async def _police(found: Filter) -> None:
+    card = socket.if_nametoindex("wire0")
+    keeper = CardKeeper(found, NOTES)
+    await _until(lambda: not keeper.failure)
+    _replace_qdisc("del dev wire0 clsact", "add dev wire0 ingress")  # the keeper's loop does not run in between
+    assert not found.covers(card)
+    await _until(lambda: keeper.failure)
+    print(keeper.failure)
+    await keeper.close()
+
+    with patch.object(cards, "_is_clsact", return_value=True), patch.object(cards, "has_filter"):
+        cards.put_filter(card, kernel.pinned(found.folder / f"tc-{card}"))  # as release 1.0.0 did
+    assert not has_filter(card)
+    keeper = CardKeeper(found, NOTES)
+    await _until(lambda: "wire0" in keeper.failure)
+    assert not subprocess.check_output(["tc", "filter", "show", "dev", "wire0", "ingress"])
+    await asyncio.wait_for(_make_again(found), 20)
+
+    _replace_qdisc("del dev wire0 ingress")
+    await _until(lambda: not keeper.failure)
+    send_all("recovered")
+    await keeper.close()
+
+
+def police(found: Filter) -> None:
+    """Add an ingress qdisc under a running keeper, restart the keeper, and remove the qdisc. Prints the failure."""
+    found.deadline = 0
+    kept = Filter.find(found.folder)
+    assert kept is not None
+    asyncio.run(_police(kept))
+    kept.close()
+
+
 def _route(frame: bytes) -> None:
     """Have the frame come in by another card, for a machine on the wire."""
     for words in (
@@ -202,7 +240,7 @@ def main(what: str) -> None:
         assert again is not None and again.addresses() == [FLOATING, FLOATING6]
         again.cover_cards(list_cards())
         again.close()
-        {"states": states, "race": race, "stop": stop, "balance": balance, "keep": keep}[what](found)
+        {"states": states, "race": race, "stop": stop, "balance": balance, "keep": keep, "police": police}[what](found)
     finally:
         found.remove()
     if what == "states":

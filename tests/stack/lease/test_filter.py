@@ -61,6 +61,11 @@ def test_a_filter_stays_in_force_whoever_takes_a_part_of_it_away(node: Wire, way
     assert heard_by_state(node) == {"without names": OWN_FRAMES, "on its cards": OWN_FRAMES}
 
 
+def test_no_lease_is_held_beside_an_ingress_qdisc(node: Wire) -> None:
+    assert "tc qdisc del dev wire0 ingress" in run(node, "tc", "police")
+    assert heard_by_state(node) == {"recovered": OWN_FRAMES}
+
+
 def heard_by_state(node: Wire) -> dict[str, set[str]]:
     """The frames that passed in each state."""
     names = list(FRAMES)

@@ -59,7 +59,7 @@ async def test_what_fails_at_the_beginning_is_tried_again(first: str, monkeypatc
     assert cards.failure
     await covered.done.wait()
     await cards.close()
-    assert failures[1:3] == ["a card cannot have the filter: no room"] * 2
+    assert failures[1:3] == ["cannot attach the lease filter: no room"] * 2
     assert cards.failure == ""
 
 

@@ -4,15 +4,35 @@ from __future__ import annotations
 
 import array
 import contextlib
+import errno
 import fcntl
+import logging
 import os
 import stat
+import subprocess
+import time
 from pathlib import Path
 
-_SET_TIMEOUT, _GET_TIMEOUT, _SET_OPTIONS = 0xC0045706, 0x80045707, 0x80045704
+from hashell.stack.watchdog.feeder import start_feeder, stop_feeder
+
+log = logging.getLogger("watchdog")
+
+_SET_OPTIONS, _SET_TIMEOUT, _GET_TIMEOUT = 4, 6, 7
+#: Architectures on which the read and write bits of an ioctl request are swapped.
+_SWAPPED_DIRECTIONS = ("alpha", "mips", "parisc", "ppc", "sparc")
+_UNSUPPORTED = (errno.ENOTTY, errno.EINVAL, errno.EOPNOTSUPP)
+#: Timeouts to try for an unused watchdog. The last steps of a system shutdown run without its feeder.
+_IDLE_TIMEOUTS = (600, 120, 60, 15)
+_TAKEOVER_SECONDS, _TAKEOVER_POLL_SECONDS = 0.5, 0.005
 _DISABLE = 1
 _SYSFS = Path("/sys/class/watchdog")
 _LEGACY_DEVICE = os.makedev(10, 130)  #: /dev/watchdog, an alias of watchdog0
+
+
+def encode_request(command: int, machine: str) -> int:
+    """Return the ioctl request number of a watchdog command. `machine` is as in `uname -m`."""
+    read = 0x40000000 if machine.startswith(_SWAPPED_DIRECTIONS) else 0x80000000
+    return (0xC0000000 if command == _SET_TIMEOUT else read) | 4 << 16 | ord("W") << 8 | command
 
 
 def _find_sysfs_directory(path: Path) -> Path | None:
@@ -50,6 +70,9 @@ class Watchdog:
         self.seconds = seconds
         self.resets_in = seconds  #: less where it cannot wait for so long
         self._fd = -1
+        self._is_armed = False  #: by this object; that outlasts a failed write, which closes the device
+        self._has_feeder = False
+        self._defect = ""  #: why a watchdog that cannot be stopped is not opened again
 
     def feed(self) -> None:
         """Raises OSError, also for one that would wait longer than it shall."""
@@ -62,19 +85,70 @@ class Watchdog:
             self._fd = -1
             raise
 
-    def disarm(self) -> None:
-        """Have it reset nothing any more. Closed without this it does."""
-        if self._fd < 0:
-            return
-        with contextlib.suppress(OSError):
+    def disarm(self) -> bool:
+        """Stop the watchdog and close it. Return False if it keeps running, as it does with a nowayout driver.
+
+        Such a watchdog is passed to a feeder process, so that it does not reset the host. The outcome is logged.
+        """
+        if not self._is_armed:
+            return not self._has_feeder
+        try:
+            if self._fd < 0:
+                self._acquire()
+            if not self._stop():
+                self._pass_to_feeder()
+        except (OSError, subprocess.CalledProcessError) as error:
+            log.critical("cannot stop or feed %s: %s; it will reset this host", self.path, error)
+            return False
+        finally:
+            if self._fd >= 0:
+                os.close(self._fd)
+                self._fd = -1
+        self._is_armed = False
+        return not self._has_feeder
+
+    def _stop(self) -> bool:
+        """Ask the driver to stop, by ioctl and by the magic close character. Return whether it has agreed."""
+        try:
             self._call(_SET_OPTIONS, _DISABLE)
-        with contextlib.suppress(OSError):
-            os.write(self._fd, b"V")
-        os.close(self._fd)
-        self._fd = -1
+        except OSError as error:
+            if error.errno not in _UNSUPPORTED:  # EBUSY with nowayout
+                return False
+        os.write(self._fd, b"V")
+        return not read_attribute(self.path, "nowayout")
+
+    def _pass_to_feeder(self) -> None:
+        for seconds in _IDLE_TIMEOUTS:
+            with contextlib.suppress(OSError):
+                self._call(_SET_TIMEOUT, max(seconds, self.resets_in))
+                break
+        start_feeder(self.path, self._fd)
+        self._has_feeder = True
+        log.warning(
+            "cannot stop %s: its driver refuses (nowayout); hashell-watchdog-feeder feeds it until the cluster uses it "
+            "again, and killing that process resets this host",
+            self.path,
+        )
+
+    def _acquire(self) -> None:
+        """Open the device, which arms it, and take it over from its feeder if it has one."""
+        deadline = 0.0
+        while self._fd < 0:
+            try:
+                self._fd = os.open(self.path, os.O_WRONLY | os.O_CLOEXEC | os.O_NONBLOCK)
+            except OSError as error:
+                if error.errno == errno.EBUSY and not deadline and stop_feeder(self.path):
+                    deadline = time.monotonic() + _TAKEOVER_SECONDS
+                    self._is_armed = True
+                elif time.monotonic() > deadline:
+                    raise
+                time.sleep(_TAKEOVER_POLL_SECONDS)
+        self._is_armed, self._has_feeder = True, False
 
     def _open(self) -> None:
-        self._fd = os.open(self.path, os.O_WRONLY | os.O_CLOEXEC | os.O_NONBLOCK)
+        if self._defect:
+            raise OSError(0, self._defect)
+        self._acquire()
         if stat.S_ISFIFO(os.fstat(self._fd).st_mode):
             return  # a test's, which has a timeout of its own
         try:
@@ -83,11 +157,12 @@ class Watchdog:
             self.resets_in = self._call(_GET_TIMEOUT, 0) or self.seconds
             if self.resets_in > self.seconds:
                 raise OSError(0, f"its timeout cannot be set to {self.seconds} s")
-        except OSError:
-            self.disarm()
+        except OSError as error:
+            if not self.disarm():
+                self._defect = error.strerror or str(error)
             raise
 
-    def _call(self, request: int, value: int) -> int:
+    def _call(self, command: int, value: int) -> int:
         number = array.array("i", [value])
-        fcntl.ioctl(self._fd, request, number)
+        fcntl.ioctl(self._fd, encode_request(command, os.uname().machine), number)
         return number[0]

@@ -5,10 +5,13 @@ from __future__ import annotations
 import contextlib
 import os
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
-from hashell.stack.watchdog.device import Watchdog
+from hashell.stack.watchdog import device
+from hashell.stack.watchdog.device import Watchdog, encode_request
+from tests.stack.watchdog.nowayout import nowayout_driver
 
 
 def test_fed_and_disarmed(tmp_path: Path) -> None:
@@ -21,7 +24,7 @@ def test_fed_and_disarmed(tmp_path: Path) -> None:
     watchdog.feed()
     watchdog.feed()
     assert os.read(reader, 10) == b"\0\0"
-    watchdog.disarm()
+    assert watchdog.disarm()
     assert os.read(reader, 10) == b"V" and os.read(reader, 10) == b""
     os.close(reader)
 
@@ -62,3 +65,46 @@ def test_one_that_keeps_a_timeout_of_its_own(
         watchdog.feed()
     assert watchdog.resets_in == says
     watchdog.disarm()
+
+
+@pytest.mark.parametrize(
+    ("machines", "requests"),
+    [
+        ("x86_64 aarch64 s390x riscv64", [0x80045704, 0xC0045706, 0x80045707]),
+        ("ppc64le mips64 sparc64", [0x40045704, 0xC0045706, 0x40045707]),
+    ],
+)
+def test_ioctl_numbers(machines: str, requests: list[int]) -> None:
+    for machine in machines.split():
+        assert [encode_request(command, machine) for command in (4, 6, 7)] == requests
+
+
+async def test_nowayout_is_fed_until_it_is_used_again(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    with nowayout_driver(tmp_path / "watchdog") as driver:
+        first, second = Watchdog(driver.path, 5), Watchdog(driver.path, 8)
+        first.feed()
+        assert not first.disarm() and "nowayout" in caplog.text
+        await driver.wait_for_feeder()
+        assert driver.timeout == 120
+        second.feed()
+        assert driver.timeout == 8
+        os.close(second._fd)
+        assert not driver.is_open(), "nothing may feed the watchdog of a hashelld that has died"
+
+
+async def test_an_unusable_nowayout_watchdog_is_fed_too(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    with nowayout_driver(tmp_path / "watchdog") as driver:
+        watchdog = Watchdog(driver.path, 1)
+        for _ in range(2):
+            with pytest.raises(OSError, match="cannot be set"):
+                watchdog.feed()
+        await driver.wait_for_feeder()
+        assert len(caplog.records) == 1
+
+
+def test_an_unavoidable_reset_is_announced(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    with nowayout_driver(tmp_path / "watchdog") as driver, patch.object(device, "start_feeder", side_effect=OSError):
+        watchdog = Watchdog(driver.path, 5)
+        watchdog.feed()
+        assert not watchdog.disarm()
+        assert [record.levelname for record in caplog.records] == ["CRITICAL"]

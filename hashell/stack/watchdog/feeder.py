@@ -1,0 +1,43 @@
+"""A process that keeps feeding a watchdog which cannot be stopped (nowayout) while the cluster does not use it.
+
+It must outlive hashelld and package upgrades, so it is a shell loop. A watchdog can be open only once, so the feeder
+can never keep a node alive that hashelld has promised to reset.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+from contextlib import suppress
+from pathlib import Path
+
+_NAME = "hashell-watchdog-feeder"
+_LOOP = "while printf .; do sleep 0.5 >/dev/null; done &"
+
+
+def start_feeder(device: Path, descriptor: int) -> None:
+    """Start a detached feeder on an open watchdog. Raises OSError or CalledProcessError."""
+    subprocess.run(
+        ["/bin/sh", "-c", _LOOP, _NAME, str(device)],
+        stdin=subprocess.DEVNULL,
+        stdout=descriptor,
+        stderr=subprocess.DEVNULL,
+        cwd="/",
+        env={"PATH": os.defpath},
+        start_new_session=True,
+        check=True,
+    )
+
+
+def stop_feeder(device: Path) -> bool:
+    """Kill this user's feeder of a watchdog, which the caller must then feed. Return whether there was one."""
+    arguments, found = os.fsencode(f"\0{_NAME}\0{device}\0"), False
+    for process in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):
+            # The name comes first: reading the command line of a process that hangs in I/O can block.
+            is_shell = process.stat().st_uid == os.geteuid() and (process / "comm").read_bytes() == b"sh\n"
+            if is_shell and (process / "cmdline").read_bytes().endswith(arguments):
+                os.kill(int(process.name), signal.SIGKILL)
+                found = True
+    return found

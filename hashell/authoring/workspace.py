@@ -22,7 +22,7 @@ from hashell.grammar.parser import CrmParser
 from hashell.lightclass import dataclass
 from hashell.model.advice import commands_in
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
-from hashell.model.secrets import masked_lines
+from hashell.model.secrets import has_secrets, masked_lines
 from hashell.model.threeway import Clash, merge, same
 from hashell.model.version import CibVersion
 
@@ -393,10 +393,20 @@ class Workspace:
         self._refused = text
         cluster = self._connection.cluster()  # one that does not run is no place for a change
         self._approve(force, known)
-        if replace:
-            self._connection.run(cluster.replace(self.config.root))
+
+        def send() -> None:
+            if replace:
+                self._connection.run(cluster.replace(self.config.root))
+            else:
+                self._commit(shown)
+
+        if cluster.live and has_secrets(self.config.root):
+            from hashell.client.secrets.commit import SecretDelivery
+
+            old, new, forced = self.present(), self.outcome(replace=replace), force or self._choices.forced
+            SecretDelivery(self._connection, old, new, self._dialogue.tell, force=forced).commit(self.config.root, send)
         else:
-            self._commit(shown)
+            send()
         self._refused = b""
         if not last:
             self.reload()

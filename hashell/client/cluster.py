@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import copy
 from abc import ABC, abstractmethod
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from lxml import etree
@@ -36,6 +37,7 @@ class Cluster(ABC):
         self.purpose = ""  #: the command that makes the next changes, in short
         self.takes_back: tuple[str, ...] = ()  #: the recorded changes that the next one puts back
         self._record: Record | None = None
+        self._is_recording = True
         #: By node and resource, the operation that failed last while this connection was followed, and when in epoch
         #: seconds. What was cleaned up is forgotten, and what went with its node's history is kept.
         self.failures: dict[tuple[str, str], tuple[float, etree._Element]] = {}
@@ -54,6 +56,15 @@ class Cluster(ABC):
         """Why the last change could not be noted; "" if it was."""
         return self._record.problem if self._record is not None else ""
 
+    @contextmanager
+    def without_record(self) -> Iterator[None]:
+        """Keep the commits inside this block out of the rollback record."""
+        self._is_recording = False
+        try:
+            yield
+        finally:
+            self._is_recording = True
+
     @abstractmethod
     async def cib(self) -> etree._Element:
         """The whole CIB, status included."""
@@ -68,7 +79,8 @@ class Cluster(ABC):
 
         then = old if not self.live or self.is_newest(old) else await self.newest()  # what runs is another thing by now
         await self._commit(old, new)
-        self.record.note(old, new, self.purpose, self.takes_back, failing(old, new, then))
+        if self._is_recording:
+            self.record.note(old, new, self.purpose, self.takes_back, failing(old, new, then))
 
     @abstractmethod
     async def _commit(self, old: etree._Element, new: etree._Element) -> None:

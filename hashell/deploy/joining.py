@@ -34,8 +34,10 @@ from hashell.deploy.running import Running
 from hashell.deploy.sbd import applying
 from hashell.deploy.sbd import machine as sbdmachine
 from hashell.deploy.sbd.setup import Setup, of_joining
+from hashell.deploy.secrets.provisioning import fetch_cib, plan_provisioning
 from hashell.deploy.snapshot import keep, set_state_aside
 from hashell.lightclass import dataclass, replace
+from hashell.model.cibsecrets import required_secrets
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
@@ -219,6 +221,7 @@ def plan(running: Running, options: Options, joining: Joining) -> Plan:
         equip = partial(applying.install_joining, here, joining.disks)
         steps.insert(2, Step("", lambda _: equip(), partial(sbdmachine.put_back, here, before_sbd)))
         steps.append(Step("", lambda _: applying.adjust(running, [*others, here])))
+    steps[1:1] = _plan_secrets(joining)
     return Plan(
         [here, *others],
         steps,
@@ -229,6 +232,15 @@ def plan(running: Running, options: Options, joining: Joining) -> Plan:
         ],
         new=[] if ran else [here],
     )
+
+
+def _plan_secrets(joining: Joining) -> list[Step]:
+    """Return the step that fetches the secrets. A voter runs no agents, so it gets none."""
+    if joining.voter:
+        return []
+    cib = fetch_cib(joining.contact)
+    members = [host for host in joining.others if host.name not in joining.text.voters()]
+    return plan_provisioning(cib, required_secrets(cib), members, this_host())
 
 
 def join(tell: Tell, running: Running, options: Options, joining: Joining) -> ExitCode:

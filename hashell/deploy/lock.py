@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import select
+import shlex
 import subprocess
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -19,14 +20,14 @@ _PATIENCE = 1.0
 
 
 @contextmanager
-def locked(tell: Tell, hosts: Sequence[Host]) -> Iterator[None]:
+def locked(tell: Tell, hosts: Sequence[Host], path: str = _LOCK) -> Iterator[None]:
     """Hold the list of nodes of a cluster, which `hosts` are, so that nobody else changes it meanwhile.
 
     The lock is on the first of them that is reached, and goes with the connection to it. Raises HashellError.
     """
     command = (
         f"echo {_REACHED.decode()}; "
-        f"exec flock -w {_LOCK_SECONDS} {_LOCK} sh -c 'echo {_HELD.decode()}; exec cat >/dev/null'"
+        f"exec flock -w {_LOCK_SECONDS} {shlex.quote(path)} sh -c 'echo {_HELD.decode()}; exec cat >/dev/null'"
     )
     holder = None
     for host in hosts:
@@ -42,7 +43,7 @@ def locked(tell: Tell, hosts: Sequence[Host]) -> Iterator[None]:
         if holder.returncode == 1:
             raise failed(
                 "somebody else has been changing the nodes of this cluster for too long",
-                f"see on {host.name} who holds {_LOCK}",
+                f"see on {host.name} who holds {path}",
             )
     try:
         yield

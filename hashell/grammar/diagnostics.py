@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import ClassVar
 
 from hashell.model.diagnostics import Diagnostic, Severity, printable
-from hashell.model.secrets import covered
+from hashell.model.secrets import cover_secret_argument, covered
 
 #: Characters of a very long line that are shown around the place.
 _EXCERPT = 160
@@ -21,7 +21,8 @@ class SourceDiagnostic(Diagnostic):
         head = super().__str__()
         if not self.source or self.place is None or not self.place.column:
             return head
-        whole, at = covered(self.source.expandtabs(1)), self.place.column - 1
+        source = cover_secret_argument(self.source.expandtabs(1), keep_length=True)
+        whole, at = covered(source), self.place.column - 1
         start = max(0, at - _EXCERPT // 2) if len(whole) > 2 * _EXCERPT else 0
         end = start + _EXCERPT if len(whole) > 2 * _EXCERPT else len(whole)
         shown = ("…" if start else "") + printable(whole[start:end]) + ("…" if end < len(whole) else "")

@@ -20,6 +20,16 @@ SECRET_PARAMETERS = (
     "*psk", "*token",
 )  # fmt: skip
 HIDDEN = "******"
+#: The value that the CIB has for a parameter whose real value is in files on the nodes.
+PLACEHOLDER = "lrm://"
+#: `secret RESOURCE set PARAMETER` in any abbreviation that the shell accepts, and the rest of the text. Mistakes count
+#: too: cibsecret's order of words, and PARAMETER=VALUE.
+_SET_COMMAND = (
+    r"""(?is)((?<![\w-])s(?=\w)e?c?r?e?t?["']?[\s\\]+(?:[^\s\\]+[\s\\]+["']?set["']?|set\s+\S+)"""
+    r"[\s\\]+[^\s\\=]+[ \t=])(.+)"
+)
+#: What may follow that command without being a value.
+_SET_OPTIONS = r"(?<!\S)(?:-|--skip-unreachable|--file[ =]\S+)(?!\S)"
 #: The password in an address such as `postgres://web:PASSWORD@db1/shop`, with what is around it.
 _LOGIN = r"(://[^\s/:@\"'<>]*:)([^\s/\"'<>]+)(@)"
 
@@ -27,6 +37,24 @@ _LOGIN = r"(://[^\s/:@\"'<>]*:)([^\s/\"'<>]+)(@)"
 def is_secret(name: str) -> bool:
     """Whether what has this name is a secret."""
     return any(fnmatch(name.lower(), glob) for glob in SECRET_PARAMETERS)
+
+
+def has_secrets(cib: _Element) -> bool:
+    """Check cheaply whether the configuration has any PLACEHOLDER."""
+    return cib.find(f"configuration//nvpair[@value='{PLACEHOLDER}']") is not None
+
+
+def cover_secret_argument(line: str, *, keep_length: bool = False) -> str:
+    """Return a command line with the value of `resource secret … set` redacted."""
+    found = re.search(_SET_COMMAND, line)
+    if found is None or not re.sub(_SET_OPTIONS, "", found[2]).strip():
+        return line
+    return line[: found.start(2)] + (re.sub(".", "*", found[2]) if keep_length else HIDDEN)
+
+
+def has_secret_argument(line: str) -> bool:
+    """Check whether a command line passes a value to `resource secret … set`."""
+    return cover_secret_argument(line) != line
 
 
 def shown(pair: _Element) -> str:

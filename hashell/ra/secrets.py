@@ -1,16 +1,21 @@
 """CIB secrets: parameters whose value is kept out of the CIB, in files of the node (docs/reference/daemons.md 5.2).
 
-The CIB says `lrm://`; the value is in LRM_SECRETS/RESOURCE/PARAMETER, its MD5 beside it in PARAMETER.sign. The MD5
-guards against a file of another node or an older value, it is no protection.
+The CIB has `lrm://`. The value is in LRM_SECRETS/RESOURCE/PARAMETER, and its MD5 in PARAMETER.sign. The MD5 detects a
+damaged file; it neither protects the value nor shows that it is current.
 """
 
 from __future__ import annotations
 
 import hashlib
+import time
 from collections.abc import Mapping
 from pathlib import Path
 
-PLACEHOLDER = "lrm://"
+from hashell.model.cibsecrets import SIGN_SUFFIX, Secret
+from hashell.model.secrets import PLACEHOLDER
+
+#: A value and its checksum are replaced by two renames, and a reader may come between them.
+_RETRY_DELAYS = (0.002, 0.02)
 
 
 class SecretMissing(Exception):
@@ -21,24 +26,43 @@ def secrets_folder(state_dir: Path) -> Path:
     return state_dir / "lrm" / "secrets"
 
 
+def encode_secret(value: str) -> tuple[bytes, bytes]:
+    """Return the contents of the value file and of the checksum file."""
+    data = value.encode()
+    return data + b"\n", hashlib.md5(data, usedforsecurity=False).hexdigest().encode() + b"\n"
+
+
+def decode_secret(data: bytes, sign: bytes) -> str | None:
+    """Return the value in these file contents, or None if it is damaged."""
+    try:
+        text = data.decode().removesuffix("\n")
+    except UnicodeDecodeError:
+        return None
+    # Pacemaker strips trailing white space before it compares.
+    return next((v for v in (text, text.rstrip()) if encode_secret(v)[1].strip() == sign.strip().lower()), None)
+
+
 def resolve(params: Mapping[str, str], resource: str, folder: Path) -> dict[str, str]:
     """The parameters with secrets filled in. Raises SecretMissing."""
     found = dict(params)
     for name, value in params.items():
         if value == PLACEHOLDER:
-            found[name] = _read(folder, resource, name)
+            found[name] = _read(folder, Secret(resource, name))
     return found
 
 
-def _read(folder: Path, resource: str, name: str) -> str:
-    if any("/" in part or part in ("", ".", "..") for part in (resource, name)):
-        raise SecretMissing(f"there can be no secret {name!r} of {resource!r}")
-    path = folder / resource / name
+def _read(folder: Path, secret: Secret) -> str:
+    if any("/" in part or part in ("", ".", "..") for part in (*secret, *secret.base)):
+        raise SecretMissing(f"there can be no secret {secret.parameter!r} of {secret.resource!r}")
+    path = folder.joinpath(*secret)
     try:
-        value = path.read_text().removesuffix("\n")
-        sign = path.with_name(name + ".sign").read_text().strip()
-    except (OSError, UnicodeDecodeError) as error:
-        raise SecretMissing(f"secret {name} of {resource} cannot be read on this node: {error}") from None
-    if hashlib.md5(value.encode(), usedforsecurity=False).hexdigest() != sign:
-        raise SecretMissing(f"secret {name} of {resource} does not fit its checksum on this node")
-    return value
+        if not path.exists():  # a clone gains instances when nodes join
+            path = folder.joinpath(*secret.base)
+        for delay in (*_RETRY_DELAYS, 0):
+            value = decode_secret(path.read_bytes(), path.with_name(path.name + SIGN_SUFFIX).read_bytes())
+            if value is not None:
+                return value
+            time.sleep(delay)
+    except OSError as error:
+        raise SecretMissing(f"secret {secret} cannot be read on this node: {error}") from None
+    raise SecretMissing(f"secret {secret} does not fit its checksum on this node")

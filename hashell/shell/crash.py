@@ -8,7 +8,7 @@ import tempfile
 import traceback
 from pathlib import Path
 
-from hashell.model.secrets import HIDDEN, masked
+from hashell.model.secrets import cover_secret_argument, has_secret_argument, masked
 from hashell.shell.diagnostics import Crashed
 
 
@@ -18,8 +18,8 @@ def report_crash(error: BaseException) -> Crashed:
 
     what = f"{type(error).__name__}: {error}".splitlines()[0][:200]
     text = "".join(traceback.format_exception(error))
-    # `resource secret R set NAME VALUE` has its secret at the end, without a word that tells.
-    arguments = [*sys.argv[:-1], HIDDEN] if "secret" in sys.argv[:-1] else sys.argv
+    line = " ".join(sys.argv)
+    arguments = cover_secret_argument(line).split() if has_secret_argument(line) else sys.argv
     details = masked(f"hashell crash\npython {sys.version}\narguments {arguments}\n\n{text}")
     for folder in (cache_dir(os.environ) / "crash", Path(tempfile.gettempdir())):
         try:

@@ -41,17 +41,23 @@ _EVERYWHERE = {
 def run_line(session: Session, line: LogicalLine) -> ExitCode:
     """One line of input: the exit code, messages already told. The stack returns to where the line began."""
     if session.options.echo:
-        session.out(f".INP: {line.text}")
+        session.out(f".INP: {_redact(line)}")
     began = time.monotonic()
     code = guarded(session, lambda: run_words(session, split_words(line)))
     if session.options.debug:
         session.tell(
             Note(
-                message=f"{line.text.strip()[:60]}: {code.name} after {time.monotonic() - began:.2f} s, "
+                message=f"{_redact(line).strip()[:60]}: {code.name} after {time.monotonic() - began:.2f} s, "
                 f"on {session.cib_name()}"
             )
         )
     return code
+
+
+def _redact(line: LogicalLine) -> str:
+    from hashell.model.secrets import cover_secret_argument  # most commands never print their line
+
+    return cover_secret_argument(line.text)
 
 
 def guarded(session: Session, work: Callable[[], ExitCode]) -> ExitCode:

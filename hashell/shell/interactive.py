@@ -30,6 +30,7 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.lines import LogicalLine, logical_lines
 from hashell.grammar.selection import changed_statements
 from hashell.model.commandcodes import ExitCode
+from hashell.model.secrets import has_secret_argument
 from hashell.settings import cache_dir
 from hashell.shell.completion import complete
 from hashell.shell.execute import guarded, leave, run_line
@@ -171,6 +172,10 @@ def _history() -> History:
 
 class PrivateHistory(FileHistory):
     """Lines hold passwords: nobody else may read them."""
+
+    def append_string(self, string: str) -> None:
+        if not has_secret_argument(string):
+            super().append_string(string)
 
     def store_string(self, string: str) -> None:
         with contextlib.suppress(OSError):  # a full disk costs a line of the past, not the prompt

@@ -17,7 +17,7 @@ from hashell.client.diagnostics import Refused
 from hashell.client.source import FileSource, Source
 from hashell.model.diagnostics import HashellError
 from hashell.model.meaning import Meaning
-from hashell.model.secrets import without_secrets
+from hashell.model.secrets import has_secret_argument, without_secrets
 from hashell.model.xmltext import parse
 from hashell.stack.interpreter import python_command
 from hashell.tui.settling import SECONDS
@@ -37,7 +37,10 @@ def invocation(source: Source, command: str, *options: str) -> tuple[list[str], 
 
 
 def words_of(command: str) -> list[str]:
-    """Raises HashellError where a quote is not closed."""
+    """Split a command into the arguments of a process. Raises HashellError for an open quote or a secret value."""
+    if has_secret_argument(command):
+        reason = "the value would show in the process list; use --file PATH, or the hashell prompt"
+        raise HashellError(Refused(what=told(command), reason=reason))
     try:
         return shlex.split(command)
     except ValueError as error:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.model.secrets import covered, is_secret, masked, stands_for_secret, without_secrets
+from hashell.model.secrets import cover_secret_argument, covered, is_secret, masked, stands_for_secret, without_secrets
 
 
 def test_a_covered_secret_leaves_everything_in_its_place() -> None:
@@ -45,3 +45,22 @@ def test_a_password_in_an_address_is_one_whatever_has_it() -> None:
     hidden = 'params dsn="postgres://web:******@db1/shop"'
     assert without_secrets(hidden.replace("******", "T@P")) == hidden
     assert stands_for_secret("dsn", "postgres://web:******@db1/shop") and not stands_for_secret("dsn", "******")
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "resource secret db set pin Hush",
+        "crm rsc SCRT db set pin --skip-unreachable 'a Hush'",
+        "se db set pin \\\n Hush",
+        "status\nsecret db set pin=Hush",
+        "secret set db pin Hush",
+    ],
+)
+def test_the_value_of_secret_set_is_redacted(line: str) -> None:
+    assert "Hush" not in cover_secret_argument(line)
+
+
+@pytest.mark.parametrize("line", ["secret db set pin", "secret db set pin --file /a", "param secret set pin 1"])
+def test_a_line_without_a_secret_value_is_kept(line: str) -> None:
+    assert cover_secret_argument(line) == line

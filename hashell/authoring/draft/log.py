@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from hashell.grammar.tree import Statement
 from hashell.lightclass import dataclass
 from hashell.model.dates import stamp
-from hashell.model.secrets import HIDDEN, is_secret, without_secrets
+from hashell.model.secrets import HIDDEN, cover_secret_argument, is_secret, without_secrets
 
 COMMIT = "configure commit"
 DISCARD = "configure refresh force"
@@ -96,6 +96,7 @@ def command_of(statements: Sequence[Statement], replaces: bool) -> str:
 
 def told(command: str) -> str:
     """A typed command as it may be looked at: a secret is stars, also where only the word before it says so."""
+    command = cover_secret_argument(command)
     try:
         words = shlex.split(command)
     except ValueError:
@@ -103,8 +104,7 @@ def told(command: str) -> str:
     shown = [_told(word) for word in words]
     for index in range(2, len(words) - 1):
         name = words[index].rpartition(".")[2]
-        is_one = words[:2] == ["resource", "secret"] or (is_secret(name) and words[0] != "corosync")
-        if words[index - 1] == "set" and is_one:
+        if words[index - 1] == "set" and is_secret(name) and words[0] != "corosync":
             shown[index + 1] = HIDDEN
     return command if shown == words else shlex.join(shown).replace(f"'{HIDDEN}'", HIDDEN)
 

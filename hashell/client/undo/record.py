@@ -14,7 +14,7 @@ import itertools
 import os
 import pwd
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 
 from lxml import etree
@@ -112,6 +112,11 @@ class Record:
             self.has_noted = not change.is_empty
         except OSError as error:
             self.problem = f"{self.path}: {error.strerror or error}"
+
+    def rewrite(self, edit: Callable[[Change], Change | None]) -> None:
+        """Replace each change by the result of `edit`, or discard it for None. Raises OSError."""
+        with self._locked():
+            self._write([compact(element_of(change)) for change in map(edit, self._read()) if change is not None])
 
     # -- the file ------------------------------------------------------------------------------------------
 

@@ -23,8 +23,10 @@ from hashell.deploy.remotes.machine import Machine
 from hashell.deploy.remotes.settings import PORT, Settings
 from hashell.deploy.ring.conffile import cluster_of
 from hashell.deploy.running import Running, configuration
+from hashell.deploy.secrets.provisioning import plan_provisioning
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass, field
+from hashell.model.cibsecrets import can_run_remotely, required_secrets
 from hashell.model.nodekinds import DEFAULT_PORT, NodeKind, RemoteNode, remote_nodes
 
 _PORT_SECONDS = 20.0
@@ -148,7 +150,9 @@ def _address(name: str) -> str:
 def plan(running: Running, adding: Adding) -> Plan:
     """What is done on the members and on the machine."""
     host, name, given = adding.host, adding.name, adding.credentials
-    steps: list[Step] = []
+    cib = configuration(running).root
+    secrets = [secret for secret in required_secrets(cib) if can_run_remotely(cib, secret)]
+    steps = plan_provisioning(cib, secrets, adding.members, host)
     if given.lacking:
         (path,) = given.files
         what = f"{'make a key for remote nodes and ' if given.new else ''}write {path}"

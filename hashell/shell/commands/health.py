@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import all_hosts, last_line, own_cluster
+from hashell.client.secrets.health import check_secrets
 from hashell.client.voter import nodes_to_ask
 from hashell.deploy.ring.former import removal_here
 from hashell.grammar.fencedevices import RACE
@@ -110,6 +111,7 @@ def findings(session: Session) -> list[Finding]:
         checks += [Finding(p.text, False) for p in problems if p.kind == kind] or (
             [] if kind == "resource" and unwatched else [Finding(well)]
         )
+    checks += [Finding(*found) for found in check_secrets(session.workspace.present(), source)]
     checks += [Finding(notice.text, None) for notice in notices_of(board)]
     return checks + (
         [] if session.is_file else [*_race(session), *_ring(session), *_lease(session), *_machines(session, board)]

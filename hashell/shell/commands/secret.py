@@ -1,140 +1,172 @@
-"""Handler of `resource secret`: parameters kept out of the CIB, in files of the nodes.
-
-See docs/reference/daemons.md 5.2.
-"""
+"""Handler of `resource secret`: parameters whose values are in files on the nodes instead of the CIB."""
 
 from __future__ import annotations
 
-import hashlib
-import os
-from pathlib import Path
+from collections.abc import Collection
 
-from hashell.atomicfile import write_atomically
-from hashell.client.diagnostics import Warned, failed
-from hashell.client.source import LiveSource, embedded_dir, embedded_nodes
-from hashell.grammar.edit import values
+from lxml import etree
+
+from hashell.client.diagnostics import failed
+from hashell.client.secrets.inventory import OK
+from hashell.client.source import LiveSource
+from hashell.deploy.events import warn
+from hashell.deploy.secrets.changes import ClusterSecrets, choose_shared_value
+from hashell.deploy.secrets.parameter import Parameter
+from hashell.lightclass import dataclass, field
+from hashell.model.cibsecrets import find_owner, is_portable, required_secrets
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
-from hashell.ra.secrets import PLACEHOLDER, secrets_folder
-from hashell.shell.commands.resource import change
+from hashell.model.secrets import PLACEHOLDER
 from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.secrets.input import STDIN, read_value, validate_value
+from hashell.shell.secrets.traces import Exposure, erase_traces
 from hashell.shell.session import Session
 
-_USAGE = "secret RESOURCE set PARAMETER VALUE | stash|unstash|delete|show|check PARAMETER"
+_USAGE = (
+    "secret RESOURCE set PARAMETER [VALUE|--file PATH] | secret RESOURCE stash|unstash|delete|show|check|sync "
+    "PARAMETER | secret check|sync"
+)
+_SKIP, _FILE, _FROM = "--skip-unreachable", "--file", "--from"
+_OPTIONS = {
+    "set": (_SKIP, _FILE),
+    "stash": (_SKIP,),
+    "unstash": (_SKIP,),
+    "delete": (_SKIP,),
+    "sync": (_SKIP, _FROM),
+    "show": (),
+    "get": (),
+    "check": (),
+}
+
+
+@dataclass(frozen=True)
+class _Request:
+    verb: str
+    parameter: Parameter | None  #: None for all secrets
+    options: dict[str, str]
+    value: str | None = field(repr=False)
 
 
 def secret(session: Session, words: list[str]) -> ExitCode | None:
-    name, verb, parameter = words[0], words[1], words[2]
-    if verb not in ("set", "stash", "unstash", "delete", "show", "check") or (verb == "set") != (len(words) == 4):
-        raise HashellError(WrongArguments(command="resource.secret", usage=_USAGE, given=len(words)))
-    if any("/" in part or part in (".", "..") for part in (name, parameter)):
-        raise failed(f"there can be no secret {parameter} of {name}", "names of resources and parameters have no /")
-    folders = _folders(session)
-    cib = session.cib()
-    cib.resource(name)
-    pair = values.find_pair(cib.resource(name), "instance_attributes", parameter)
-    value = pair.get("value", "") if pair is not None else ""
-    if verb == "set":
-        _store(session, folders, name, parameter, words[3], value)
-    elif verb == "stash":
-        if pair is None or value == PLACEHOLDER:
-            raise failed(
-                f"{parameter} of {name} " + ("is a secret already" if pair is not None else "is not set"),
-                f"resource secret {name} set {parameter} VALUE",
-            )
-        _store(session, folders, name, parameter, value, value)
-    elif verb == "check":
-        return _check(session, folders, name, parameter, value)
-    else:
-        _take_out(session, verb, folders, name, parameter, value)
-    return None
-
-
-def _folders(session: Session) -> dict[str, Path]:
-    """The secrets folders that can be written from here, by node. Raises HashellError on a CIB file."""
-    if session.is_file:
+    request = _parse(words)
+    verb, parameter = request.verb, request.parameter
+    source = session.cluster().source
+    if not isinstance(source, LiveSource):
         raise failed(
             "secrets are files of the nodes, and this is a CIB file",
             "unset CIB_file, or leave the shadow CIB with: cib use live",
         )
+    skip, force = _SKIP in request.options, session.options.force
+    secrets = ClusterSecrets(session.connection, source.settings, session.tell, skip_unreachable=skip, force=force)
+    cib = session.cib()
+    if parameter is not None and verb != "delete":  # the files of a deleted resource can still be deleted
+        parameter.require_owner(cib)
+    if verb == "sync":
+        secrets.sync(parameter, request.options.get(_FROM, ""))
+    elif verb == "check" or parameter is None:
+        return _check(session, secrets, cib.root, parameter)
+    elif verb in ("show", "get"):
+        stored = parameter.find_secrets(cib.root) or [parameter.secret]
+        session.out(choose_shared_value(secrets.inspect(cib.root, stored)))
+    elif verb in ("unstash", "delete"):
+        secrets.remove(parameter, unstash=verb == "unstash")
+        session.note(f"{parameter} is " + ("in the CIB again" if verb == "unstash" else "deleted"))
+    else:
+        value = parameter.require_plain_value(cib.root) if verb == "stash" else request.value
+        if value is None:
+            value = read_value(request.options.get(_FILE, STDIN), str(parameter))
+        _store(session, secrets, cib.root, parameter, value)
+    return None
+
+
+def _parse(words: list[str]) -> _Request:
+    """Parse the arguments. An error never quotes them, because any of them may be a misplaced value."""
+    wrong = HashellError(WrongArguments(command="resource.secret", usage=_USAGE, problem="invalid arguments"))
+    options, plain, remaining = {}, [], iter(words)
+    for word in remaining:
+        name, equals, argument = word.partition("=")
+        if word == _SKIP:
+            options[word] = word
+        elif name in (_FILE, _FROM):
+            options[name] = argument if equals else next(remaining, "")
+        else:
+            plain.append(word)
+    match plain:
+        case [("check" | "sync") as verb]:
+            request = _Request(verb, None, options, None)
+        case [resource, "set", name, value] if _FILE not in options:
+            request = _Request("set", Parameter(resource, name), options, None if value == STDIN else value)
+        case [resource, verb, name] if verb in _OPTIONS:
+            request = _Request(verb, Parameter(resource, name), options, None)
+        case _:
+            raise wrong
+    if not all(options.values()) or options.keys() - _OPTIONS[request.verb]:
+        raise wrong
+    if request.parameter is not None and (not request.parameter.secret.is_valid or "=" in request.parameter.name):
+        raise failed(
+            "there can be no secret of that resource or parameter name",
+            "names have no / or =, and do not begin with a dot; a parameter does not end in .sign",
+        )
+    return request
+
+
+def _store(session: Session, secrets: ClusterSecrets, cib: etree._Element, parameter: Parameter, value: str) -> None:
+    validate_value(value)
+    cluster = session.cluster()
+    if not is_portable(value) and not all(session.run(cluster.is_ours(n)) for n in session.cib().member_names()):
+        raise failed(
+            "Pacemaker cannot read this value, and not every node is known to run hashell",
+            "use one line of 1 to 254 bytes without white space at its end",
+        )
+    exposed = parameter.plain_values(cib)
+    before = secrets.store(parameter, value, cib)
+    now = session.run(cluster.newest())
+    replaced = {old for stored in before.holders for old in before.values(stored).values()}
+    pair_ids = [pair.get("id", "") for pair in parameter.find_pairs(now)]
+    exposure = Exposure(parameter.name, pair_ids, {value, *exposed, *replaced})
+    left = erase_traces(exposure, cluster.source, session.environ())
+    session.history = None  # its cached files are gone
+    session.note(f"{parameter} is stored on {' '.join(before.copies)}, not in the CIB")
+    for path in left:
+        warn(session.tell, f"cannot erase the value from {path}", "inspect it, and delete it")
+    if replaced - {value}:
+        session.note("agents get the new value with their next operation; `resource cleanup` retries a failed one")
+    if exposed:
+        _report_exposure(session, now, parameter, exposed)
+    owner = find_owner(now, parameter.owner)
+    if owner is not None and owner.xpath("ancestor-or-self::bundle"):
+        warn(session.tell, "a bundle reads secrets inside its containers", "map the secrets directory into the bundle")
+
+
+def _report_exposure(session: Session, cib: etree._Element, parameter: Parameter, values: Collection[str]) -> None:
+    """Report where a formerly plain value remains."""
     source = session.cluster().source
-    here = source.settings if isinstance(source, LiveSource) else None
-    if here is not None and here.embedded:
-        return {s.name: secrets_folder(s.state_dir) for s in embedded_nodes(embedded_dir(session.environ()))}
-    return {os.uname().nodename: secrets_folder(here.state_dir)} if here is not None else {}
+    assert isinstance(source, LiveSource)
+    warn(
+        session.tell,
+        f"the plain value remains on each node in the CIB archives ({source.settings.cib_dir}) and scheduler inputs "
+        f"({source.settings.pengine_dir}), and may remain in logs, shadow CIBs, backups, your login shell's history, "
+        "and hashell's history of other users and hosts",
+        f"change it on the device or service, then: {parameter.secret.command('set')}",
+    )
+    pairs = (pair for pair in cib.iterfind("configuration//nvpair") if pair.get("value") in values)
+    if others := [pair.get("id", "") for pair in pairs]:
+        warn(session.tell, f"the CIB still has the same value in {', '.join(others)}", "stash those parameters, too")
 
 
-def _digest(value: str) -> str:
-    return hashlib.md5(value.encode(), usedforsecurity=False).hexdigest()
-
-
-def _store(session: Session, folders: dict[str, Path], name: str, parameter: str, value: str, old: str) -> None:
-    for node, folder in folders.items():
-        path = folder / name / parameter
-        try:
-            path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-            for file, text in ((path, value), (path.with_name(parameter + ".sign"), _digest(value))):
-                if not file.exists():
-                    os.close(os.open(file, os.O_CREAT | os.O_WRONLY, 0o600))
-                write_atomically(file, text + "\n")
-        except OSError as error:
-            raise failed(f"cannot write {path} of {node}: {error.strerror}", "run as root") from None
-    if old != PLACEHOLDER:
-        change(session, lambda c: values.set_parameter(c, name, parameter, PLACEHOLDER))
-    session.note(f"{parameter} of {name} is kept in {len(folders)} file{'s' * (len(folders) != 1)}, not in the CIB")
-    _others(session, folders, name)
-
-
-def _others(session: Session, folders: dict[str, Path], name: str) -> None:
-    """Name the nodes that were not reached."""
-    missing = [n for n in session.cib().node_names() if n not in folders]
-    if missing:
-        folder = next(iter(folders.values())) / name
-        session.tell(
-            Warned(
-                message=f"not written on {' '.join(missing)}: other machines are not reached from here",
-                hint=f"copy {folder} to the same place there",
-            )
-        )
-
-
-def _read(folder: Path, name: str, parameter: str) -> str | None:
-    try:
-        return (folder / name / parameter).read_text().removesuffix("\n")
-    except (OSError, UnicodeDecodeError):
-        return None
-
-
-def _take_out(session: Session, verb: str, folders: dict[str, Path], name: str, parameter: str, value: str) -> None:
-    stored = next((v for f in folders.values() if (v := _read(f, name, parameter)) is not None), None)
-    if stored is None:
-        raise failed(f"{parameter} of {name} is no secret on this machine", f"resource secret {name} stash {parameter}")
-    if verb == "show":
-        session.out(stored)
-        return
-    if verb == "unstash":
-        change(session, lambda c: values.set_parameter(c, name, parameter, stored))
-    elif value == PLACEHOLDER:
-        change(session, lambda c: values.delete_parameter(c, name, parameter))
-    for folder in folders.values():
-        for file in (folder / name / parameter, folder / name / (parameter + ".sign")):
-            file.unlink(missing_ok=True)
-    session.note(f"{parameter} of {name} is " + ("in the CIB again" if verb == "unstash" else "deleted"))
-
-
-def _check(session: Session, folders: dict[str, Path], name: str, parameter: str, value: str) -> ExitCode:
-    good = value == PLACEHOLDER
-    if not good:
-        session.out(f"the CIB holds {'a value' if value else 'nothing'} for {parameter}, not the word {PLACEHOLDER}")
-    for node, folder in folders.items():
-        stored, sign = _read(folder, name, parameter), _read(folder, name, parameter + ".sign")
-        state = (
-            "missing"
-            if stored is None
-            else "ok"
-            if sign is not None and sign.strip() == _digest(stored)
-            else "does not fit its checksum"
-        )
-        good = good and state == "ok"
-        session.out(f"{node}: {state}")
+def _check(session: Session, secrets: ClusterSecrets, cib: etree._Element, parameter: Parameter | None) -> ExitCode:
+    wanted = list(required_secrets(cib)) if parameter is None else parameter.find_secrets(cib)
+    good = True
+    if parameter is not None and not wanted:
+        held = "a value" if parameter.plain_values(cib) else "nothing"
+        session.out(f"the CIB holds {held} for {parameter.name}, not the word {PLACEHOLDER}")
+        good, wanted = False, [parameter.secret]
+    elif not wanted:
+        session.note("no resource has a secret")
+    inventory = secrets.inspect(cib, wanted)
+    for one in wanted:
+        prefix = f"{one}: " if parameter is None or len(wanted) > 1 else ""
+        for node, state in inventory.states(one).items():
+            session.out(f"{prefix}{node}: {state}")
+            good = good and state == OK
     return ExitCode.OK if good else ExitCode.ERROR

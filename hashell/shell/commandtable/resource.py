@@ -12,6 +12,7 @@ _FORM = Argument("FORM", "", ("--output-as=text", "--output-as=json", "--output-
 _HOW = Argument("OPTION", "", ("--keep", "--lifetime", "force"), optional=True, repeat=True)
 _FORCE = Argument("force", "", ("force",), optional=True)
 _VERB = Argument("set|delete|show", "", ("set", "delete", "show"))
+_SECRET_VERBS = ("set", "stash", "unstash", "delete", "show", "get", "check", "sync")
 _NAME = Argument("NAME")
 _VALUE = Argument("VALUE", optional=True)
 
@@ -121,11 +122,24 @@ def resource_level() -> Level:
                 "failcount RESOURCE set NODE VALUE [OPERATION [INTERVAL]]\n\nOPERATION is monitor without a word; 0 "
                 "without one is for all.", example="failcount web show node1", crmsh="same"),
         Command("secret", "secret:secret", "keep a parameter out of the CIB",
-                (_RSC, Argument("VERB", "", ("set", "stash", "unstash", "delete", "show", "check")), _NAME, _VALUE),
-                "secret RESOURCE set PARAMETER VALUE\nsecret RESOURCE stash|unstash|delete|show|check PARAMETER\n\n"
-                "The value is in a file of each node that only the cluster can read; the CIB says lrm://.\nstash "
-                "moves a value out of the CIB, unstash back into it, check compares the nodes.", changes=True,
-                example="secret web set passwd sesame", needs="cluster", crmsh="same"),
+                (_RSC, Argument("VERB", "", _SECRET_VERBS, optional=True), Argument("NAME", optional=True),
+                 Argument("VALUE", optional=True, repeat=True)),
+                "secret RESOURCE set PARAMETER [VALUE|--file PATH] [--skip-unreachable]\n"
+                "secret RESOURCE stash|unstash|delete PARAMETER [--skip-unreachable]\n"
+                "secret RESOURCE show|get|check PARAMETER\nsecret RESOURCE sync PARAMETER [--from NODE]\n"
+                "secret check|sync\n\n"
+                "The value is in a file on each node that only root can read; the CIB has lrm://.\n"
+                "The files are written over ssh before the CIB changes. If a node fails, the command\n"
+                "rolls back. RESOURCE may be a group, clone or template.\n\n"
+                "Without VALUE, or with -, set reads standard input; a terminal prompts without echo.\n"
+                "Prefer that: an argument shows in the process list and your login shell's history.\n"
+                "stash moves a value out of the CIB, and unstash moves it back. check compares all\n"
+                "nodes. sync repairs missing and outdated copies; if they differ, --from names the\n"
+                "node that is right. `configure rollback` does not undo these commands.\n\n"
+                "--skip-unreachable proceeds while a node is down. The resource is banned from that\n"
+                "node until sync has reached it, which hashell runs by itself when the node returns.", changes=True,
+                example="secret web set passwd sesame", needs="cluster",
+                crmsh="better: all nodes get the value or none does, also those that join or return later"),
         Command("why", "status:why", "explain where a resource is and why", (_RSC, _NODE, _FORM),
                 "why RESOURCE|NODE [NODE] [--output-as=text|json|xml]\n\nSays why the resource runs there, is stopped, "
                 "moves or waits. For each cause it names the one\ncommand that removes it.",

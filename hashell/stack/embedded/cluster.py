@@ -19,6 +19,7 @@ from hashell.atomicfile import write_atomically
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.nodenames import hint
+from hashell.ra.secrets import secrets_folder
 from hashell.settings import NodeSettings, embedded_dir
 from hashell.stack.embedded import layout
 from hashell.stack.embedded.firstcib import first_cib
@@ -208,6 +209,7 @@ class EmbeddedCluster:
         path = self.base / "cluster.json"
         if not path.exists():
             self._write_first_cib()
+        self._copy_secrets()
         for name in self.names:
             settings = self.node_settings(name)
             _write_file(settings.corosync_conf, layout.corosync_conf(self.plan, settings.log_dir / "ring.log"))
@@ -215,6 +217,19 @@ class EmbeddedCluster:
         _write_file(path, self.plan.to_json())
         with contextlib.suppress(OSError):  # whoever has agents of his own makes it himself then
             layout.own_agents(self.base).mkdir(exist_ok=True)
+
+    def _copy_secrets(self) -> None:
+        """Give the nodes that are being added the secrets of the first node. Raises HashellError."""
+        source = secrets_folder(self.node_settings(self.names[0]).state_dir)
+        if not source.is_dir():
+            return
+        added = [self.node_settings(name) for name in self.names[1:] if not self._settings_file(name).exists()]
+        remotes = (layout.remote_settings(self.plan, self.base, name) for name in self.plan.remote_names)
+        for settings in [*added, *(remote for remote in remotes if not remote.state_dir.parent.exists())]:
+            try:
+                shutil.copytree(source, secrets_folder(settings.state_dir), dirs_exist_ok=True)
+            except OSError as error:
+                raise HashellError(StateUnwritable(path=str(settings.state_dir), reason=str(error))) from None
 
     def _forget_nodes(self) -> None:
         """Take nodes of a time when the cluster had more out of its configuration. Raises HashellError."""

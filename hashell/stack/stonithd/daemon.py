@@ -37,6 +37,7 @@ from hashell.stack.stonithd.core import Fencer
 from hashell.stack.stonithd.device import FENCING_ACTIONS
 from hashell.stack.stonithd.marks import Process
 from hashell.stack.stonithd.moment import Moment
+from hashell.stack.stonithd.secretsync import keep_secrets_synced
 from hashell.stack.stonithd.selffencing import KeepTold, MustLeave
 from hashell.stack.watchdog import guard
 from hashell.stack.wire.access.gate import Gate
@@ -101,6 +102,7 @@ class FencerDaemon(Daemon[Fencer]):
         await self.listen()
         self.tasks.start(self.keep_cib("stonith-ng", self._configure, self._cib_lost, self._changed))
         self.tasks.start(self._look_at_watchdog())
+        self.tasks.start(keep_secrets_synced(self.settings, self.link.name, lambda: self.cib.cib))
 
     async def _look_at_watchdog(self) -> None:
         while True:

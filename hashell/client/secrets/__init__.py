@@ -1,0 +1,1 @@
+"""CIB secrets on the nodes of a cluster: reading, comparing and replacing their files."""

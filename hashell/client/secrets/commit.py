@@ -1,0 +1,93 @@
+"""Delivering secrets before a commit that makes a node depend on one.
+
+Secret files are named after the primitive. A rename, a new user of a template, a new group member, a new remote node or
+a removed ban would otherwise leave a node without the value.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+
+from lxml import etree
+
+from hashell.client.connection import Connection
+from hashell.client.diagnostics import Warned, failed
+from hashell.client.secrets.inventory import OK, Inventory, find_holders
+from hashell.client.secrets.nodes import Nodes
+from hashell.client.secrets.update import Update
+from hashell.client.source import LiveSource
+from hashell.lightclass import replace
+from hashell.model.cibsecrets import Secret, add_ban, find_ban, find_owner, is_online, required_secrets
+from hashell.model.diagnostics import Diagnostic
+
+Element = etree._Element
+
+
+class SecretDelivery:
+    """The secrets that the step from CIB `old` to CIB `new` needs.
+
+    With `force`, a secret that cannot be delivered is a warning, and a node that is down gets a ban.
+    """
+
+    def __init__(
+        self, connection: Connection, old: Element, new: Element, tell: Callable[[Diagnostic], object], *, force: bool
+    ) -> None:
+        source = connection.cluster().source
+        assert isinstance(source, LiveSource)
+        self._connection, self._old, self._new, self._tell, self._force = connection, old, new, tell, force
+        known = Nodes.find(old, source.settings)
+        self._known = {*known.members, *known.remotes}
+        self._nodes = replace(known, remotes={**known.remotes, **Nodes.find(new, source.settings).remotes})
+        self._before, self._after = required_secrets(old), required_secrets(new)
+
+    def commit(self, draft: Element, commit: Callable[[], object]) -> None:
+        """Deliver the secrets, add bans to `draft`, then call `commit`. Rolls back if that raises."""
+        had, needs = self._find_users(self._old, self._before), self._find_users(self._new, self._after)
+        lacking = {secret: [n for n in nodes if n not in had.get(secret, ())] for secret, nodes in needs.items()}
+        origins = {secret: self._find_origins(secret) for secret, nodes in lacking.items() if nodes}
+        sources = {origin: had[origin] for found in origins.values() for origin in found}
+        holders = sources | {secret: [*had.get(secret, ()), *lacking[secret]] for secret in origins}
+        inventory = Inventory(self._old, self._nodes, holders)
+        update = Update(self._connection, inventory, self._tell)
+        for secret, found in origins.items():
+            values = {v for origin in found for node, v in inventory.values(origin).items() if node in had[origin]}
+            if len(values) == 1:
+                update.add(secret, values.pop(), (node for node in lacking[secret] if node in inventory.copies))
+                self._skip_unreachable(draft, secret, lacking[secret], inventory.errors)
+            elif problems := [f"{n}: {state}" for n, state in inventory.states(secret).items() if state != OK]:
+                # The secret of a new resource can only be set after the commit.
+                is_new = not found and find_owner(self._old, secret.base.resource) is None
+                self._object(f"secret {secret} is not on all nodes: {'; '.join(problems)}", secret, allow=is_new)
+        try:
+            update.apply(commit)
+        except BaseException:
+            update.roll_back()
+            raise
+
+    def _find_users(self, cib: Element, secrets: Mapping[Secret, str]) -> dict[Secret, list[str]]:
+        holders = find_holders(cib, self._nodes, secrets)
+        return {secret: [n for n in nodes if find_ban(cib, secret, n) is None] for secret, nodes in holders.items()}
+
+    def _find_origins(self, secret: Secret) -> list[Secret]:
+        """Return the secrets of the old CIB whose value this one continues. A rename keeps the id of the nvpair."""
+        if secret in self._before:
+            return [secret]
+        related = [old for old, pair in self._before.items() if pair == self._after[secret]]
+        return [old for old in related if old not in self._after] or related
+
+    def _skip_unreachable(
+        self, draft: Element, secret: Secret, nodes: Sequence[str], errors: Mapping[str, str]
+    ) -> None:
+        for node in (node for node in nodes if node in errors):
+            message = f"cannot copy secret {secret} to {node}: {errors[node]}"
+            if self._force and node in self._known and not is_online(self._old, node):
+                add_ban(draft, secret, node)
+                message += f"; {secret.base.resource} is banned there until it has the value"
+            # A new guest node can only be reached after the commit has started it.
+            self._object(message, secret, "sync", allow=node not in self._known)
+
+    def _object(self, message: str, secret: Secret, remedy: str = "set", *, allow: bool) -> None:
+        """Refuse the commit, or only warn if it is allowed or forced."""
+        if not (allow or self._force):
+            raise failed(f"{message}; nothing was committed", f"{secret.command(remedy)}; or: commit force")
+        self._tell(Warned(message=message, hint=secret.command(remedy)))

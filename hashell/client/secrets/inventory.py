@@ -1,0 +1,94 @@
+"""A snapshot of the copies that the nodes have of some secrets, and which value is the valid one."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+
+from lxml import etree
+
+from hashell.client.diagnostics import failed
+from hashell.client.hosts import Host
+from hashell.client.secrets.files import Copy, read_copies
+from hashell.client.secrets.nodes import Nodes
+from hashell.model.cibsecrets import Secret, find_ban, remote_nodes_needing
+from hashell.model.diagnostics import HashellError
+
+OK = "ok"
+
+
+def find_holders(cib: etree._Element, nodes: Nodes, secrets: Collection[Secret]) -> dict[Secret, list[str]]:
+    """Return the nodes that must have each secret."""
+    return {secret: [*nodes.members, *remote_nodes_needing(cib, secret)] for secret in secrets}
+
+
+class Inventory:
+    """Reads each secret on its holders, in parallel. A node that cannot be read is in `errors`, not in `copies`."""
+
+    def __init__(self, cib: etree._Element, nodes: Nodes, holders: Mapping[Secret, Sequence[str]]) -> None:
+        self.cib = cib
+        self.holders = holders
+        self.hosts: dict[str, Host] = {}
+        self.copies: dict[str, dict[Secret, Copy]] = {}
+        self.errors: dict[str, str] = {}
+
+        def read(node: str) -> dict[Secret, Copy]:
+            self.hosts[node] = nodes.locate(node)
+            return read_copies(self.hosts[node], list(holders))
+
+        names = dict.fromkeys(node for listed in holders.values() for node in listed)
+        with ThreadPoolExecutor(max_workers=16) as pool:
+            for node, answer in {node: pool.submit(read, node) for node in names}.items():
+                try:
+                    self.copies[node] = answer.result()
+                except HashellError as error:
+                    self.errors[node] = error.diagnostics[0].text()
+
+    @classmethod
+    def take(cls, cib: etree._Element, nodes: Nodes, secrets: Collection[Secret]) -> Inventory:
+        """Read the secrets on all nodes that must have them."""
+        return cls(cib, nodes, find_holders(cib, nodes, secrets))
+
+    def reached(self, secret: Secret) -> list[str]:
+        """Return the holders of a secret that answered."""
+        return [node for node in self.holders[secret] if node in self.copies]
+
+    def values(self, secret: Secret) -> dict[str, str]:
+        """Return the intact values by node, without those of nodes that are known to have missed a change."""
+        found = {node: self.copies[node][secret].value for node in self.reached(secret)}
+        return {node: v for node, v in found.items() if v is not None and find_ban(self.cib, secret, node) is None}
+
+    def choose_value(self, secret: Secret, source: str = "") -> str:
+        """Return the value on which the nodes agree, or that of node `source`. Raises HashellError.
+
+        A majority proves nothing: the single node may be the one with the new password.
+        """
+        values = {value for node, value in self.values(secret).items() if source in ("", node)}
+        if len(values) > 1:
+            raise failed(
+                f"secret {secret} differs between the nodes",
+                f"name the node with the right value: {secret.command('sync')} --from NODE",
+            )
+        if values:
+            return values.pop()
+        if secret.base != secret and secret.base in self.holders:
+            return self.choose_value(secret.base, source)
+        where = f"{source} has no" if source else f"no node{' that answers' if self.errors else ''} has a"
+        raise failed(
+            "; ".join([f"{where} current copy of secret {secret}", *self.errors.values()]), secret.command("set")
+        )
+
+    def states(self, secret: Secret) -> dict[str, str]:
+        """Return OK or the problem for each holder."""
+        values = self.values(secret)
+        return {node: self._state(secret, node, values) for node in self.holders[secret]}
+
+    def _state(self, secret: Secret, node: str, values: Mapping[str, str]) -> str:
+        if node in self.errors:
+            return f"unknown ({self.errors[node]})"
+        if find_ban(self.cib, secret, node) is not None:
+            return "out of date"
+        if node not in values:
+            return "missing" if self.copies[node][secret].data is None else "does not fit its checksum"
+        others = [other for other, value in values.items() if value != values[node]]
+        return f"differs from {' '.join(others)}" if others else OK

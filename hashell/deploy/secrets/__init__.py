@@ -1,0 +1,1 @@
+"""Cluster-wide changes of CIB secrets, and their delivery to new nodes."""

@@ -1,0 +1,240 @@
+"""Setting, removing and synchronizing secrets on a running cluster.
+
+Every change keeps one invariant: a node either has the current value, or the CIB bans the resource from it. Files are
+therefore written before the CIB refers to them, and removed after it has stopped doing so.
+"""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Callable, Collection
+from contextlib import AbstractContextManager
+
+from lxml import etree
+
+from hashell.client.connection import Connection
+from hashell.client.diagnostics import failed
+from hashell.client.hosts import all_hosts, in_cluster
+from hashell.client.secrets.files import Copy, write_copies
+from hashell.client.secrets.inventory import Inventory
+from hashell.client.secrets.nodes import Nodes
+from hashell.client.secrets.update import Update
+from hashell.deploy.events import Tell, note, warn
+from hashell.deploy.lock import locked
+from hashell.deploy.secrets.parameter import Parameter
+from hashell.deploy.transaction import all_or_nothing, uninterrupted
+from hashell.grammar.cib import Cib
+from hashell.model import cibsecrets
+from hashell.model.cibsecrets import Secret
+from hashell.model.diagnostics import HashellError
+from hashell.model.secrets import PLACEHOLDER
+from hashell.model.values import is_true
+from hashell.settings import NodeSettings
+
+Element = etree._Element
+
+
+class ClusterSecrets:
+    """The secrets of a running cluster. Every method may raise HashellError.
+
+    skip_unreachable: proceed without nodes that are down. force: also without nodes that are online, or without quorum.
+    """
+
+    def __init__(
+        self,
+        connection: Connection,
+        settings: NodeSettings,
+        tell: Tell,
+        *,
+        skip_unreachable: bool = False,
+        force: bool = False,
+    ) -> None:
+        self._connection = connection
+        self._settings = settings
+        self._tell = tell
+        self._skip = skip_unreachable
+        self._force = force
+
+    def inspect(self, cib: Element, secrets: Collection[Secret]) -> Inventory:
+        """Read the secrets on all nodes that must have them."""
+        return Inventory.take(cib, Nodes.find(cib, self._settings), secrets)
+
+    def store(self, parameter: Parameter, value: str, seen: Element) -> Inventory:
+        """Store a value on the nodes and put the placeholder into the CIB. Return the files as they were before.
+
+        seen: the CIB on which the caller based the request.
+        """
+        with self._lock():
+            cib = self._read_cib()
+            planned = Cib(copy.deepcopy(cib))
+            parameter.assign(planned, PLACEHOLDER)
+            secrets = parameter.find_secrets(planned.root)
+            if not secrets:
+                raise failed(f"no primitive inherits {parameter}", "name the primitive that needs the secret")
+            inventory = self.inspect(cib, secrets)
+            self._require_reachable(inventory)
+            self._require_safe_bans(inventory)
+            update = Update(self._connection, inventory, self._tell)
+            for secret in secrets:
+                update.add(secret, value, inventory.reached(secret))
+
+            def edit(current: Cib) -> None:
+                is_unchanged = parameter.plain_values(current.root) == parameter.plain_values(seen)
+                parameter.assign(current, PLACEHOLDER)
+                if not is_unchanged or parameter.find_secrets(current.root) != secrets:
+                    raise failed(f"{parameter} was changed by another client meanwhile", "repeat the command")
+                for secret, nodes in inventory.holders.items():
+                    for node in nodes:
+                        mark = cibsecrets.add_ban if node in inventory.errors else cibsecrets.remove_ban
+                        mark(current.root, secret, node)
+
+            self._apply(update, edit)
+        return inventory
+
+    def remove(self, parameter: Parameter, *, unstash: bool) -> None:
+        """Delete a secret, or with `unstash` move its value back into the CIB."""
+        with self._lock():
+            cib = self._read_cib()
+            in_cib = parameter.is_secret(cib)
+            if in_cib:
+                parameter.require_own(cib, "unstash" if unstash else "delete")
+            inventory = self.inspect(cib, parameter.find_secrets(cib) or [parameter.secret])
+            self._require_reachable(inventory)
+            has_files = any(one != Copy() for copies in inventory.copies.values() for one in copies.values())
+            if not in_cib and not has_files:
+                raise failed(f"{parameter} is not a secret", parameter.secret.command("stash"))
+            value = choose_shared_value(inventory) if unstash else None
+
+            def edit(current: Cib) -> None:
+                if value is not None:
+                    parameter.assign(current, value)
+                elif parameter.is_secret(current.root):
+                    parameter.delete(current)
+                    if parameter.is_secret(current.root):
+                        raise failed(
+                            f"without its own value, {parameter} would inherit another secret",
+                            f"give it that value instead: {parameter.secret.command('set')}",
+                        )
+                cibsecrets.remove_obsolete_bans(current.root)
+
+            with uninterrupted():
+                self._change_cib(edit)
+                self._delete_files(inventory)
+
+    def sync(self, parameter: Parameter | None = None, source: str = "") -> None:
+        """Copy one secret or all to the nodes that lack the current value, and lift their bans.
+
+        Whatever can be repaired is repaired, before an error is raised for the rest.
+        """
+        with self._lock():
+            cib = self._read_cib()
+            self._require_quorum(cib)
+            secrets = list(cibsecrets.required_secrets(cib)) if parameter is None else parameter.find_secrets(cib)
+            if parameter is not None and not secrets:
+                raise failed(f"{parameter} is not a secret", parameter.secret.command("stash"))
+            inventory = self.inspect(cib, secrets)
+            if source:  # this replaces intact values, so an absent node could be left with the losing one
+                self._require_reachable(inventory)
+                self._require_safe_bans(inventory)
+            hint = "repeat the command when the node is back"
+            problems = [] if source else [failed(reason, hint) for reason in inventory.errors.values()]
+            update, repaired = Update(self._connection, inventory, self._tell), []
+            for secret in secrets:
+                try:
+                    update.add(secret, inventory.choose_value(secret, source), inventory.reached(secret))
+                    repaired.append(secret)
+                except HashellError as error:
+                    problems.append(error)
+
+            def edit(current: Cib) -> None:
+                for secret in repaired:
+                    for node in inventory.holders[secret]:
+                        if node not in inventory.errors:
+                            cibsecrets.remove_ban(current.root, secret, node)
+                        elif source:
+                            cibsecrets.add_ban(current.root, secret, node)
+                cibsecrets.remove_obsolete_bans(current.root)
+
+            self._apply(update, edit)
+        for node, copies in update.changes.items():
+            note(self._tell, f"copied to {node}: {', '.join(map(str, copies))}")
+        if problems:
+            raise HashellError(*(diagnostic for error in problems for diagnostic in error.diagnostics))
+        if not update.changes:
+            note(self._tell, "no secret had to be copied")
+
+    def _lock(self) -> AbstractContextManager[None]:
+        """Exclude other changes of secrets, and joins: a joining node would miss a concurrent change."""
+        if self._settings.embedded:
+            path = self._settings.state_dir.parent.parent / "secrets.lock"
+            return locked(self._tell, all_hosts(self._connection.environ()), str(path))
+        if in_cluster(self._settings):
+            return locked(self._tell, all_hosts(self._connection.environ()))
+        return locked(self._tell, list(Nodes.find(self._read_cib(), self._settings).members.values()))
+
+    def _read_cib(self) -> Element:
+        return self._connection.run(self._connection.cluster().newest())
+
+    def _change_cib(self, edit: Callable[[Cib], None]) -> None:
+        """Change the CIB without a rollback record, which would hold the value and could not restore the files."""
+        with self._connection.cluster().without_record():
+            before, after = self._connection.change(edit)
+        former = {ban.get("id") for ban in cibsecrets.list_bans(before)}
+        for ban in cibsecrets.list_bans(after.root):
+            if ban.get("id") not in former:
+                warn(
+                    self._tell,
+                    f"{ban.get('rsc')} is banned from {ban.get('node')} until that node has the secret",
+                    "hashell copies it when the node returns; on Pacemaker or hashell 1.0.0, run: resource secret sync",
+                )
+
+    def _apply(self, update: Update, edit: Callable[[Cib], None]) -> None:
+        with all_or_nothing(self._tell, update.roll_back):
+            update.apply(lambda: self._change_cib(edit))
+
+    def _require_reachable(self, inventory: Inventory) -> None:
+        if inventory.errors and not (self._skip and inventory.copies):
+            raise failed(
+                f"{'; '.join(inventory.errors.values())}; nothing was changed",
+                "run as root, with ssh to each node without a password; if a node is down, add --skip-unreachable",
+            )
+
+    def _require_safe_bans(self, inventory: Inventory) -> None:
+        if inventory.errors:
+            self._require_quorum(inventory.cib)
+        online = [node for node in inventory.errors if cibsecrets.is_online(inventory.cib, node)]
+        if online and not self._force:
+            raise failed(
+                f"{inventory.errors[online[0]]}; the node is online, and skipping it would stop the resource there",
+                "repair the access to the node; hashell -F skips it anyway",
+            )
+
+    def _require_quorum(self, cib: Element) -> None:
+        """Refuse to rely on the bans in a CIB that the majority may have superseded, or may yet overwrite."""
+        if not is_true(cib.get("have-quorum")) and not self._force:
+            raise failed(
+                "this partition has no quorum, so its CIB may be out of date; nothing was changed",
+                "run the command in the partition with quorum; hashell -F proceeds anyway",
+            )
+
+    def _delete_files(self, inventory: Inventory) -> None:
+        """Delete the copies that the CIB no longer refers to. A file that stays is unused, hence only a warning."""
+        required = cibsecrets.required_secrets(self._read_cib())
+        unused = [secret for secret in inventory.holders if secret not in required]
+        errors = dict(inventory.errors)
+        for node in inventory.copies:
+            try:
+                write_copies(inventory.hosts[node], dict.fromkeys(unused, Copy()))
+            except HashellError as error:
+                errors[node] = error.diagnostics[0].text()
+        for node, reason in errors.items():
+            for secret in unused:
+                warn(self._tell, f"{node} may still have {secret}: {reason}", f"later: {secret.command('delete')}")
+
+
+def choose_shared_value(inventory: Inventory) -> str:
+    """Return the single value of all secrets in the inventory. Raises HashellError."""
+    values = {inventory.choose_value(secret) for secret in inventory.holders}
+    if len(values) > 1:
+        raise failed(f"{', '.join(map(str, inventory.holders))} have different values", "name one of the primitives")
+    return values.pop()

@@ -1,0 +1,99 @@
+"""A parameter as the user names it, on a primitive, group, clone or template, and the secrets that it stands for."""
+
+from __future__ import annotations
+
+from lxml import etree
+
+from hashell.client.diagnostics import failed
+from hashell.grammar.cib import Cib
+from hashell.grammar.edit import values
+from hashell.lightclass import dataclass
+from hashell.model.cibsecrets import Secret, effective_pairs, find_owner, required_secrets
+from hashell.model.query import CibQuery
+from hashell.model.secrets import PLACEHOLDER
+from hashell.model.xmltext import representable
+
+Element = etree._Element
+_TAG = "instance_attributes"
+
+
+@dataclass(frozen=True)
+class Parameter:
+    owner: str
+    name: str
+
+    def __str__(self) -> str:
+        return str(self.secret)
+
+    @property
+    def secret(self) -> Secret:
+        """The secret with the same names. Only that of a primitive is ever read by an agent."""
+        return Secret(self.owner, self.name)
+
+    def require_owner(self, cib: Cib) -> Element:
+        """Return the resource or template. Raises HashellError."""
+        owner = find_owner(cib.root, self.owner)
+        return cib.resource(self.owner) if owner is None else owner
+
+    def find_pairs(self, cib: Element) -> list[Element]:
+        """Return the nvpairs that are written on the owner itself."""
+        owner = find_owner(cib, self.owner)
+        pairs = () if owner is None else owner.iterfind(f"{_TAG}/nvpair[@value]")
+        return [pair for pair in pairs if pair.get("name") == self.name]
+
+    def plain_values(self, cib: Element) -> set[str]:
+        """Return the owner's own values that are not secret."""
+        return {pair.get("value", "") for pair in self.find_pairs(cib)} - {PLACEHOLDER}
+
+    def find_secrets(self, cib: Element) -> list[Secret]:
+        """Return the secrets that the owner's nvpairs supply or, without such nvpairs, those of its primitives."""
+        required = required_secrets(cib)
+        if own := {pair.get("id") for pair in self.find_pairs(cib)}:
+            return [secret for secret, pair in required.items() if pair in own]
+        inside = {Secret(primitive.get("id", ""), self.name) for primitive in self._primitives(cib)}
+        return [secret for secret in required if secret.base in inside]
+
+    def is_secret(self, cib: Element) -> bool:
+        """Check whether the CIB has the placeholder for this parameter."""
+        return bool(self.find_secrets(cib)) or any(pair.get("value") == PLACEHOLDER for pair in self.find_pairs(cib))
+
+    def require_own(self, cib: Element, verb: str) -> None:
+        """Raise HashellError unless the value is written on the owner, naming the object that has it instead."""
+        if self.find_pairs(cib):
+            return
+        query = CibQuery(cib)
+        for primitive in self._primitives(cib):
+            for pair in effective_pairs(query.parameters(primitive), self.name):
+                there = Secret(str(pair.xpath("string(../../@id)")), pair.get("name", ""))
+                raise failed(f"{self} is configured on {there.resource}", there.command(verb))
+        raise failed(f"{self} is not set", self.secret.command("set"))
+
+    def require_plain_value(self, cib: Element) -> str:
+        """Return the value that is to be stashed. Raises HashellError."""
+        self.require_own(cib, "stash")
+        if self.is_secret(cib):
+            raise failed(f"{self} is a secret already", self.secret.command("set"))
+        return min(self.plain_values(cib))  # `assign` refuses several
+
+    def assign(self, cib: Cib, value: str) -> None:
+        """Set the value on the owner. Raises HashellError."""
+        owner, pairs = self.require_owner(cib), self.find_pairs(cib.root)
+        if representable(value) != value:
+            raise failed(f"{self} has characters that XML cannot hold", "keep it as a secret")
+        if pairs and self.is_secret(cib.root):  # plain values under other rules stay
+            pairs = [pair for pair in pairs if pair.get("value") == PLACEHOLDER]
+        if len({pair.get("value") for pair in pairs}) > 1:
+            raise failed(f"{self} has several values, and a secret has only one", f"configure edit {self.owner}")
+        for pair in pairs:
+            pair.set("value", value)
+        if not pairs:
+            self.delete(cib)  # a reference to another nvpair cannot take a value
+            values.set_pair(cib, owner, f"{self.owner}-{_TAG}", self.name, value, tag=_TAG, own_set=True)
+
+    def delete(self, cib: Cib) -> None:
+        """Remove the parameter from the owner. Raises HashellError."""
+        values.delete_pair(self.require_owner(cib), _TAG, self.name, keep=True)
+
+    def _primitives(self, cib: Element) -> list[Element]:
+        owner = find_owner(cib, self.owner)
+        return [] if owner is None else list(owner.iter("primitive"))

@@ -1,0 +1,55 @@
+"""The step that gives a new cluster node or remote node its secrets before it starts."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Collection
+
+from lxml import etree
+
+from hashell.client.diagnostics import failed
+from hashell.client.hosts import Host, last_line
+from hashell.client.secrets.files import Copy, read_copies, write_copies
+from hashell.client.secrets.inventory import Inventory
+from hashell.client.secrets.nodes import Nodes
+from hashell.deploy.events import Tell, warn
+from hashell.deploy.plan import Step
+from hashell.model.cibsecrets import Secret
+from hashell.model.xmltext import parse
+
+
+def fetch_cib(member: Host) -> etree._Element:
+    """Read the CIB of a running node over ssh. Raises HashellError."""
+    saved = shlex.quote(str(member.settings.cib_dir / "cib.xml"))
+    result = member.run(f"cibadmin --query 2>/dev/null || cat -- {saved}")
+    try:
+        return parse(result.stdout[result.stdout.find(b"<cib") :])
+    except etree.XMLSyntaxError:
+        raise failed(
+            f"cannot read the CIB of {member.name}: {last_line(result.stderr, 'not XML')}", "see there: cluster status"
+        ) from None
+
+
+def plan_provisioning(
+    cib: etree._Element, secrets: Collection[Secret], members: Collection[Host], target: Host
+) -> list[Step]:
+    """Return the step that copies secrets from the members to `target`, or no step if there are no secrets."""
+    former: dict[Secret, Copy] = {}
+
+    def copy(tell: Tell) -> None:
+        nodes = Nodes(target.settings, {member.name: member for member in members}, {})
+        inventory = Inventory(cib, nodes, dict.fromkeys(secrets, tuple(nodes.members)))
+        copies = {}
+        for secret in secrets:
+            if inventory.errors or inventory.values(secret) or inventory.values(secret.base):
+                copies[secret] = Copy.from_value(inventory.choose_value(secret))
+            else:
+                warn(tell, f"no other node has secret {secret} for {target.name}", secret.command("set"))
+        former.update(read_copies(target, list(copies)))
+        write_copies(target, copies)
+
+    def restore() -> None:
+        if former:
+            write_copies(target, former)
+
+    return [Step(f"copy the secrets of the resources to {target.name}", copy, restore)] if secrets else []

@@ -1,0 +1,64 @@
+"""Reading a secret value from a file, standard input or a prompt without echo."""
+
+from __future__ import annotations
+
+import getpass
+import os
+import sys
+
+from hashell.client.diagnostics import UnreadableFile, failed
+from hashell.model.diagnostics import HashellError
+from hashell.model.secrets import HIDDEN, PLACEHOLDER
+
+STDIN = "-"
+#: Agents get the value in an environment variable, which Linux limits to 128 KiB.
+_MAX_BYTES = 64 * 1024
+
+
+def read_value(path: str, label: str) -> str:
+    """Return the text of a file or of STDIN without its final line ending; a terminal prompts. Raises HashellError."""
+    name = "standard input" if path == STDIN else path
+    try:
+        if path == STDIN and sys.stdin is not None and sys.stdin.isatty():
+            value = _prompt(label)
+        else:
+            data = _read_bytes(path)
+            if len(data) > _MAX_BYTES:
+                raise HashellError(UnreadableFile(path=name, reason=f"a secret has at most {_MAX_BYTES} bytes"))
+            value = data.decode("utf-8-sig").removesuffix("\n").removesuffix("\r")
+    except UnicodeError:
+        raise HashellError(UnreadableFile(path=name, reason="it is not UTF-8 text")) from None
+    except OSError as error:
+        raise HashellError(UnreadableFile(path=name, reason=error.strerror or str(error))) from None
+    if not value:
+        raise failed(f"{name} has no value for {label}", "pipe the value in, or use --file PATH")
+    return value
+
+
+def validate_value(value: str) -> None:
+    """Raise HashellError for a value that cannot be passed to an agent, or is only a stand-in."""
+    if value in (PLACEHOLDER, HIDDEN):
+        raise failed(f"{value} only stands for a secret", "enter the real value")
+    if any(character == "\0" or "\ud800" <= character <= "\udfff" for character in value):
+        raise failed(
+            "the value is not UTF-8 text without NUL characters", "convert it, or encode it as the agent expects"
+        )
+
+
+def _read_bytes(path: str) -> bytes:
+    if path != STDIN:
+        with open(os.path.expanduser(path), "rb") as file:
+            return file.read(_MAX_BYTES + 1)
+    data = b"" if sys.stdin is None else getattr(sys.stdin, "buffer", sys.stdin).read(_MAX_BYTES + 1)
+    return data.encode() if isinstance(data, str) else data
+
+
+def _prompt(label: str) -> str:
+    """Ask twice, because a mistyped fence password would show only when fencing is needed."""
+    try:
+        value = getpass.getpass(f"{label}: ")
+        if value and getpass.getpass("repeat it: ") != value:
+            raise failed("the two entries differ; nothing was changed", "repeat the command")
+    except EOFError:
+        return ""
+    return value

@@ -1,0 +1,29 @@
+"""The prompt for a secret value, on a real terminal."""
+
+from __future__ import annotations
+
+import os
+import pty
+import subprocess
+import sys
+
+import pytest
+
+PROGRAM = "from hashell.shell.secrets.input import read_value; print(read_value('-', 'pin'))"
+
+
+@pytest.mark.parametrize(("repeated", "result"), [(b"Hush", b"Hush\n"), (b"Hushh", b"")])
+def test_a_terminal_prompts_twice_without_echo(repeated: bytes, result: bytes) -> None:
+    master, slave = pty.openpty()
+    screen = b""
+    command = [sys.executable, "-c", PROGRAM]
+    with subprocess.Popen(command, stdin=slave, stderr=slave, stdout=subprocess.PIPE, start_new_session=True) as child:
+        for prompts, typed in enumerate((b"Hush", repeated), 1):
+            while screen.count(b": ") < prompts:
+                screen += os.read(master, 4096)
+            os.write(master, typed + b"\n")
+        assert child.communicate()[0] == result
+    screen += os.read(master, 4096)
+    os.close(master)
+    os.close(slave)
+    assert b"Hush" not in screen

@@ -218,6 +218,17 @@ def test_a_rename_takes_the_secret_along_or_is_refused(monkeypatch: pytest.Monke
     assert stored("third") == {None} and "lrm://" in succeed("configure show second")
 
 
+def test_a_rename_does_not_silently_adopt_the_secret_of_a_deleted_resource() -> None:
+    create("retired", "old")
+    create("successor", "new")
+    succeed("cluster wait_for_startup 120")
+    replacement = "configure\ndelete retired\nrename successor retired\ncommit"
+    assert "fake of successor" in fail("-f -", replacement)
+    succeed("resource secret retired set fake new")
+    succeed("-f -", replacement)
+    assert stored("retired") == {"new"}
+
+
 def test_a_skipped_node_is_banned_until_it_returns(monkeypatch: pytest.MonkeyPatch) -> None:
     create("late", "old")
     succeed("-y cluster stop node3")

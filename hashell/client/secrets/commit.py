@@ -42,6 +42,7 @@ class SecretDelivery:
 
     def commit(self, draft: Element, commit: Callable[[], object]) -> None:
         """Deliver the secrets, add bans to `draft`, then call `commit`. Rolls back if that raises."""
+        self._check_reused_names()
         had, needs = self._find_users(self._old, self._before), self._find_users(self._new, self._after)
         lacking = {secret: [n for n in nodes if n not in had.get(secret, ())] for secret, nodes in needs.items()}
         origins = {secret: self._find_origins(secret) for secret, nodes in lacking.items() if nodes}
@@ -63,6 +64,20 @@ class SecretDelivery:
         except BaseException:
             update.roll_back()
             raise
+
+    def _check_reused_names(self) -> None:
+        """Object to a resource that would silently keep the files of its name although its placeholder is another's.
+
+        This happens when a primitive is renamed to an id that the same commit frees, or falls back to its template.
+        """
+        former = {pair: secret for secret, pair in self._before.items()}
+        for secret, pair in self._after.items():
+            if self._before.get(secret, pair) != pair and pair in former:
+                both = (secret, former[pair])
+                inventory = Inventory.take(self._old, self._nodes, both)
+                if len({value for one in both for value in inventory.values(one).values()}) != 1:
+                    message = f"secret {secret} would keep its stored value instead of taking {former[pair]}"
+                    self._object(message, secret, allow=False)
 
     def _find_users(self, cib: Element, secrets: Mapping[Secret, str]) -> dict[Secret, list[str]]:
         holders = find_holders(cib, self._nodes, secrets)

@@ -16,7 +16,7 @@ _MAX_BYTES = 64 * 1024
 
 
 def read_value(path: str, label: str) -> str:
-    """Return the text of a file or of STDIN without its final line ending; a terminal prompts. Raises HashellError."""
+    """Return the text of a file or of STDIN without final line endings; a terminal prompts. Raises HashellError."""
     name = "standard input" if path == STDIN else path
     try:
         if path == STDIN and sys.stdin is not None and sys.stdin.isatty():
@@ -25,13 +25,15 @@ def read_value(path: str, label: str) -> str:
             data = _read_bytes(path)
             if len(data) > _MAX_BYTES:
                 raise HashellError(UnreadableFile(path=name, reason=f"a secret has at most {_MAX_BYTES} bytes"))
-            value = data.decode("utf-8-sig").removesuffix("\n").removesuffix("\r")
+            value = data.decode("utf-8-sig").rstrip("\r\n")
     except UnicodeError:
         raise HashellError(UnreadableFile(path=name, reason="it is not UTF-8 text")) from None
     except OSError as error:
         raise HashellError(UnreadableFile(path=name, reason=error.strerror or str(error))) from None
     if not value:
         raise failed(f"{name} has no value for {label}", "pipe the value in, or use --file PATH")
+    if value != value.rstrip():
+        raise failed(f"the value in {name} ends in white space", "remove it; if it is intended, pass VALUE in quotes")
     return value
 
 

@@ -1,4 +1,4 @@
-"""The prompt for a secret value, on a real terminal."""
+"""Secret values from a file and from a real terminal."""
 
 from __future__ import annotations
 
@@ -6,10 +6,23 @@ import os
 import pty
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
+from hashell.model.diagnostics import HashellError
+from hashell.shell.secrets.input import read_value
+
 PROGRAM = "from hashell.shell.secrets.input import read_value; print(read_value('-', 'pin'))"
+
+
+def test_invisible_endings_never_become_part_of_a_value(tmp_path: Path) -> None:
+    path = tmp_path / "value"
+    path.write_bytes(b"two words\r\n\r\n")
+    assert read_value(str(path), "pin") == "two words"
+    path.write_bytes(b"two words \n")
+    with pytest.raises(HashellError):
+        read_value(str(path), "pin")
 
 
 @pytest.mark.parametrize(("repeated", "result"), [(b"Hush", b"Hush\n"), (b"Hushh", b"")])

@@ -393,6 +393,7 @@ class Workspace:
         self._refused = text
         cluster = self._connection.cluster()  # one that does not run is no place for a change
         self._approve(force, known)
+        self._warn_of_unsafe_timing(cluster)
 
         def send() -> None:
             if replace:
@@ -474,6 +475,20 @@ class Workspace:
             raise HashellError(NotCommitted(errors=count, forcible=not refused and not fatal))
         if errors and forced:
             self._note("commit forced")
+
+    def _warn_of_unsafe_timing(self, cluster: Cluster) -> None:
+        """Check the timeouts if this commit changes any. Other commits must not wait for an sbd disk."""
+        from hashell.client.source import LiveSource
+        from hashell.model.query import CibQuery
+        from hashell.model.timingchecks import TimingSettings, read_settings
+
+        if not isinstance(cluster.source, LiveSource):
+            return
+        settings = read_settings(CibQuery(self.config.root))
+        if settings != TimingSettings() and settings != read_settings(CibQuery(self._base)):
+            from hashell.client.nodetiming import check_timing
+
+            self._dialogue.tell(*self._connection.run(check_timing(cluster.source.settings, settings)).hazards)
 
     def _hidden(self) -> bool:
         from hashell.client.cibcommands import partly_seen

@@ -29,7 +29,7 @@ _KEY, _CONF = BOOTH / "authkey", BOOTH / "booth.conf"
 _FILES = {_KEY: 0o600, _CONF: 0o644}
 _KEY_BYTES = 64
 #: Seconds for which other sites leave a ticket alone after it has expired: the old one only begins to stop then.
-_ACQUIRE_AFTER = 60
+_ACQUIRE_AFTER = 180
 #: Prints the packages that a node lacks. With the agent for Pacemaker comes Pacemaker itself, which ours does without.
 _LACKS = (
     "PATH=$PATH:/usr/sbin; command -v boothd >/dev/null || echo booth; ! command -v pacemakerd >/dev/null || "

@@ -27,7 +27,12 @@ def waiting_ms(pairs: Iterable[etree._Element], watchdog_ms: int = 0) -> int:
     found: dict[str, str] = {}
     for pair in pairs:
         found.setdefault(pair.get("name") or "", pair.get("value") or "")
-    text = next((found[name] for name in OPTIONS if name in found), "").strip()
+    return parse_option(next((found[name] for name in OPTIONS if name in found), ""), watchdog_ms)
+
+
+def parse_option(value: str, watchdog_ms: int = 0) -> int:
+    """Return `stonith-watchdog-timeout` in milliseconds. A negative value means twice the watchdog timeout."""
+    text = value.strip()
     if text.startswith("-") and text.strip("-0"):
         return 2 * (watchdog_ms or USUAL_WATCHDOG_MS)
     return milliseconds(text) or 0

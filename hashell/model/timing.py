@@ -111,6 +111,11 @@ def compute_least_msgwait(ring: RingTiming, watchdog: float) -> float:
     return ring.head_start + SBD_LAG + watchdog
 
 
+def compute_sbd_agent_timeout(msgwait: int) -> int:
+    """Return the time that an sbd fence agent needs: `msgwait` plus a fifth for disk access."""
+    return -(-12 * msgwait // 10)
+
+
 def compute_least_acquire_after(release: float) -> float:
     """Return the least booth `acquire-after` for a site that needs `release` to give up a ticket's resources."""
     return BOOTH_SKEW + release

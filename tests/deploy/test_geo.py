@@ -11,7 +11,7 @@ from hashell.model.diagnostics import HashellError
 def test_the_ticket_manager_s_file() -> None:
     conf = booth_conf(sites("paris=192.0.2.10 rome=192.0.2.20"), ["t"], "192.0.2.30")
     assert conf.count("site=") == 2 and 'arbitrator="192.0.2.30"' in conf and 'ticket="t"' in conf
-    assert 'acquire-after="60"' in conf, "the new site would start while the old one stops"
+    assert 'acquire-after="180"' in conf, "the new site would start while the old one stops"
     with pytest.raises(HashellError, match="not NAME=IP"):
         sites("paris")
 

@@ -33,6 +33,23 @@ def test_life_of_a_cluster(live: Hashell, tmp_path: Path) -> None:
     assert live("cluster", "status").code == 7
 
 
+def test_commit_and_health_report_unsafe_timing(live):
+    assert live("cluster", "start", "--embedded", "1").code == 0
+    try:
+        assert live("-w", "cluster", "wait_for_startup", "60").code == 0
+        options = ("stonith-enabled=true", "stonith-watchdog-timeout=10s", "no-quorum-policy=ignore")
+        remedy = "no-quorum-policy=stop"
+        committed = live("configure", "property", *options)
+        assert committed.code == 0 and remedy in committed.err
+        health = live("cluster", "health").out.splitlines()
+        assert any(line.startswith("PROBLEM") and remedy in line for line in health)
+        assert remedy not in live("configure", "property", "batch-limit=5").err
+        assert live("configure", "property", remedy).code == 0
+        assert remedy not in live("cluster", "health").out
+    finally:
+        assert live("cluster", "destroy", "-y").code == 0
+
+
 def _use(live: Hashell, tmp_path: Path) -> None:
     script = tmp_path / "s.crm"
     script.write_text(

@@ -8,6 +8,7 @@ from dataclasses import asdict
 
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass, replace
+from hashell.model.timing import compute_sbd_agent_timeout
 from hashell.stack.watchdog.variables import split_devices
 
 MAX_DEVICES = 3
@@ -56,8 +57,8 @@ class Timeouts:
         return " ".join(f"{option} {getattr(self, name)}" for name, option in TIMEOUTS.items())
 
 
-#: With a quorum device, which may take 30 s to vote, during which a node has no quorum (docs/reference/sbd.md 2).
-SLOW_VOTES = Timeouts(watchdog=35, msgwait=70)
+#: With a quorum device, which may take 30 s to vote, during which a node has no quorum (docs/internals/timing.md).
+SLOW_VOTES = Timeouts(watchdog=35, msgwait=85)
 
 
 @dataclass(frozen=True)
@@ -79,7 +80,7 @@ def read_dump(text: str) -> Header | None:
 
 def stonith_timeout(timeouts: Timeouts, ring: int) -> int:
     """How long the cluster waits for a fencing, in seconds (docs/reference/sbd.md 2); ring: token and consensus."""
-    return max(_LEAST_STONITH_TIMEOUT, -(-12 * timeouts.msgwait // 10)) + ring
+    return max(_LEAST_STONITH_TIMEOUT, compute_sbd_agent_timeout(timeouts.msgwait)) + ring
 
 
 def start_delay(timeouts: Timeouts, ring: int, race: int) -> int:

@@ -197,6 +197,7 @@ def get(session: Session, words: list[str]) -> None:
 
 def reload(session: Session, words: list[str]) -> None:
     from hashell.deploy.ring.conffile import check_files, restart_for
+    from hashell.shell.timing import warn_of_unsafe_timing
     from hashell.stack.corosyncconf.atstart import still_kept
     from hashell.status.ring import services
 
@@ -210,3 +211,4 @@ def reload(session: Session, words: list[str]) -> None:
         text = settings.corosync_conf.read_text(encoding="utf-8", errors="replace")
         if waiting := restart_for(still_kept(running, text)):
             session.tell(Warned(message=f"not all of it is in force: {waiting}"))
+    warn_of_unsafe_timing(session)

@@ -114,8 +114,22 @@ def findings(session: Session) -> list[Finding]:
     checks += [Finding(*found) for found in check_secrets(session.workspace.present(), source)]
     checks += [Finding(notice.text, None) for notice in notices_of(board)]
     return checks + (
-        [] if session.is_file else [*_race(session), *_ring(session), *_lease(session), *_machines(session, board)]
+        []
+        if session.is_file
+        else [*_race(session), *_check_timing(session), *_ring(session), *_lease(session), *_machines(session, board)]
     )
+
+
+def _check_timing(session: Session) -> list[Finding]:
+    """Check the timeouts of watchdog fencing, sbd and tickets, if the cluster uses any of them."""
+    from hashell.shell.timing import check_cluster_timing
+
+    report = check_cluster_timing(session)
+    if report is None:
+        return []
+    found = [Finding(f"{hazard.text()}: {hazard.remedy()}", False) for hazard in report.hazards]
+    found += [Finding(f"timeouts were not fully checked: cannot read {what}", None) for what in report.unreadable]
+    return found or [Finding("the timeouts on this node let a lost node stop before its resources are recovered")]
 
 
 def _race(session: Session) -> list[Finding]:

@@ -17,6 +17,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.shell.commands.running import SessionCluster
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
+from hashell.shell.timing import warn_of_unsafe_timing
 from hashell.stack.watchdog.variables import split_devices
 
 _SHOWN = ("disk_metadata", "sysconfig", "property")
@@ -50,7 +51,9 @@ def _hosts(session: Session, *, all_reached: bool = True) -> list[Host]:
 
 def _renew(session: Session, hosts: Sequence[Host], wanted: Setup, *, crashdump: bool | None = None) -> ExitCode:
     plan = applying.plan(SessionCluster(session), hosts, agreed(session, wanted), crashdump=crashdump)
-    return carry_out(plan, session.tell)
+    code = carry_out(plan, session.tell)
+    warn_of_unsafe_timing(session)
+    return code
 
 
 def agreed(session: Session, wanted: Setup) -> Setup:

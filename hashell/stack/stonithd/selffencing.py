@@ -110,7 +110,8 @@ class SelfFencing:
 
     def seconds(self, target: str) -> float:
         """How long to wait until a node that fences itself has certainly been reset; 0 if none is to."""
-        told = self._known.get(target.lower()) or 0
+        # Pacemaker announces no timeout. Assume ours, as Pacemaker does for a negative option.
+        told = self._known.get(target.lower()) or self.resets_in
         detection = max(self._detections, default=0.0)
         return compute_self_fencing_wait(self.waiting_ms / 1000, told / 1000, detection) if self.waiting_ms else 0.0
 

@@ -307,3 +307,9 @@ def test_the_wait_counts_from_the_first_quorate_membership_without_the_target(me
     bus.apply("n1", fencer.hear_ring(["n1", "n2"]))
     bus.run()
     assert bus.now - excluded == pytest.approx(14, abs=0.1) and status(bus.result(client)) == ("0", "0")
+
+
+def test_a_pacemaker_node_is_assumed_to_have_our_watchdog_timeout():
+    fencing = SelfFencing("n1", {"n3": None})
+    fencing.waiting_ms, fencing.resets_in = 10_000, 30_000
+    assert fencing.seconds("n3") >= 60

@@ -1,0 +1,27 @@
+"""The check of fencing and ticket timeouts, for the shell commands that report or change them."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+from hashell.client.nodetiming import TimingReport, check_timing
+from hashell.client.source import LiveSource
+from hashell.model.diagnostics import HashellError
+from hashell.model.query import CibQuery
+from hashell.model.timingchecks import TimingSettings, read_settings
+from hashell.shell.session import Session
+
+
+def check_cluster_timing(session: Session) -> TimingReport | None:
+    """Check the running cluster. Return None for a file, or if none of its decisions relies on a timeout."""
+    source, settings = session.cluster().source, read_settings(CibQuery(session.cib().root))
+    if not isinstance(source, LiveSource) or settings == TimingSettings():
+        return None
+    return session.run(check_timing(source.settings, settings))
+
+
+def warn_of_unsafe_timing(session: Session) -> None:
+    """Print a warning for each unsafe combination, after a timeout outside the CIB has changed."""
+    with suppress(HashellError):  # a voter has no CIB
+        if report := check_cluster_timing(session):
+            session.tell(*report.hazards)

@@ -22,7 +22,7 @@ from tests.writecheck import fileserver
 GUESTS = {"node1": 1, "node2": 2, "node3": 3}
 _MOUNTPOINT = "/srv/data"
 _PORT = 7000
-_FOLLOW_LOGS = "journalctl -bf -n all -o short-iso-precise >&2 & exec tail -F -n +1 /var/log/hashell/hashell.log"
+_FOLLOW_LOGS = "journalctl -f -b -n all -o short-iso-precise >&2 & exec tail -F -n +1 /var/log/hashell/hashell.log"
 _CONFIGURE_RESOURCE = (
     f"hashell configure primitive data Filesystem params device=/dev/vmlab/shared directory={_MOUNTPOINT} fstype=ext4"
     " op start timeout=120s op stop timeout=120s op monitor interval=60s timeout=120s"

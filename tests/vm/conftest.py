@@ -77,6 +77,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestR
     if report.failed and cache and cache.cluster:
         target = REPO / "build/vm-logs" / item.name.replace("[", "-").removesuffix("]")
         cache.cluster.save_logs(target)
+        (target / "failure.log").write_text(report.longreprtext)
         cache.close()
         report.sections.append(("guest logs", str(target)))
     return report

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from hashell.agenttools.options import Options
 from hashell.agenttools.ownnode import own_name
 from hashell.model.commandcodes import ExitCode
+from hashell.model.query import CibQuery
 from hashell.settings import NodeSettings
 from hashell.stack.wire.attrd.client import AttrdClient
 
@@ -101,8 +102,9 @@ async def _permanent(settings: NodeSettings, cluster: Cluster, scope: str, given
         if changing:
             print("crm_attribute: agents only read options; `hashell configure property` sets them", file=sys.stderr)
             return ExitCode.UNIMPLEMENT_FEATURE
-        pairs = (await cluster.cib()).iterfind(f"configuration/{scope}//nvpair")
-        return _shown(scope, next((p.get("value") for p in pairs if p.get("name") == given.name), None), given)
+        query = CibQuery(await cluster.cib())
+        values = query.options() if scope == "crm_config" else query.defaults(scope)
+        return _shown(scope, values.get(given.name), given)
     node, tag = given.node or await own_name(settings), "utilization" if given.utilization else "instance_attributes"
     if changing:
         value = None if given.delete else given.update

@@ -17,8 +17,10 @@ from lxml import etree
 from hashell.client.connect import open_cluster
 from hashell.client.source import LiveSource
 from hashell.model.coverage.agents import ADDRESSES, Trait, trait_of
-from hashell.model.coverage.metas import Metas
+from hashell.model.coverage.overrides import Overrides
 from hashell.model.diagnostics import HashellError
+from hashell.model.query import Attributes, CibQuery
+from hashell.model.query.agents import read_agent
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync.clients import CorosyncError
 from hashell.stack.wire.ipc.client import IpcError
@@ -82,18 +84,19 @@ def obstacle(cib: etree._Element, node: int, covered: Collection[str]) -> str:
     state = cib.find(f"status/node_state[@id='{node}']")
     if state is None:
         return "the cluster does not know what it ran"
-    metas = Metas(next(cib.iterchildren("configuration")))
-    primitives = {each.get("id"): each for each in cib.iterfind("configuration/resources//primitive")}
+    overrides = Overrides(next(cib.iterchildren("configuration")))
+    query = CibQuery(cib)
+    primitives = {each.get("id"): each for each in query.primitives()}
     for resource in state.iterfind("lrm/lrm_resources/lrm_resource"):
         id = resource.get("id", "")
-        if resource.get("class") == "stonith" or not _may_run(resource):
+        if read_agent(resource).is_fencing or not _may_run(resource):
             continue
-        trait, primitive = trait_of(resource), primitives.get(id)
-        said = metas.lease(primitive) if primitive is not None else set()
+        trait, primitive = trait_of(read_agent(resource)), primitives.get(id)
+        said = overrides.lease(primitive) if primitive is not None else set()
         if said and said != {"yes"}:
             return f"{id} has fencing-lease={'/'.join(sorted(said))}"
         if trait is Trait.ADDRESS:
-            if primitive is None or _address(primitive) not in covered:
+            if primitive is None or not _is_covered(query.parameters(primitive), covered):
                 return f"{id} is an address that its lease does not cover"
         elif trait is Trait.DATA or (trait is Trait.UNKNOWN and not said):
             return f"it ran {id}, which may keep data"
@@ -109,11 +112,10 @@ def _may_run(resource: etree._Element) -> bool:
     return done not in (("stop", "0"), ("monitor", "7"))
 
 
-def _address(primitive: etree._Element) -> str:
-    for pair in primitive.iterfind("instance_attributes/nvpair"):
-        if pair.get("name") in ADDRESSES.values():
-            return pair.get("value", "").partition("/")[0]
-    return ""
+def _is_covered(parameters: Attributes, covered: Collection[str]) -> bool:
+    """Return whether the lease filter knows every address that these parameters can configure."""
+    addresses = [value.partition("/")[0] for name in ADDRESSES.values() for value in parameters.possible(name)]
+    return bool(addresses) and all(address in covered for address in addresses)
 
 
 async def is_silent(settings: NodeSettings, node: int, patience: float) -> bool:

@@ -8,7 +8,6 @@ from collections.abc import Iterator
 from hashell.grammar.checkaddresses import brought_addresses
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError
-from hashell.grammar.stopped import is_stopped
 from hashell.model.coverage.takeover import running
 
 
@@ -31,7 +30,7 @@ def _brought(config: Configuration) -> dict[str, str]:
     found = {}
     for name, address in brought_addresses(config).items():
         element = config.find(name)
-        if element is not None and not is_stopped(config, element):
+        if element is not None and not config.query.is_stopped(element):
             found[name] = _usual(address)
     return found
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hashell.client.fencereach import bared_by_edit
-from hashell.grammar.cib import Cib, object_id, property_pair
+from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.diagnostics import CheckWarning
-from hashell.grammar.fencedevices import configured_devices, is_fencing_on
 from hashell.model.diagnostics import Diagnostic
+from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
 
 _HARM = "a node that is lost can hold its services for ever"
 
@@ -16,17 +16,17 @@ _HARM = "a node that is lost can hold its services for ever"
 def lost_fencing(before: Cib, after: Cib) -> Iterator[Diagnostic]:
     """Fencing that is switched off, the last device that goes, and nodes that are left without one."""
     gone = sorted(_devices(before) - _devices(after))
-    if is_fencing_on(after):
+    if is_fencing_enabled(after.query):
         if gone and not _devices(after) and _devices(after, stopped=True):  # without any it is an error
             message = f"{', '.join(gone)} is the last fencing device that is not stopped: without one {_HARM}"
             yield CheckWarning(owner=gone[0], message=message, hint="start another one first")
         else:
             yield from bared_by_edit(before, after)
         return
-    pair = property_pair(after, "stonith-enabled")
+    pair = after.query.options().source("stonith-enabled")
     options = pair.getparent() if pair is not None else None
     owner = object_id(options) if options is not None else ""
-    if is_fencing_on(before):
+    if is_fencing_enabled(before.query):
         hint = "stonith-enabled=true puts it into force again"
         yield CheckWarning(owner=owner, message=f"fencing is switched off: {_HARM}", hint=hint)
     if gone and not _devices(after):
@@ -37,11 +37,11 @@ def lost_fencing(before: Cib, after: Cib) -> Iterator[Diagnostic]:
 def idle_devices(before: Cib, after: Cib) -> Iterator[CheckWarning]:
     """Devices that come while fencing stays off: whoever adds one believes that nodes are fenced from then on."""
     new = sorted(_devices(after) - _devices(before, stopped=True))
-    if new and not is_fencing_on(before) and not is_fencing_on(after):
+    if new and not is_fencing_enabled(before.query) and not is_fencing_enabled(after.query):
         message = f"fences nobody, as fencing stays switched off (stonith-enabled): {_HARM}"
         yield CheckWarning(owner=new[0], message=message, hint="`help Fencing` shows how to switch it on")
 
 
 def _devices(cib: Cib, *, stopped: bool = False) -> set[str]:
     """Those that can fence; or with the stopped ones, too."""
-    return {each.id for each in configured_devices(cib) if stopped or not each.stopped}
+    return {each.id for each in find_fence_devices(cib.query) if stopped or not each.stopped}

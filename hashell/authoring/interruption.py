@@ -9,6 +9,7 @@ from lxml import etree
 from hashell.client.diagnostics import failed
 from hashell.grammar.tree import RESOURCES
 from hashell.model.coverage.nodes import is_member
+from hashell.model.values import is_true
 
 Element = etree._Element
 _COPYING = ("clone", "master")
@@ -37,7 +38,7 @@ def refuse_members(cib: Element, names: Collection[str]) -> None:
     """Raise HashellError when one of the objects to delete is a node in the ring, whose services would go on unseen."""
     for state in cib.iterfind("status/node_state"):
         name = state.get("uname", "")
-        if name in names and is_member(state) and state.get("remote_node") != "true":
+        if name in names and is_member(state) and not is_true(state.get("remote_node")):
             raise failed(
                 f"node {name} is in the cluster, and cannot be deleted from its configuration",
                 f"`cluster remove {name}` stops the cluster there, and takes it out",

@@ -19,6 +19,7 @@ from hashell.grammar.tree import CHILD_REF, KEYWORDS, PROPERTY_LIKE
 from hashell.grammar.valuetypes import attribute_faults, default_faults, parameter_faults
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
+from hashell.model.query.agents import is_fence_agent
 
 _KEYWORDS = (
     "params", "meta", "utilization", "operations", "op", "op_params", "op_meta", "rule", "attributes", "docker",
@@ -182,7 +183,7 @@ class Marks:
                 and equals
                 and name != "description"
                 and name[:1] not in "$@"
-                and not (words[2].text.startswith("stonith:") and is_for_the_fencer(name))
+                and not (is_fence_agent(words[2].text) and is_for_the_fencer(name))
                 and (name.replace("-", "_") not in parameters and name not in parameters)
             ):
                 near = difflib.get_close_matches(name, parameters, 1)

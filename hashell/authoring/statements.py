@@ -107,7 +107,7 @@ def _agent(source: Source, spec: str) -> AgentInfo | None:
     template = source.config.find(spec[1:])
     if template is None:
         return None
-    return agents.info(template.get("class", ""), template.get("provider", ""), template.get("type", ""))
+    return agents.info(*source.config.query.agent(template))
 
 
 def _primitive(source: Source, given: list[str]) -> list[Candidate]:

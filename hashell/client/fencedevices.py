@@ -7,12 +7,11 @@ from collections.abc import Collection, Iterable, Mapping
 from lxml import etree
 
 from hashell.grammar.cib import Cib
-from hashell.grammar.fencedevices import configured_devices
 from hashell.lightclass import dataclass
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.nodekinds import NodeKind
-from hashell.model.parameters import parameters
-from hashell.model.selffencing import waiting_ms
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import find_fence_devices, has_watchdog_fencing
 from hashell.model.values import boolean, integer_of
 from hashell.stack.stonithd.device import Device, HostCheck
 from hashell.stack.stonithd.topology import Topology, read_level
@@ -95,7 +94,7 @@ def _names(device: Device, node: str) -> bool:
 def waiting_for_a_device(root: Element) -> dict[str, str]:
     """The nodes that nobody can fence, each with the stopped device that could; "" where no device is for a node at
     all. Nothing where there are no devices: that is told as such."""
-    if waiting_ms(root.iterfind("configuration/crm_config//nvpair")):
+    if has_watchdog_fencing(CibQuery(root)):
         return {}
     cib = Cib(root)
     every = _devices(cib, switched_off=True)
@@ -103,7 +102,7 @@ def waiting_for_a_device(root: Element) -> dict[str, str]:
     if not every or (_fences_all(_devices(cib)) and cib.configuration.find("fencing-topology/fencing-level") is None):
         return {}
     bare = {node.node for node in fencing_of_nodes(root) if not node.is_safe}
-    stopped = {device.id for device in configured_devices(cib) if device.stopped}
+    stopped = {device.id for device in find_fence_devices(cib.query) if device.stopped}
     return {
         node.node: next((device.id for device in node.devices if device.id in stopped and node.is_safe), "")
         for node in (fencing_of_nodes(root, switched_off=True) if bare else ())
@@ -150,7 +149,7 @@ def targets_of(root: Element, device: str) -> list[str]:
 
 
 def _devices(cib: Cib, *, switched_off: bool = False) -> list[Device]:
-    found = configured_devices(cib)
+    found = find_fence_devices(cib.query)
     return [Device(each.id, each.agent, each.params) for each in found if switched_off or not each.stopped]
 
 
@@ -159,7 +158,8 @@ def _topology(cib: Cib) -> Topology:
     levels = [read_level(element) for element in cib.configuration.iterfind("fencing-topology/fencing-level")]
     topology.replace_cib([level for level in levels if level is not None])
     topology.attributes = {
-        (node.get("uname") or "").lower(): parameters(node) for node in cib.configuration.iterfind("nodes/node")
+        (node.get("uname") or "").lower(): dict(cib.query.attributes(node, "instance_attributes"))
+        for node in cib.configuration.iterfind("nodes/node")
     }
     return topology
 
@@ -189,9 +189,9 @@ def _has_failed(op: Element) -> bool:
 
 def hanging_on_failed(root: Element) -> dict[str, str]:
     """The nodes that can be fenced only by devices whose newest result is a failure, each with one of these."""
-    results = {device.id: monitored(root, device.id) for device in configured_devices(Cib(root))}
+    results = {device.id: monitored(root, device.id) for device in find_fence_devices(CibQuery(root))}
     failed = {name for name, known in results.items() if known is not None and not known.good}
-    if not failed or waiting_ms(root.iterfind("configuration/crm_config//nvpair")):
+    if not failed or has_watchdog_fencing(CibQuery(root)):
         return {}
     found = {}
     for node in fencing_of_nodes(root):

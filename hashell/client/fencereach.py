@@ -17,10 +17,10 @@ from hashell.client.diagnostics import Warned
 from hashell.client.fencedevices import fencing_of_nodes, hanging_on_failed, waiting_for_a_device
 from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import set_node_attribute
-from hashell.grammar.fencedevices import configured_devices, is_fencing_on
 from hashell.model.coverage.nodes import doubtful_nodes, is_member
 from hashell.model.diagnostics import HashellError
-from hashell.model.selffencing import waiting_ms
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import find_fence_devices, has_watchdog_fencing, is_fencing_enabled
 from hashell.model.threeway import same
 from hashell.model.values import is_true
 from hashell.stack.stonithd.placement import users_of_devices
@@ -73,9 +73,9 @@ def by_reason(lacking: Mapping[str, Lack]) -> dict[Lack, list[str]]:
 
 def bared(before: Element, after: Element) -> Iterator[Warned]:
     """A warning for each reason why a change, or the stop of nodes, leaves nodes that nobody can fence."""
-    lacking = lacks(after) if is_fencing_on(Cib(after)) else {}
+    lacking = lacks(after) if is_fencing_enabled(CibQuery(after)) else {}
     since = " now that fencing is on"
-    if lacking and is_fencing_on(Cib(before)):
+    if lacking and is_fencing_enabled(CibQuery(before)):
         known, fenced = lacks(before), {node.node for node in fencing_of_nodes(before) if node.is_safe}
         # A first device is for some of the nodes only.
         new = {node: lack for node, lack in lacking.items() if node not in known and (lack.device or node in fenced)}
@@ -83,7 +83,7 @@ def bared(before: Element, after: Element) -> Iterator[Warned]:
         yield from _warnings(started, " yet")
         lacking, since = new, " any more"
     yield from _warnings(lacking, since)
-    if is_fencing_on(Cib(after)):
+    if is_fencing_enabled(CibQuery(after)):
         yield from _left_to_failed(before, after)
 
 
@@ -103,14 +103,13 @@ def _warnings(lacking: Mapping[str, Lack], since: str) -> Iterator[Warned]:
 
 def bared_by_edit(before: Cib, after: Cib) -> Iterator[Warned]:
     """The same where the configuration alone changes. Mostly that does not concern any device."""
-    if is_fencing_on(after) and not same(_about(before), _about(after)):
+    if is_fencing_enabled(after.query) and not same(_about(before), _about(after)):
         yield from bared(before.root, after.root)
 
 
 def device_users(root: Element, wall: float) -> Users:
     """For each device the nodes that may use it at `wall` (epoch seconds); nothing where no rule keeps any from one."""
-    symmetric = root.iterfind("configuration/crm_config//nvpair[@name='symmetric-cluster']")
-    anywhere = all(is_true(pair.get("value")) for pair in symmetric)
+    anywhere = all(map(is_true, CibQuery(root).options().possible("symmetric-cluster")))
     if anywhere and root.find(_RULES) is None:
         return {}
     part = _about(Cib(root))
@@ -149,7 +148,7 @@ def _about(cib: Cib) -> Element:
     referring = (
         f"configuration//@id-ref | {members} | configuration/tags/*[@id=/cib/{_RULES}/@rsc or @id={members}]//@id"
     )
-    needed = {device.id for device in configured_devices(cib)}
+    needed = {device.id for device in find_fence_devices(cib.query)}
     needed.update(map(str, cib.root.xpath(referring)) if needed else ())  # type: ignore[arg-type]
     tops = [top for top in cib.section("resources") if needed and (top.tag == "template" or needed & _ids(top))]
     named = needed.union(*map(_ids, tops), [""])  # a rule with a pattern or a set names none
@@ -172,7 +171,7 @@ def _out_of_reach(root: Element, users: Users) -> dict[str, str]:
 
     Left out is a node that has stopped in good order, and one beside which there is no other.
     """
-    if not users or waiting_ms(root.iterfind("configuration/crm_config//nvpair")):
+    if not users or has_watchdog_fencing(CibQuery(root)):
         return {}
     here, off = _presence(root)
     found = {}

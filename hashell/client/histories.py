@@ -12,6 +12,7 @@ from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass
 from hashell.model.nodekinds import NodeKind, remote_nodes
 from hashell.model.operation.history import was_active
+from hashell.model.query.agents import read_agent
 from hashell.model.values import is_true
 from hashell.stack.wire.crmd.client import ResourceAgent
 
@@ -58,10 +59,8 @@ def places_of(cib: etree._Element, resource: str, node: str) -> Iterator[History
         for entry in state.iterfind("lrm/lrm_resources/lrm_resource"):
             ident = entry.get("id") or ""
             if wanted is None or ident in wanted or ident.split(":")[0] in wanted:
-                agent = ResourceAgent(
-                    ident, entry.get("class") or "", entry.get("provider") or "", entry.get("type") or ""
-                )
-                left = unknown and entry.get("class") != "stonith" and was_active(entry)
+                agent = ResourceAgent(ident, *read_agent(entry))
+                left = unknown and not read_agent(entry).is_fencing and was_active(entry)
                 yield HistoryPlace(agent, name, online, router if online else "", left)
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
-from hashell.model.nodekinds import is_connection
+from hashell.model.query.agents import read_agent
 from hashell.model.values import integer_of
 
 _SHOWN = 3
@@ -27,7 +27,7 @@ def _pending(cib: etree._Element) -> Iterator[str]:
                 if integer_of(operation, "op-status") != ExecStatus.PENDING or integer_of(operation, "interval"):
                     continue
                 name, node = resource.get("id"), state.get("uname")
-                if is_connection(resource) and operation.get("operation") == "start":
+                if read_agent(resource).is_remote and operation.get("operation") == "start":
                     yield f"connection of {node} to {name}"
                 else:
                     yield f"{operation.get('operation')} of {name} on {node}"

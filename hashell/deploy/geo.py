@@ -20,7 +20,6 @@ from hashell.deploy.machines.addresses import is_own
 from hashell.deploy.plan import Plan, Step
 from hashell.deploy.ring.conffile import check_one_cluster
 from hashell.deploy.running import Running, configuration
-from hashell.grammar.check import property_value
 from hashell.lightclass import dataclass
 from hashell.stack.corosyncconf.text import CorosyncText
 
@@ -91,7 +90,7 @@ def booth_conf(clusters: Mapping[str, str], tickets: Sequence[str], arbitrator: 
 def own_address(running: Running, hosts: Sequence[Host], clusters: Mapping[str, str]) -> str:
     """The address of the cluster of `hosts` among the sites, of which it is none yet. Raises HashellError."""
     config = configuration(running)
-    name = property_value(config, "cluster-name") or CorosyncText(own_of(hosts).conf()).cluster
+    name = config.query.options().get("cluster-name") or CorosyncText(own_of(hosts).conf()).cluster
     if name not in clusters:
         named = f"is named '{name}', which is not among" if name else "has no name, so it is not among"
         raise failed(f"this cluster {named} {', '.join(clusters)}", "cluster rename NAME, or name it so in -s")

@@ -8,7 +8,6 @@ from typing import Any, Protocol, TypeVar
 from lxml import etree
 
 from hashell.client.cluster import Cluster
-from hashell.grammar.cib import property_value
 from hashell.grammar.configuration import Configuration
 from hashell.model.commandcodes import ExitCode
 
@@ -50,4 +49,4 @@ def configuration(running: Running) -> Configuration:
 
 def cluster_property(running: Running, name: str) -> str | None:
     """The value of a cluster property. Raises HashellError."""
-    return property_value(configuration(running), name)
+    return configuration(running).query.options().get(name)

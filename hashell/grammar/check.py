@@ -25,22 +25,21 @@ from hashell.grammar.checkfencing import (
 )
 from hashell.grammar.checkolder import unwritable
 from hashell.grammar.checkproviders import late_providers
+from hashell.grammar.checkreferences import find_ignored_references
 from hashell.grammar.checkremotes import clashes
 from hashell.grammar.checkrules import contradictions, without_effect
-from hashell.grammar.cib import object_id, property_value
+from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import AbsentAgent, CheckError, CheckWarning, UnknownNode, UnusableValue
 from hashell.grammar.tree import keyword_of
 from hashell.grammar.valuetypes import META, OPERATION, attribute_faults, default_faults, parameter_faults
 from hashell.model import patterns
-from hashell.model.agentmeta import agent_name
 from hashell.model.clusteroptions import NEWER_NAMES, PROPERTIES
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.durations import milliseconds, parse_interval
 from hashell.model.misspelt import nearest
-from hashell.model.nodekinds import is_connection
 from hashell.model.nodenames import meant
-from hashell.model.parameters import agent_element
+from hashell.model.query import Agent
 from hashell.model.secrets import stands_for_secret
 from hashell.model.values import boolean
 
@@ -56,7 +55,6 @@ _GROUP_META = META_ATTRIBUTES - {
     "notify",
     "promotable",
 }
-_WITH_PARAMETERS = ("instance_attributes", "nvpair")
 _EXEMPT = ("action", "port", "plug", "method")
 #: Set by the cluster itself, or known to older versions.
 _INTERNAL_PROPERTIES = frozenset(
@@ -95,9 +93,10 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
     found += _unwatched(config, elements)
     found += clashes(config, elements)
     found += unbrought(config, elements)
-    found += [*outside(config, elements), *borrowed(config, elements), *mismasked(elements)]
+    found += [*outside(config, elements), *borrowed(config, elements), *mismasked(config, elements)]
     found += unconnected(config, elements)
     found += late_providers(config, elements)
+    found += find_ignored_references(config, elements)
     found += doubled(config, elements)
     found += contradictions(config, elements)
     found += without_effect(config, elements)
@@ -109,8 +108,8 @@ def unusable_values(config: Configuration, element: Element) -> Iterator[Diagnos
     faults = [f for f in attribute_faults(element) if not f.refused]
     faults += default_faults(element, keyword_of(element))
     if element.tag in ("primitive", "template"):
-        source = _template_of(element) if element.get("template") else element
-        info = config.agents.info(*_agent(source)) if source is not None else None
+        agent = config.query.agent(element)
+        info = config.agents.info(*agent) if agent.type else None
         faults += parameter_faults(element, info.parameters) if info is not None else []
     for fault in faults:
         kind = UnusableValue if fault.sure else CheckWarning
@@ -133,10 +132,6 @@ def _attributes(config: Configuration) -> set[str]:
     return {pair.get("name", "") for pair in (*config.section("nodes").iter("nvpair"), *pairs)}
 
 
-def _agent(element: Element) -> tuple[str, str, str]:
-    return element.get("class", ""), element.get("provider", ""), element.get("type", "")
-
-
 def _error(element: Element, message: str, hint: str = "", fatal: bool = False) -> CheckError:
     return CheckError(owner=object_id(element), message=message, hint=hint, fatal=fatal)
 
@@ -145,30 +140,20 @@ def _warning(element: Element, message: str, hint: str = "") -> CheckWarning:
     return CheckWarning(owner=object_id(element), message=message, hint=hint)
 
 
-def _template_of(element: Element) -> Element | None:
-    """None where there is no such template."""
-    found = agent_element(element)
-    return found if found is not element else None
-
-
 def _resource(config: Configuration, element: Element) -> Iterator[Diagnostic]:
-    source = element
-    if element.get("template"):
-        template = _template_of(element)
-        if template is None:
-            yield _error(element, f"{element.get('template')}: no such resource template", "define the rsc_template")
-            return
-        source = template
-    agent = _agent(source)
+    if element.get("template") and config.query.template(element) is None:
+        yield _error(element, f"{element.get('template')}: no such resource template", "define the rsc_template")
+        return
+    agent = config.query.agent(element)
     info = config.agents.info(*agent)
     if info is not None and info.fault:
         yield _error(element, info.fault, f"{info.remedy}; `configure commit force` takes it as it is")
         return
-    if not is_connection(source):  # the controllers themselves answer for it
-        yield from _missing(config, element, source, info)
+    if not agent.is_remote:  # the controllers themselves answer for it
+        yield from _missing(config, element, agent, info)
     if info is not None:
-        yield from _parameters(element, source, info)
-        yield from _operations(element, source, info)
+        yield from _parameters(config, element, agent, info)
+        yield from _operations(element, agent, info)
     yield from _operation_attributes(element, info)
     yield from _intervals(element)
     if element.find("operations//expression") is not None:
@@ -180,74 +165,69 @@ def _resource(config: Configuration, element: Element) -> Iterator[Diagnostic]:
     yield from _meta(config, element)
 
 
-def _missing(config: Configuration, element: Element, source: Element, info: AgentInfo | None) -> Iterator[Diagnostic]:
+def _missing(config: Configuration, element: Element, agent: Agent, info: AgentInfo | None) -> Iterator[Diagnostic]:
     """What there is to say when the agent is not installed here, or nowhere."""
     here = info is not None and not info.recorded
-    holders = None if here else config.agents.holders(*_agent(source))
-    near = config.agents.near(source.get("class", ""), source.get("type", "")) if info is None else ""
+    holders = None if here else config.agents.holders(*agent)
+    near = config.agents.near(agent.klass, agent.type) if info is None else ""
     meant = f"did you mean '{near}'?" if near else ""
-    if not here and _is_false(property_value(config, "symmetric-cluster")):
-        yield _warning(element, f"{agent_name(source)} is not installed here; in an asymmetric cluster it need not be")
+    if not here and not config.query.is_enabled("symmetric-cluster"):
+        yield _warning(element, f"{agent.spec} is not installed here; in an asymmetric cluster it need not be")
     elif holders:
         yield _warning(
-            element,
-            f"{agent_name(source)} is not installed here, but on {', '.join(holders)}",
-            "it will run only there",
+            element, f"{agent.spec} is not installed here, but on {', '.join(holders)}", "it will run only there"
         )
     elif holders is not None:
-        package = package_of(*_agent(source)[:2])
+        package = package_of(*agent[:2])
         install = f"apt-get install {package}" if package else "install it"
         yield AbsentAgent(
             owner=object_id(element),
-            message=f"{agent_name(source)} is installed on no node",
+            message=f"{agent.spec} is installed on no node",
             hint=meant or f"{install} on all of them; `configure commit force` takes it without",
         )
     elif info is None:
         yield _error(
             element,
-            f"{agent_name(source)}: no such resource agent is installed here",
+            f"{agent.spec}: no such resource agent is installed here",
             meant or "`ra list ocf` shows the agents; `configure commit force` takes it without a check",
         )
     elif not here:
-        yield _warning(element, f"{agent_name(source)} is not installed here, checked by what is known of it")
+        yield _warning(element, f"{agent.spec} is not installed here, checked by what is known of it")
 
 
-def _parameters(element: Element, source: Element, info: AgentInfo) -> Iterator[Diagnostic]:
-    for parameter in _missing_parameters(element, source, info) if element.tag == "primitive" else ():
+def _parameters(config: Configuration, element: Element, agent: Agent, info: AgentInfo) -> Iterator[Diagnostic]:
+    for parameter in _missing_parameters(config, element, agent, info) if element.tag == "primitive" else ():
         about = f" ({parameter.short})" if parameter.short else ""
         yield _error(
             element, f'required parameter "{parameter.name}"{about} not defined', f"add params {parameter.name}=…"
         )
-    for pair in element.findall("instance_attributes/nvpair"):
-        name = pair.get("name", "")
+    for name in config.query.own_names(element, "instance_attributes"):
         if not name or name in info.parameters:
             continue
-        if source.get("class") == "stonith" and is_for_the_fencer(name):
+        if agent.is_fencing and is_for_the_fencer(name):
             continue
         # Fence agents differ from release to release: what was recorded of one that is not here holds nobody up.
-        yield (_warning if info.recorded and source.get("class") == "stonith" else _error)(
+        yield (_warning if info.recorded and agent.is_fencing else _error)(
             element,
             f'parameter "{name}" is not known',
-            _near(name, info.parameters) or f"`ra info {agent_name(source)}` lists them",
+            _near(name, info.parameters) or f"`ra info {agent.spec}` lists them",
         )
 
 
-def _missing_parameters(element: Element, source: Element, info: AgentInfo) -> list[Parameter]:
-    """Those that the agent has to be given, and that stand neither in the resource nor in its template."""
-    exempt = _EXEMPT if source.get("class") == "stonith" else ()
+def _missing_parameters(config: Configuration, element: Element, agent: Agent, info: AgentInfo) -> list[Parameter]:
+    """Those that the agent has to be given, and that the resource neither sets nor inherits."""
+    exempt = _EXEMPT if agent.is_fencing else ()
     required = [p for p in info.parameters.values() if p.required and p.name not in exempt]
-    if not required or any(e.get("id-ref") for one in (element, source) for e in one.iter(*_WITH_PARAMETERS)):
-        return []
-    given = {p.get("name", "") for one in (element, source) for p in one.findall("instance_attributes/nvpair")}
+    given = set(config.query.parameters(element) if required else ())
     return [p for p in required if not given & {p.name, p.former}]
 
 
-def _operations(element: Element, source: Element, info: AgentInfo) -> Iterator[Diagnostic]:
+def _operations(element: Element, agent: Agent, info: AgentInfo) -> Iterator[Diagnostic]:
     for op in element.findall("operations/op"):
         name = op.get("name", "")
         advised = info.action(name, op.get("role", ""))
         if advised is None:
-            if source.get("class") == "stonith" and name in ("start", "stop", "monitor"):
+            if agent.is_fencing and name in ("start", "stop", "monitor"):
                 continue
             names = list(dict.fromkeys(a.name for a in info.actions))
             yield _error(
@@ -283,15 +263,11 @@ def _unwatched(config: Configuration, elements: list[Element]) -> Iterator[Diagn
     """Resources that nobody looks at once they run."""
     names = []
     for element in elements:
-        template = _template_of(element) if element.get("template") else None
-        sources = [element] if template is None else [element, template]
         watched = any(
             op.get("name") == "monitor" and parse_interval(op.get("interval")) != 0
-            for one in sources
-            for op in one.findall("operations/op")
+            for op in config.query.operations(element)
         )
-        opaque = any(one.find("operations[@id-ref]") is not None for one in sources)
-        if element.tag == "primitive" and not watched and not opaque and sources[-1].get("class") != "stonith":
+        if element.tag == "primitive" and not watched and not config.query.is_fence_device(element):
             names.append(object_id(element))
     if names:
         subject = f"{names[0]} has" if len(names) == 1 else f"{', '.join(names)} have"
@@ -347,7 +323,7 @@ def _is_false(value: str | None) -> bool:
 
 def _names(config: Configuration, element: Element) -> list[str]:
     names = [element.get(a, "") for a in ("rsc", "with-rsc", "first", "then") if element.get(a)]
-    return names + [r.get("id", "") for r in element.iter("resource_ref")]
+    return names + config.query.set_members(element)
 
 
 def _tag(config: Configuration, element: Element) -> Iterator[Diagnostic]:
@@ -395,7 +371,12 @@ def _constraint(config: Configuration, element: Element) -> Iterator[Diagnostic]
 def unknown_nodes(config: Configuration, element: Element) -> Iterator[UnknownNode]:
     """The nodes that a constraint names and that are none, nor will be started by a resource."""
     named = [element.get("node", "")] if element.get("node") else []
-    compared = (e for e in element.iter("expression") if e.get("attribute") == "#uname")
+    compared = (
+        e
+        for rule in config.query.rules(element)
+        for e in rule.iterchildren("expression")
+        if e.get("attribute") == "#uname"
+    )
     literal = (e for e in compared if e.get("value-source", "literal") == "literal")
     named += [e.get("value", "") for e in literal if e.get("operation") in ("eq", "ne")]
     if not named or set(named) <= set(config.member_names()):  # for other nodes all resources have to be read
@@ -453,13 +434,13 @@ def _options(element: Element, keyword: str) -> Iterator[Diagnostic]:
 
 def _unique_parameters(config: Configuration) -> Iterator[Diagnostic]:
     seen: dict[tuple[str, tuple[tuple[str, str], ...]], list[str]] = {}
-    for element in config.objects():
-        if element.tag != "primitive" or element.get("template") or is_connection(element):
+    for element in config.query.primitives():
+        agent = config.query.agent(element)
+        if agent.is_remote or not agent.type:
             continue
-        info = config.agents.info(*_agent(element))
-        given = {p.get("name", ""): p.get("value", "") for p in element.findall("instance_attributes/nvpair")}
+        info, given = config.agents.info(*agent), config.query.parameters(element)
         for key in dict.fromkeys(_unique_values(info, given)) if info is not None else ():
-            seen.setdefault((agent_name(element), key), []).append(object_id(element))
+            seen.setdefault((agent.spec, key), []).append(object_id(element))
     for (_, values), owners in seen.items():
         if len(owners) > 1:
             said = ", ".join(f"{name}={value}" for name, value in values)

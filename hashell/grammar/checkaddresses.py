@@ -13,7 +13,6 @@ from hashell.grammar.diagnostics import CheckWarning, NoNetwork
 from hashell.grammar.sentences.links import Link, links_in
 from hashell.grammar.startorder import around, is_first, leads
 from hashell.model.nodekinds import remote_nodes
-from hashell.model.parameters import agent_element, parameters
 
 if TYPE_CHECKING:
     from hashell.grammar.configuration import Configuration
@@ -47,7 +46,9 @@ def listens_by(kind: str) -> str:
 
 def brought_addresses(config: Cib) -> dict[str, str]:
     """The floating addresses, by the ids of the resources that bring them."""
-    found = {e.get("id", ""): _value(e, "ip") for e in _primitives(config) if _kind(e) in _BRINGING}
+    found = {
+        e.get("id", ""): _value(config, e, "ip") for e in config.query.primitives() if _kind(config, e) in _BRINGING
+    }
     return {name: address for name, address in found.items() if address}
 
 
@@ -58,16 +59,16 @@ def unconnected(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
         return
     links = [link for link in links_in(config.configuration)[0] if link.firm]
     company = _company(config, [link for link in links if link.relation == "with"])
-    bringers = {e.get("id", ""): e for e in _primitives(config) if e.get("id") in addresses}
+    bringers = {e.get("id", ""): e for e in config.query.primitives() if e.get("id") in addresses}
     homes = {name: around(bringer) for name, bringer in bringers.items()}
     names = {each.get("id", "") for each in elements}
     asked = names | {name for link in links if link.id in names for name in (link.first, link.then)}
-    for server in _primitives(config):
-        kind = _kind(server)
+    for server in config.query.primitives():
+        kind = _kind(config, server)
         if kind not in (*_USUAL, *_SERVERS):
             continue
         own = around(server)
-        where = _value(server, _NEEDED[kind]) or _USUAL[kind] if kind in _USUAL else ""
+        where = _value(config, server, _NEEDED[kind]) or _USUAL[kind] if kind in _USUAL else ""
         near = [name for name, home in homes.items() if any(own & company.get(each, {each}) for each in home)]
         for name, address in addresses.items():
             bringer, theirs = bringers[name], homes[name]
@@ -177,29 +178,25 @@ def _company(config: Cib, links: Iterable[Link]) -> dict[str, set[str]]:
     return found
 
 
-def _primitives(config: Cib) -> Iterator[Element]:
-    return config.section("resources").iter("primitive")
-
-
-def _kind(element: Element) -> str:
+def _kind(config: Cib, element: Element) -> str:
     """The type of its agent; "" for what has none."""
-    return agent_element(element).get("type", "") if element.tag == "primitive" else ""
+    return config.query.agent(element).type if element.tag == "primitive" else ""
 
 
-def _value(element: Element, name: str) -> str:
-    return parameters(element).get(name, "")
+def _value(config: Cib, element: Element, name: str) -> str:
+    return config.query.parameters(element).get(name, "")
 
 
 def unbrought(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
     """Those of the elements that would not find their address."""
-    needed = {e.get("id", ""): list(_addresses(e)) for e in elements if e.tag == "primitive"}
+    needed = {e.get("id", ""): list(_addresses(config, e)) for e in elements if e.tag == "primitive"}
     if not any(needed.values()):
         return
     brought = {
         _address(value)
-        for other in _primitives(config)
-        for name, value in parameters(other).items()
-        if name != _NEEDED.get(_kind(other))
+        for other in config.query.primitives()
+        for name, value in config.query.parameters(other).items()
+        if name != _NEEDED.get(_kind(config, other))
     }
     for owner, addresses in needed.items():
         for address in addresses:
@@ -208,10 +205,10 @@ def unbrought(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
                 yield CheckWarning(owner=owner, message=f"no resource brings its address {address}", hint=hint)
 
 
-def _addresses(element: Element) -> Iterator[str]:
+def _addresses(config: Cib, element: Element) -> Iterator[str]:
     """The addresses that a server needs, without those that every node has."""
-    if needed := _NEEDED.get(_kind(element)):
-        yield from filter(None, map(_address, _value(element, needed).split()))
+    if needed := _NEEDED.get(_kind(config, element)):
+        yield from filter(None, map(_address, _value(config, element, needed).split()))
 
 
 def _address(word: str) -> str:
@@ -226,17 +223,19 @@ def _address(word: str) -> str:
 
 def may_get_cards(config: Cib) -> bool:
     """Whether a resource makes a network card, or there are nodes that nobody has asked for theirs."""
-    return any(remote_nodes(config.configuration)) or any(_kind(e).startswith(_CARDS) for e in _primitives(config))
+    return any(remote_nodes(config.configuration)) or any(
+        _kind(config, e).startswith(_CARDS) for e in config.query.primitives()
+    )
 
 
 def outside(config: Configuration, elements: list[Element]) -> Iterator[NoNetwork]:
     """Floating addresses for which no node has a network. Nothing is said where one may come later, or elsewhere."""
-    found = [e for e in elements if _kind(e) in _BRINGING and not _value(e, "nic")]
+    found = [e for e in elements if _kind(config, e) in _BRINGING and not _value(config, e, "nic")]
     if not found or may_get_cards(config):
         return
-    networks = list(filter(None, map(_network, _primitives(config))))
+    networks = list(filter(None, (_network(config, each) for each in config.query.primitives())))
     for element in found:
-        address = _address(_value(element, "ip"))
+        address = _address(_value(config, element, "ip"))
         if not address or any(ipaddress.ip_address(address) in network for network in networks):
             continue
         if config.agents.has_network(address) is False:
@@ -245,11 +244,11 @@ def outside(config: Configuration, elements: list[Element]) -> Iterator[NoNetwor
             yield NoNetwork(owner=element.get("id", ""), message=message, hint=hint)
 
 
-def mismasked(elements: list[Element]) -> Iterator[CheckWarning]:
+def mismasked(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
     """Floating addresses of IPv4 with a network that only IPv6 can have."""
     for element in elements:
-        mask = _value(element, "cidr_netmask") if _kind(element) in _BRINGING else ""
-        if ":" not in _value(element, "ip") and mask.isdecimal() and int(mask) > _BITS:
+        mask = _value(config, element, "cidr_netmask") if _kind(config, element) in _BRINGING else ""
+        if mask.isdecimal() and int(mask) > _BITS and ":" not in _value(config, element, "ip"):
             message = f"cidr_netmask of an IPv4 address cannot be '{mask}'"
             yield CheckWarning(owner=element.get("id", ""), message=message, hint=f"it is 0 to {_BITS}, such as 24")
 
@@ -263,18 +262,20 @@ def borrowed(config: Configuration, elements: list[Element]) -> Iterator[CheckWa
     started = {each.get("id", "").partition(":")[0] for each in histories if len(each)}
     for element in elements:
         name = element.get("id", "")
-        if _kind(element) in _BRINGING and name not in started:
-            address = _address(_value(element, "ip"))
+        if _kind(config, element) in _BRINGING and name not in started:
+            address = _address(_value(config, element, "ip"))
             if address and (node := config.agents.owner_of(address)):
                 message = f"{address} is the address of {node} itself, which would lose it when {name} stops or moves"
                 yield CheckWarning(owner=name, message=message, hint="choose an address that no machine has")
 
 
-def _network(element: Element) -> ipaddress.IPv4Network | ipaddress.IPv6Network | None:
+def _network(config: Cib, element: Element) -> ipaddress.IPv4Network | ipaddress.IPv6Network | None:
     """The network that an address brings with it."""
-    if _kind(element) not in _BRINGING or not _value(element, "nic"):
+    if _kind(config, element) not in _BRINGING or not _value(config, element, "nic"):
         return None
     try:
-        return ipaddress.ip_network(f"{_value(element, 'ip')}/{_value(element, 'cidr_netmask') or 32}", strict=False)
+        return ipaddress.ip_network(
+            f"{_value(config, element, 'ip')}/{_value(config, element, 'cidr_netmask') or 32}", strict=False
+        )
     except ValueError:
         return None

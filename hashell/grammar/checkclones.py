@@ -9,8 +9,8 @@ from lxml import etree
 from hashell.grammar.cib import Cib
 from hashell.grammar.diagnostics import OneNodeOnly
 from hashell.grammar.startorder import around
-from hashell.model.parameters import agent_element, parameters
-from hashell.model.values import is_true
+from hashell.model.query import CibQuery
+from hashell.model.values import boolean
 
 Element = etree._Element
 _CLONES = ("clone", "master")
@@ -29,26 +29,21 @@ def doubled(config: Cib, elements: list[Element]) -> Iterator[OneNodeOnly]:
     asked = {each.get("id", "") for each in elements}
     for primitive in config.section("resources").iter("primitive"):
         clone = next(primitive.iterancestors(*_CLONES), None)
-        if clone is None or asked.isdisjoint(around(primitive)) or _says(clone, "clone-max") == "1":
+        if clone is None or asked.isdisjoint(around(primitive)) or config.query.meta(clone).get("clone-max") == "1":
             continue
-        if harm := _harm(primitive, clone):
+        if harm := _harm(config.query, primitive, clone):
             name = primitive.get("id", "")
             hint = f"leave {name} out of {clone.get('id')}; a colocation and an order keep it beside one of the copies"
             yield OneNodeOnly(owner=clone.get("id", ""), message=harm, hint=hint)
 
 
-def _harm(primitive: Element, clone: Element) -> str:
-    kind, given, name = agent_element(primitive).get("type", ""), parameters(primitive), primitive.get("id")
-    if kind not in _MEANT or any(given.get(each, "no").lower() not in ("no", "false", "0") for each in _MEANT[kind]):
+def _harm(query: CibQuery, primitive: Element, clone: Element) -> str:
+    kind, given, name = query.agent(primitive).type, query.parameters(primitive), primitive.get("id")
+    if kind not in _MEANT or any(boolean(given.get(each, "no")) is not False for each in _MEANT[kind]):
         return ""
     if kind == "Filesystem":
         writes = given.get("fstype", "").lower() in _LOCAL and "ro" not in given.get("options", "").split(",")
         return f"{name} would be mounted on several nodes at once, which destroys its data" if writes else ""
-    if is_true(_says(clone, "globally-unique")) or given.get("nic", "").partition(":")[0] == "lo":
+    if query.meta(clone).flag("globally-unique") or given.get("nic", "").partition(":")[0] == "lo":
         return ""
     return f"the address of {name} would be on several nodes at once, and none would be reached reliably"
-
-
-def _says(clone: Element, name: str) -> str:
-    pairs = clone.iterfind("meta_attributes/nvpair")
-    return next((pair.get("value", "") for pair in pairs if pair.get("name") == name), "")

@@ -7,14 +7,14 @@ from collections.abc import Iterator
 from lxml import etree
 
 from hashell.grammar.agents import AgentInfo
-from hashell.grammar.cib import object_id, property_value
+from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import CheckError, CheckWarning
-from hashell.grammar.fencedevices import ConfiguredDevice, configured_devices, is_fencing_on
 from hashell.grammar.tree import keyword_of
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.fencehosts import parse_host_list, parse_host_map
 from hashell.model.nodenames import meant
+from hashell.model.query.fencing import FenceDevice, find_fence_devices, has_fencing_method, is_fencing_enabled
 from hashell.model.selffencing import waiting_ms
 from hashell.model.values import boolean, is_true
 
@@ -51,7 +51,7 @@ def nameless(config: Configuration, elements: list[Element]) -> Iterator[CheckWa
 
 def misspelt_targets(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
     """Names in a device's list that are nearly those of nodes without one. Others may be of machines to come."""
-    hosts = {device.id: _hosts(device) for device in configured_devices(config)}
+    hosts = {device.id: _hosts(device) for device in find_fence_devices(config.query)}
     changed = [name for element in elements if hosts.get(name := object_id(element))]
     nodes = config.node_names() if changed else []
     known, named = {node.lower() for node in nodes}, {host.lower() for each in hosts.values() for host in each}
@@ -62,14 +62,14 @@ def misspelt_targets(config: Configuration, elements: list[Element]) -> Iterator
                 yield CheckWarning(owner=name, message=f"is for {host}, which is no node", hint=question)
 
 
-def _hosts(device: ConfiguredDevice) -> list[str]:
+def _hosts(device: FenceDevice) -> list[str]:
     return [*parse_host_list(device.params.get(_FOR[0], "")), *parse_host_map(device.params.get(_FOR[1], ""))]
 
 
-def _devices(config: Configuration, elements: list[Element]) -> Iterator[tuple[ConfiguredDevice, AgentInfo]]:
+def _devices(config: Configuration, elements: list[Element]) -> Iterator[tuple[FenceDevice, AgentInfo]]:
     """Those of the elements that are devices of a known agent."""
     names = {object_id(element) for element in elements}
-    for device in configured_devices(config):
+    for device in find_fence_devices(config.query):
         info = config.agents.info("stonith", "", device.agent) if device.id in names else None
         if info is not None:
             yield device, info
@@ -77,10 +77,11 @@ def _devices(config: Configuration, elements: list[Element]) -> Iterator[tuple[C
 
 def self_fencing(config: Configuration, elements: list[Element]) -> Iterator[Diagnostic]:
     """The option by which nodes fence themselves ends each node of Pacemaker at once on which no sbd runs."""
-    setting = next((e for e in elements if keyword_of(e) == "property" and waiting_ms(e.iterfind("nvpair"))), None)
-    if setting is None or boolean(property_value(config, "have-watchdog")) is not False:
+    sets = (each for each in elements if keyword_of(each) == "property")
+    setting = next((each for each in sets if waiting_ms(config.query.children(each, "nvpair"))), None)
+    if setting is None or boolean(config.query.options().get("have-watchdog")) is not False:
         return
-    if "hashell" in (property_value(config, "dc-version") or ""):
+    if "hashell" in (config.query.options().get("dc-version") or ""):
         yield _warning(
             setting,
             "with stonith-watchdog-timeout each node needs a watchdog, and is reset when it has no majority",
@@ -105,15 +106,14 @@ def unknown_in_topology(config: Configuration, element: Element) -> Iterator[Dia
             resource = config.find(device)
             if resource is None:
                 yield _warning(element, f"resource {device} does not exist")
-            elif resource.get("class") != "stonith":
+            elif not config.query.is_fence_device(resource):
                 yield _warning(element, f"{device} not a stonith resource")
 
 
 def without_fencing(config: Configuration) -> Iterator[Diagnostic]:
     """Services that would not run, or that are to be protected, without any fencing."""
-    fencing = is_fencing_on(config)
-    fenced = any(e.get("class") == "stonith" for e in config.objects() if e.tag == "primitive")
-    if fencing and not fenced and not waiting_ms(config.configuration.iterfind("crm_config//nvpair")):
+    fencing = is_fencing_enabled(config.query)
+    if fencing and not has_fencing_method(config.query):
         yield CheckError(
             message="fencing is enabled (stonith-enabled) and there is no fencing device, so no resource "
             "would be started",

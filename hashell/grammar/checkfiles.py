@@ -11,7 +11,6 @@ from hashell.grammar.checkaddresses import may_get_cards
 from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import AbsentFile, NoNetwork
-from hashell.model.parameters import agent_element, parameters
 
 #: The parameters that name them, by type of agent. Without such a file these agents do not start.
 _NEEDED = {"apache": "configfile", "haproxy": "conffile", "nginx": "configfile", "webserver": "docroot"}
@@ -30,8 +29,8 @@ def absent_cards(
     if may_get_cards(config):
         return
     for element in elements:
-        is_address = element.tag == "primitive" and agent_element(element).get("type") == "IPaddr2"
-        card = parameters(element).get("nic", "").partition(":")[0] if is_address else ""
+        is_address = element.tag == "primitive" and config.query.agent(element).type == "IPaddr2"
+        card = config.query.parameters(element).get("nic", "").partition(":")[0] if is_address else ""
         if card and "/" not in card and has(f"{_CARDS}/{card}", False) is False:
             hint = "`ip link` on a node lists them; without nic= the address finds its own"
             yield NoNetwork(owner=object_id(element), message=f"no node has a network card named {card}", hint=hint)
@@ -44,11 +43,11 @@ def absent_files(
 
     has: whether a node has a file, and can run it if that is asked, too; None where that is not known.
     """
-    pairs = config.section("resources").iterfind(".//instance_attributes/nvpair")
-    brought = [PurePath(pair.get("value", "")) for pair in pairs if pair.get("name") in _BRINGING]
+    parameters = map(config.query.parameters, config.query.primitives())
+    brought = [PurePath(value) for given in parameters for name in _BRINGING for value in given.possible(name)]
     for element in elements:
-        name = _NEEDED.get(agent_element(element).get("type", "")) if element.tag == "primitive" else None
-        path = PurePath(parameters(element).get(name, "") if name else "")
+        name = _NEEDED.get(config.query.agent(element).type) if element.tag == "primitive" else None
+        path = PurePath(config.query.parameters(element).get(name, "") if name else "")
         covered = not path.is_absolute() or any(map(path.is_relative_to, brought))
         if not covered and has(str(path), False) is False:
             hint = "make it on each node, or add the file system that has it"

@@ -30,7 +30,7 @@ _BROUGHT = {
 def late_providers(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
     """Resources that always start before what they need, so that they fail. elements: those that are looked at."""
     primitives = list(config.section("resources").iter("primitive"))
-    places = [(place, each) for each in primitives for place in _places(each)]
+    places = [(place, each) for each in primitives for place in _places(config, each)]
     often = Counter(place for place, _ in places)
     brought = {place: each for place, each in places if often[place] == 1}  # else nobody knows whose is meant
     if not brought:
@@ -55,23 +55,18 @@ def _late(element: Element, provider: str, needed: str) -> CheckWarning:
     return CheckWarning(owner=own, message=f"starts before {provider}, without which there is no {needed}", hint=hint)
 
 
-def _places(element: Element) -> tuple[str, ...]:
+def _places(config: Configuration, element: Element) -> tuple[str, ...]:
     """What a resource brings."""
-    parameter, places = _BROUGHT.get(element.get("type", ""), ("", ()))
-    value = _given(element).get(parameter, "").rstrip("/")
+    parameter, places = _BROUGHT.get(config.query.agent(element).type, ("", ()))
+    value = config.query.parameters(element).get(parameter, "").rstrip("/") if parameter else ""
     return tuple(place.format(value) for place in places) if value else ()
-
-
-def _given(element: Element) -> dict[str, str]:
-    pairs = element.iterfind("instance_attributes/nvpair")
-    return {pair.get("name", ""): pair.get("value", "") for pair in pairs}
 
 
 def _values(config: Configuration, element: Element) -> Iterator[str]:
     """The values of all parameters, those that are not set included."""
-    given = _given(element)
+    given = config.query.parameters(element)
     yield from given.values()
-    info = config.agents.info(element.get("class", ""), element.get("provider", ""), element.get("type", ""))
+    info = config.agents.info(*config.query.agent(element))
     for parameter in info.parameters.values() if info is not None else ():
         if parameter.name not in given:
             yield parameter.default

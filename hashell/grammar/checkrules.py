@@ -8,7 +8,7 @@ from lxml import etree
 
 from hashell.grammar.cib import Cib
 from hashell.grammar.diagnostics import CheckWarning
-from hashell.grammar.edit.roles import promotable, whole_clone
+from hashell.grammar.edit.roles import whole_clone
 from hashell.grammar.sentences.phrases import sentence
 from hashell.grammar.tree import RESOURCES
 
@@ -41,12 +41,12 @@ def contradictions(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
 def without_effect(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
     """Orders among the elements that are about the promotion of what cannot be promoted: nobody waits for anybody."""
     for rule in elements:
-        for name, action in _ordered(rule) if rule.tag == "rsc_order" else ():
+        for name, action in _ordered(cib, rule) if rule.tag == "rsc_order" else ():
             resource = cib.find(name)
             if action not in ("promote", "demote") or resource is None or resource.tag not in RESOURCES:
                 continue
             whole = whole_clone(resource)
-            if whole.tag != "bundle" and not promotable(whole):
+            if whole.tag != "bundle" and not cib.query.is_promotable(whole):
                 yield CheckWarning(
                     owner=rule.get("id") or "",
                     message=f"{name} cannot be promoted, so that this order has no effect on it",
@@ -54,12 +54,12 @@ def without_effect(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
                 )
 
 
-def _ordered(rule: Element) -> Iterator[tuple[str, str]]:
+def _ordered(cib: Cib, rule: Element) -> Iterator[tuple[str, str]]:
     """What an order names, and the action of each."""
     first = rule.get("first-action") or "start"
     yield rule.get("first") or "", first
     yield rule.get("then") or "", rule.get("then-action") or first
-    for each in rule.iterchildren("resource_set"):
+    for each in cib.query.children(rule, "resource_set"):
         yield from ((ref.get("id") or "", each.get("action") or "start") for ref in each.iterchildren("resource_ref"))
 
 

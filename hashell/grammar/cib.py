@@ -11,8 +11,7 @@ from lxml import etree
 
 from hashell.grammar.diagnostics import ChangeNote, NoNode, NoSuchObject, ObjectFault
 from hashell.grammar.ids import IdStore
-from hashell.grammar.tree import CONTAINERS, DEFAULT_SET_IDS, RESOURCES, keyword_of
-from hashell.model.clusteroptions import newer_name
+from hashell.grammar.tree import CONTAINERS, RESOURCES, keyword_of
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.misspelt import nearest
 from hashell.model.nodekinds import NodeKind, RemoteNode, remote_nodes
@@ -39,21 +38,6 @@ def object_id(element: Element) -> str:
     if element.tag == "fencing-topology":
         return "fencing_topology"
     return element.get("id", "")
-
-
-def property_pair(cib: Cib, name: str) -> Element | None:
-    """Where a property of the whole cluster is set, from the default set first; its newer name counts most."""
-    sets = cib.configuration.findall("crm_config/cluster_property_set")
-    sets.sort(key=lambda s: s.get("id") != DEFAULT_SET_IDS["property"])
-    pairs = [pair for one in sets for pair in one.findall("nvpair")]
-    names = dict.fromkeys((newer_name(name), name))
-    return next((pair for wanted in names for pair in pairs if pair.get("name") == wanted), None)
-
-
-def property_value(cib: Cib, name: str) -> str | None:
-    """The value of a property of the whole cluster."""
-    pair = property_pair(cib, name)
-    return pair.get("value") if pair is not None else None
 
 
 class Cib:

@@ -26,18 +26,19 @@ from hashell.grammar.terminals import (
     word,
 )
 from hashell.grammar.tree import Elem
+from hashell.model.values import boolean as parse_boolean
+from hashell.model.values import is_true
 
 ROLES = ("Stopped", "Started", "Promoted", "Unpromoted", "Master", "Slave")
 ACTIONS = ("start", "promote", "demote", "stop")
 _OPEN, _CLOSE = {"(": ")", "[": "]"}, {")": "(", "]": "["}
-_BOOLEANS = {"yes": "true", "true": "true", "on": "true", "no": "false", "false": "false", "off": "false"}
 
 
 def boolean(text: str, loc: int, value: str) -> str:
     """`true` or `false` for any accepted spelling; refuses others."""
-    if value.lower() not in _BOOLEANS:
+    if parse_boolean(value) is None:
         raise fail(text, loc, f"true or false instead of '{value}'")
-    return _BOOLEANS[value.lower()]
+    return "true" if is_true(value) else "false"
 
 
 def set_tokens() -> Parser:

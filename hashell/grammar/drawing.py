@@ -5,7 +5,7 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.grammar.configuration import Configuration
-from hashell.model.agentmeta import agent_name
+from hashell.model.values import boolean
 
 Element = etree._Element
 _MEMBERS = ("primitive", "group", "clone", "master", "bundle")
@@ -15,7 +15,7 @@ def dot_of(config: Configuration) -> str:
     """The text of a dot file. Orders are solid arrows, colocations dashed, locations dotted, with their scores."""
     lines = ["digraph configuration {", "\tcompound=true; rankdir=LR;", "\tnode [shape=box, style=rounded];"]
     for element in config.section("resources"):
-        lines += _resource(element, 1)
+        lines += _resource(config, element, 1)
     for name in config.node_names():
         lines.append(f"\t{_id('node:' + name)} [label={_id(name)}, shape=hexagon];")
     for constraint in config.section("constraints"):
@@ -28,11 +28,11 @@ def _id(text: str) -> str:
     return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'
 
 
-def _resource(element: Element, depth: int) -> list[str]:
+def _resource(config: Configuration, element: Element, depth: int) -> list[str]:
     pad = "\t" * depth
     name = element.get("id", "")
     if element.tag == "primitive":
-        agent = agent_name(element)
+        agent = config.query.agent(element).spec
         label = f"{name}\n{agent or '@' + element.get('template', '')}"
         text = label.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
         return [f'{pad}{_id(name)} [label="{text}"];']
@@ -41,7 +41,7 @@ def _resource(element: Element, depth: int) -> list[str]:
     lines = [f"{pad}subgraph {_id('cluster_' + name)} {{", f"{pad}\tlabel={_id(f'{element.tag} {name}')};"]
     members = [c for c in element if c.tag in _MEMBERS]
     for child in members:
-        lines += _resource(child, depth + 1)
+        lines += _resource(config, child, depth + 1)
     if element.tag == "group":
         names = [c.get("id", "") for c in members]
         lines += [f"{pad}\t{_id(a)} -> {_id(b)};" for a, b in zip(names, names[1:])]
@@ -77,11 +77,12 @@ def _constraint(config: Configuration, element: Element) -> list[str]:
         return [_edge(config, element.get("rsc", ""), "node:" + element.get("node", ""), label, "dotted")]
     if element.tag not in ("rsc_order", "rsc_colocation"):
         return []
-    sets = [[r.get("id", "") for r in s.findall("resource_ref")] for s in element.findall("resource_set")]
+    blocks = config.query.children(element, "resource_set")
+    sets = [[r.get("id", "") for r in s.findall("resource_ref")] for s in blocks]
     style = "solid" if element.tag == "rsc_order" else "dashed"
     lines: list[str] = []
-    for one, block in zip(sets, element.findall("resource_set")):
-        if block.get("sequential") != "false":
+    for one, block in zip(sets, blocks):
+        if boolean(block.get("sequential")) is not False:
             lines += [_edge(config, a, b, label, style) for a, b in zip(one, one[1:])]
     for one, other in zip(sets, sets[1:]):
         lines += [_edge(config, a, b, label, style) for a in one for b in other]

@@ -58,9 +58,9 @@ def _convert_roles(element: Element, legacy: bool) -> None:
 
 def name_parameters(config: Configuration, element: Element) -> None:
     """`foo-bar` becomes `foo_bar` where that is what the agent calls it."""
-    if element.tag not in ("primitive", "template") or element.get("template"):
+    if element.tag not in ("primitive", "template") or not config.query.agent(element).type:
         return
-    info = config.agents.info(element.get("class", ""), element.get("provider", ""), element.get("type", ""))
+    info = config.agents.info(*config.query.agent(element))
     if info is None:
         return
     for pair in element.findall("instance_attributes/nvpair"):
@@ -75,10 +75,10 @@ def add_clone_defaults(config: Configuration, element: Element, store: IdStore) 
     child = next((c for c in element if c.tag in ("primitive", "group")), None)
     if child is None or child.tag != "primitive":
         return
-    info = config.agents.info(child.get("class", ""), child.get("provider", ""), child.get("type", ""))
+    info = config.agents.info(*config.query.agent(child))
     wanted = {"promotable": "true"} if info is not None and info.promotable else {}
     wanted["interleave"] = "true"
-    present = {p.get("name") for p in element.findall("meta_attributes/nvpair")}
+    present = config.query.own_names(element, "meta_attributes")
     missing = {k: v for k, v in wanted.items() if k not in present}
     if not missing:
         return

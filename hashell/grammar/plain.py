@@ -12,6 +12,7 @@ from typing import Any
 
 from hashell.grammar.agents import agent_attributes
 from hashell.grammar.tree import CHILD_REF, Elem
+from hashell.model.query.agents import is_fence_agent
 
 #: Words after `op NAME` that become attributes of <op>; all others are instance attributes of the operation.
 OP_ATTRIBUTES = (
@@ -198,7 +199,7 @@ def _plain_agent(element: Any) -> bool:
     standard, provider, kind = (element.get(name, "") for name in ("class", "provider", "type"))
     if not _ID.match(kind) or not _ID.match(standard) or kind.startswith("fence_") or element.keys()[0] != "id":
         return False
-    return bool(_ID.match(provider)) if standard == "ocf" else not provider and standard != "stonith"
+    return bool(_ID.match(provider)) if standard == "ocf" else not provider and not is_fence_agent(standard)
 
 
 def _plain_children(element: Any) -> bool:

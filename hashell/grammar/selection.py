@@ -13,7 +13,6 @@ from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import NoSuchObject, ObjectFault
 from hashell.grammar.tree import KEYWORDS, REFERENCES, keyword_of
-from hashell.model.agentmeta import agent_name
 from hashell.model.diagnostics import HashellError
 from hashell.model.misspelt import nearest
 from hashell.model.threeway import same
@@ -85,16 +84,19 @@ def related(config: Configuration, name: str) -> list[Element]:
     objects = config.objects()
     target = config.find(name)
     if target is None:
-        return [e for e in objects if e.tag in ("primitive", "template") and name.lower() in agent_name(e).lower()]
+        return [
+            e
+            for e in objects
+            if e.tag in ("primitive", "template") and name.lower() in config.query.agent(e).spec.lower()
+        ]
     chosen = [target]
     holder = config.container_of(target)
     while holder is not None:
         chosen.append(holder)
         holder = config.container_of(holder)
     for element in objects:
-        names = [element.get(a) for a in REFERENCES] + [
-            r.get("id") for tag in ("resource_ref", "obj_ref") for r in element.iter(tag)
-        ]
+        names = [element.get(a) for a in REFERENCES] + [r.get("id") for r in element.iter("obj_ref")]
+        names += config.query.set_members(element)
         if name in names and element not in chosen:
             chosen.append(element)
     return chosen
@@ -123,7 +125,7 @@ def left_alone(config: Configuration, original: Configuration) -> list[Element]:
     for element in changed(original, config):
         names |= dict.fromkeys(object_id(each) for each in element.iter("primitive", "group"))
         names |= dict.fromkeys(element.get(name, "") for name in REFERENCES)
-        names |= dict.fromkeys(each.get("id", "") for each in element.iter("resource_ref"))
+        names |= dict.fromkeys(original.query.set_members(element))
     if not names:
         return []
     before, now = original.by_name(), config.by_name()

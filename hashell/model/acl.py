@@ -13,11 +13,12 @@ from lxml import etree
 
 from hashell.model.document import copy_tree, nodes_matching
 from hashell.model.patchset import find_path
+from hashell.model.query import CibQuery
+from hashell.model.values import is_true
 from hashell.model.xmltext import representable
 
 #: Users whom ACLs do not bind.
 SUPERUSERS = ("root", "hacluster")
-_TRUE = ("true", "on", "yes", "y", "1")
 
 Flags = dict[etree._Element, tuple[str, ...]]
 
@@ -36,10 +37,7 @@ Place = tuple[Step, ...]
 
 def enabled(crm_config: etree._Element) -> bool:
     """True when the cluster's options switch access rules on."""
-    for nvpair in crm_config.iterfind("cluster_property_set/nvpair"):
-        if nvpair.get("name") == "enable-acl":
-            return nvpair.get("value", "").lower() in _TRUE
-    return False
+    return any(map(is_true, CibQuery(crm_config).options().possible("enable-acl")))
 
 
 def needed(cib: etree._Element, user: str | None) -> bool:

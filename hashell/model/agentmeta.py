@@ -14,9 +14,8 @@ from lxml import etree
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.messageclass import Message
+from hashell.model.values import is_true
 from hashell.model.xmltext import parse
-
-_TRUE = frozenset({"1", "true", "yes", "on", "y"})
 
 
 class BadAgentMetadata(Diagnostic):
@@ -91,13 +90,8 @@ class AgentMetadata(Message):
         return self.supports("promote") and self.supports("demote")
 
 
-def agent_name(element: etree._Element) -> str:
-    """`ocf:heartbeat:IPaddr2`: the agent that a primitive, a template or a history names."""
-    return ":".join(filter(None, (element.get("class"), element.get("provider"), element.get("type"))))
-
-
 def _flag(value: str | None) -> bool:
-    return (value or "").strip().lower() in _TRUE
+    return is_true((value or "").strip())
 
 
 def _description(element: etree._Element, tag: str) -> str:

@@ -13,6 +13,7 @@ from typing import Final
 from lxml import etree
 
 from hashell.lightclass import dataclass
+from hashell.model.query import CibQuery
 from hashell.model.values import is_true
 
 Element = etree._Element
@@ -64,16 +65,17 @@ def remote_nodes(configuration: Element) -> Iterator[RemoteNode]:
     resources = configuration.find("resources")
     if resources is None:
         return
-    templates = {one.get("id"): one for one in resources.iterfind("template")}
+    query = CibQuery(configuration)
     for element in resources.iter("primitive", "bundle"):
         if element.tag == "bundle":
             yield from inside(element)
             continue
-        agent = templates.get(element.get("template"), element)
-        if is_connection(agent):
-            yield _connection(element, agent)
-        elif name := _pairs(element, "meta_attributes").get("remote-node"):
-            meta = _pairs(element, "meta_attributes")
+        if query.agent(element).is_remote:
+            yield _connection(element, query.parameters(element))
+            continue
+        # The scheduler creates guest nodes from literal meta attributes only, without templates and references.
+        meta = {pair.get("name"): pair.get("value") for pair in element.iterfind("meta_attributes/nvpair")}
+        if name := meta.get("remote-node"):
             address, port = meta.get("remote-addr") or name, meta.get("remote-port") or DEFAULT_PORT
             yield RemoteNode(name, NodeKind.GUEST, element.get("id", ""), address, port)
 
@@ -84,14 +86,7 @@ def names_in(found: Iterable[Element]) -> list[str]:
     return [name for name in names if name]
 
 
-def is_connection(element: Element) -> bool:
-    """Whether a resource is the connection to a remote node."""
-    agent = (element.get("class", ""), element.get("provider", ""), element.get("type", ""))
-    return agent == ("ocf", "pacemaker", "remote")
-
-
-def _connection(element: Element, template: Element) -> RemoteNode:
-    given = _pairs(template, "instance_attributes") | _pairs(element, "instance_attributes")
+def _connection(element: Element, given: Mapping[str, str]) -> RemoteNode:
     name = element.get("id", "")
     return RemoteNode(name, NodeKind.REMOTE, name, address_in(given) or name, given.get("port") or DEFAULT_PORT)
 
@@ -112,12 +107,12 @@ def inside(bundle: Element) -> Iterator[RemoteNode]:
         yield RemoteNode(f"{name}-{number}", NodeKind.BUNDLE, name)
 
 
-def _pairs(element: Element, tag: str) -> dict[str, str]:
-    return {pair.get("name", ""): pair.get("value") or "" for pair in element.iterfind(f"{tag}/nvpair")}
-
-
 def has_resting_remote_node(cib: Element) -> bool:
     """Whether a node that is not in the ring has an attribute that puts it in maintenance, for good or for now."""
-    holders = ("configuration/nodes/node[@type='remote']", "status/node_state[@remote_node='true']")
-    pairs = (pair for holder in holders for pair in cib.iterfind(f"{holder}//nvpair[@name='maintenance']"))
-    return any(is_true(pair.get("value")) for pair in pairs)
+    holders = (
+        "configuration/nodes/node[@type='remote']",
+        "status/node_state[@remote_node='true']/transient_attributes",
+    )
+    query = CibQuery(cib)
+    found = (query.attributes(owner, "instance_attributes") for holder in holders for owner in cib.iterfind(holder))
+    return any(is_true(value) for attributes in found for value in attributes.possible("maintenance"))

@@ -6,10 +6,12 @@ from collections.abc import Collection
 
 from lxml import etree
 
-from hashell.authoring.interruption import resources_of, taken_away
+from hashell.authoring.interruption import taken_away
 from hashell.client.diagnostics import failed
 from hashell.grammar.tree import Statement
 from hashell.model.diagnostics import HashellError
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import find_fence_primitives
 from hashell.shell.session import Session
 
 Element = etree._Element
@@ -49,7 +51,7 @@ def refuse_interruption(session: Session, before: Element, forced: str = "", *, 
     left out on purpose. forced: how all of it is deleted all the same, '' to name the resource in a command. fencing:
     of fencing devices, too, which leave nothing behind.
     """
-    devices = [] if fencing else [e.get("id", "") for e in resources_of(before) if e.get("class") == "stonith"]
+    devices = [] if fencing else [e.get("id", "") for e in find_fence_primitives(CibQuery(before))]
     gone = taken_away(before, session.workspace.config.root)
     _refuse_unclean(session, gone)
     name = running(session, [name for name in gone if name not in devices])

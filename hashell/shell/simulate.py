@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING, ClassVar
 from hashell.atomicfile import write_atomically
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import has_fence_device
 from hashell.model.values import boolean
 from hashell.shell.simulatequestions import answer, asked, question_options
 
@@ -179,7 +181,7 @@ def _drawn(path: Path) -> _Element:
 
     cib, names = as_if_started(CrmFile(FileSource(path)).read())
     _warn(f"note: as if {', '.join(names)} were up, and all of it started\n")
-    if cib.find("configuration/resources//primitive[@class='stonith']") is None:
+    if not has_fence_device(CibQuery(cib)):
         _warn("note: as if a lost node were fenced; a cluster without a fence device starts nothing elsewhere\n")
     return cib
 

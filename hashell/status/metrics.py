@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
-from hashell.model.agentmeta import agent_name
+from hashell.model.query.agents import read_agent
 from hashell.stack.pengine.kinds import Role, Variant
 from hashell.stack.pengine.queries import is_active
 from hashell.stack.pengine.unpack.history.failcounts import failcount
@@ -91,7 +91,7 @@ def _instances(ws: WorkingSet) -> Iterator[InstanceFlags]:
                 resource=rsc.display_id(),
                 role="lost" if lost else (pending_word(rsc) or Role.TEXT[shown_role(rsc)]).lower(),
                 managed=rsc.managed,
-                agent=agent_name(rsc.xml),
+                agent=read_agent(rsc.xml).spec,
                 group=group,
                 clone=clone,
                 nodes=tuple(node.name for node in rsc.active_nodes),

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 from hashell.lightclass import dataclass
 from hashell.model.coverage import Obstacle, Why, coverage_of
 from hashell.model.coverage.agents import Trait, trait_of
-from hashell.model.coverage.use import has_fencing
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import find_fence_primitives, is_fencing_enabled
 from hashell.model.values import integer
 
 if TYPE_CHECKING:
@@ -79,20 +80,21 @@ class Takeover:
 def takeovers(cib: _Element) -> dict[str, Takeover]:
     """By the resource or group that is moved as a whole; none where nobody waits for a device anyway."""
     configuration = cib.find("configuration")
-    if configuration is None or not has_fencing(configuration.find("crm_config")):
+    query = CibQuery(cib)
+    if configuration is None or not is_fencing_enabled(query):
         return {}
     coverage = coverage_of(cib)
-    devices = [each.get("id", "") for each in configuration.iterfind("resources//primitive[@class='stonith']")]
+    devices = [each.get("id", "") for each in find_fence_primitives(query)]
     device = devices[0] if len(devices) == 1 else ""
     took = _start_times(cib) if coverage.covered else {}
     found = {}
     for top in configuration.iterfind("resources/*"):
         members = [top] if top.tag == "primitive" else top.findall("primitive") if top.tag == "group" else []
-        ids = [member.get("id", "") for member in members if member.get("class") != "stonith"]
+        ids = [member.get("id", "") for member in members if not query.is_fence_device(member)]
         if ids:
             covered = all(id in coverage.covered for id in ids)
             waiting = next((coverage.waiting[id] for id in ids if id in coverage.waiting), None)
-            serving = [each.get("id", "") for each in members if trait_of(each) is Trait.HARMLESS]
+            serving = [each.get("id", "") for each in members if trait_of(query.agent(each)) is Trait.HARMLESS]
             servers, untimed = sum(took.get(id, 0.0) for id in serving), tuple(id for id in serving if id not in took)
             starts = sum(took.get(id, 0.0) for id in ids)
             found[top.get("id", "")] = Takeover(top.get("id", ""), covered, device, waiting, starts, servers, untimed)

@@ -20,6 +20,7 @@ from textual.theme import Theme
 from textual.widgets import Input, Static, TabbedContent, TabPane
 
 from hashell.client.source import LiveSource
+from hashell.model.query.agents import is_fence_agent
 from hashell.model.terminaltext import harmless
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.board.starting import coming
@@ -310,7 +311,7 @@ class Monitor(GoingActions):
             return ["", f"{what} not committed: ^S reviews and commits, 0 goes on drawing."]
         if troubled:
             return []
-        runs = any(not resource.agent.startswith("stonith:") for resource in self.view.shown.board.resources)
+        runs = any(not is_fence_agent(resource.agent) for resource in self.view.shown.board.resources)
         return [] if runs or not self.can_configure else ["", "This cluster runs no service yet: a adds one."]
 
     def draw_header(self) -> None:

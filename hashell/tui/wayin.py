@@ -16,7 +16,7 @@ from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
 from hashell.model.nodekinds import remote_nodes
 from hashell.model.operation.digest import parameters_digest
-from hashell.model.parameters import parameter_pairs, parameters
+from hashell.model.query import Attributes, CibQuery
 from hashell.model.xmltext import literal
 from hashell.status.ring.lease import silent_now
 from hashell.status.simulation.forecast import Forecast, forecast_of
@@ -41,9 +41,11 @@ class Cut:
     def of(cls, words: str, before: Element, after: Element, address: str) -> Cut:
         """The cut by a change. An address that was changed earlier comes back only if that is taken back instead."""
         way, earlier = _address(address), deepcopy(after)
-        changed = {each.get("id"): _exchanged(each, way) for each in before.iterfind(_PRIMITIVES)}
+        old, new = CibQuery(before), CibQuery(earlier)
+        changed = {each.get("id"): _exchanged(each, old.parameters(each), way) for each in before.iterfind(_PRIMITIVES)}
         given = [(each, changed.get(each.get("id"))) for each in earlier.iterfind(_PRIMITIVES)]
-        pairs = [parameter_pairs(each)[parameter] for each, parameter in given if parameter in parameters(each)]
+        sources = (new.parameters(each).source(parameter) for each, parameter in given if parameter)
+        pairs = [pair for pair in sources if pair is not None]
         for pair in pairs:
             pair.set("value", str(way))
         return cls(words, earlier if pairs else before, after)
@@ -77,11 +79,12 @@ def what_keeps(cib: Element, source: LiveSource, address: str) -> dict[str, str]
         for node in remote_nodes(configuration)
         if node.name == here
     }
-    for primitive in configuration.iterfind("resources//primitive") if way is not None else ():
-        name, values = primitive.get("id", ""), parameters(primitive)
+    query = CibQuery(cib)
+    for primitive in query.primitives() if way is not None else ():
+        name, values = primitive.get("id", ""), query.parameters(primitive)
         if way in (_address(values.get(parameter, "")) for parameter in _ADDRESSES):
             kept[name] = f"you are connected to {address}, which {name} keeps"
-        elif other := values.get(_exchanged(primitive, way)):
+        elif other := values.get(_exchanged(primitive, values, way)):
             kept[name] = f"you are connected to {address}, which {name} exchanges for {other}"
     return kept
 
@@ -106,12 +109,11 @@ async def cut_by(leaves: Leaves, cib: Element | None, source: Source | None) -> 
         return None
 
 
-def _exchanged(primitive: Element, way: IPv4Address | IPv6Address | None) -> str:
+def _exchanged(primitive: Element, values: Attributes, way: IPv4Address | IPv6Address | None) -> str:
     """The parameter with another address for a resource that was started with this one, and still runs with it.
 
     Of what it was started with, the CIB has only a digest, which proves a guess. "" for none.
     """
-    values = parameters(primitive)
     history = f"status/node_state/lrm/lrm_resources/lrm_resource[@id={literal(primitive.get('id', ''))}]/lrm_rsc_op"
     for parameter in _ADDRESSES:
         if way is not None and parameter in values and _address(values[parameter]) != way:

@@ -151,7 +151,8 @@ def test_an_ipv4_address_has_a_network_of_its_kind() -> None:
         ("c", "2001:db8::1", 64),
         ("d", "192.0.2.11", "255.255.0.0"),
     )
-    found = mismasked(list(configured("\n".join(text.format(*one) for one in given)).objects()))
+    config = configured("\n".join(text.format(*one) for one in given))
+    found = mismasked(config, config.objects())
     assert [each.owner for each in found] == ["a"]
 
 

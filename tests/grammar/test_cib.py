@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.grammar.cib import Cib, property_value
+from hashell.grammar.cib import Cib
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.roles import in_maintenance
 from hashell.grammar.edit.values import set_option
@@ -20,10 +20,10 @@ def test_the_default_set_says_what_a_property_is_and_gets_the_change() -> None:
         for ident, value in (("other", "true"), ("cib-bootstrap-options", "false"))
     )
     cib = Cib(etree.fromstring(f"<cib><configuration><crm_config>{other}{default}</crm_config></configuration></cib>"))
-    assert property_value(cib, "maintenance-mode") == "false" and not in_maintenance(cib)
+    assert cib.query.options().get("maintenance-mode") == "false" and not in_maintenance(cib)
     set_option(cib, "maintenance-mode", "yes")
-    assert property_value(cib, "maintenance-mode") == "yes" and in_maintenance(cib)
-    assert property_value(cib, "no-quorum-policy") is None
+    assert cib.query.options().get("maintenance-mode") == "yes" and in_maintenance(cib)
+    assert cib.query.options().get("no-quorum-policy") is None
 
 
 def _with(resources: str, nodes: str = "") -> Cib:

@@ -10,7 +10,6 @@ from hypothesis import strategies as st
 from lxml import etree
 
 from hashell.grammar.apply import Mode, apply_statements
-from hashell.grammar.cib import property_value
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit.objects import delete, erase, rename
 from hashell.grammar.edit.operations import add_monitor
@@ -287,4 +286,4 @@ def test_an_option_has_the_name_that_the_cluster_knows(feature_set: str, name: s
     made.root.set("crm_feature_set", feature_set)
     load(made, "property stonith-enabled=false")
     assert [pair.get("name") for pair in made.root.iter("nvpair")] == [name]
-    assert property_value(made, "stonith-enabled") == "false"
+    assert made.query.options().get("stonith-enabled") == "false"

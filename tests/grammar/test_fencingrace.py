@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.grammar.fencedevices import fence_at_once
+from hashell.grammar.fencingrace import fence_at_once
 from tests.grammar.sentences.constraints import configured
 
 DEVICE = "primitive power stonith:fence_x"

@@ -27,7 +27,7 @@ from hashell.authoring.workspace import Choices, Workspace, is_fatal
 from hashell.client.diagnostics import UnreadableFile, UnwritableCib, failed
 from hashell.grammar.apply import Mode
 from hashell.grammar.check import check
-from hashell.grammar.cib import object_id, property_pair
+from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import ObjectFault
 from hashell.grammar.edit import objects
@@ -164,7 +164,7 @@ class Draft:
 
     def switch_fencing_on(self) -> None:
         """Where it was switched off, and by the same name: another option might not count."""
-        pair = property_pair(self.config, "stonith-enabled")
+        pair = self.config.query.options().source("stonith-enabled")
         if pair is not None and (options := pair.getparent()) is not None:
             self.put(f"property {object_id(options)}: {pair.get('name')}=true")
 

@@ -11,7 +11,7 @@ from hashell.authoring.draft.differences import GONE
 from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.tree import CONTAINERS, keyword_of
 from hashell.lightclass import dataclass
-from hashell.model.agentmeta import agent_name
+from hashell.model.query import CibQuery
 
 Element = etree._Element
 SERVICES, FENCING, RULES, CLUSTER = "Services", "Fencing", "Rules", "Cluster"
@@ -40,13 +40,13 @@ class Entry:
 
 def outline(before: Cib, after: Cib, marks: Mapping[str, str]) -> list[Entry]:
     """Every object by section, in the order of the configuration; what was deleted stays where it was."""
-    found = [_entry(element, marks) for element in after.objects()]
+    found = [_entry(after.query, element, marks) for element in after.objects()]
     places = {entry.id: entry for entry in found}
     previous: Entry | None = None
     for element in before.objects():
         entry = places.get(object_id(element))
         if entry is None and marks.get(object_id(element)) == GONE:
-            entry = _entry(element, marks)
+            entry = _entry(before.query, element, marks)
             found.insert(found.index(previous) + 1 if previous is not None else 0, entry)
         previous = entry or previous
     return [entry for section in SECTIONS for entry in found if entry.section == section]
@@ -58,18 +58,24 @@ def parts_of(entry: Entry, entries: Sequence[Entry]) -> list[str]:
     return [each.id for each in takewhile(lambda each: each.depth > entry.depth, behind) if each.mark != GONE]
 
 
-def _entry(element: Element, marks: Mapping[str, str]) -> Entry:
+def _entry(query: CibQuery, element: Element, marks: Mapping[str, str]) -> Entry:
     keyword, name = keyword_of(element), object_id(element)
     title = _TITLES.get(keyword, name)
     return Entry(
-        _section(element, keyword), name, keyword, title, _about(element, keyword), _depth(element), marks.get(name, "")
+        _section(query, element, keyword),
+        name,
+        keyword,
+        title,
+        _about(query, element, keyword),
+        _depth(element),
+        marks.get(name, ""),
     )
 
 
-def _section(element: Element, keyword: str) -> str:
+def _section(query: CibQuery, element: Element, keyword: str) -> str:
     if keyword in _RULES:
         return RULES
-    if keyword == "fencing_topology" or any(each.get("class") == "stonith" for each in _primitives(element)):
+    if keyword == "fencing_topology" or any(query.agent(each).is_fencing for each in _primitives(element)):
         return FENCING
     return SERVICES if keyword in ("primitive", "rsc_template", "group", "clone", "ms", "bundle") else CLUSTER
 
@@ -82,7 +88,7 @@ def _depth(element: Element) -> int:
     return sum(1 for _ in element.iterancestors(*CONTAINERS))
 
 
-def _about(element: Element, keyword: str) -> str:
+def _about(query: CibQuery, element: Element, keyword: str) -> str:
     if keyword in ("primitive", "rsc_template"):
-        return agent_name(element)
+        return query.agent(element).spec
     return keyword

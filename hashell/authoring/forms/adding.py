@@ -13,6 +13,7 @@ from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
+from hashell.model.query.agents import is_fence_agent, read_agent
 from hashell.ra.catalogue import known_names, purposes, summary_of
 
 #: What is no form: a statement, typed.
@@ -73,7 +74,7 @@ def addables(config: Configuration, installed: Iterable[str] = (), *, only: bool
     for element in config.objects():
         if element.tag == "template":
             name = object_id(element)
-            found.append(Addable(f"@{name}", f"@{name}", "one more of this template", element.get("type", "")))
+            found.append(Addable(f"@{name}", f"@{name}", "one more of this template", read_agent(element).type))
     found += [Addable(what, name, about, words, last) for what, name, about, words in _OTHERS]
     if not only:  # a machine joins a running cluster by `cluster join`, not by its name
         found.append(Addable("node", "node", "a machine of the cluster: its name", "add machine computer", last))
@@ -107,7 +108,7 @@ def _short(name: str) -> str:
 
 def _is_old_plugin(name: str) -> bool:
     """Whether it is of cluster-glue, which comes with Debian's Pacemaker whatever devices there are."""
-    return name == "stonith:fence_legacy" or (name.startswith("stonith:") and not name.startswith("stonith:fence_"))
+    return name == "stonith:fence_legacy" or (is_fence_agent(name) and not name.startswith("stonith:fence_"))
 
 
 def _kind(name: str) -> str:

@@ -15,6 +15,7 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.tree import DEFAULT_SET_IDS, SECTIONS, keyword_of
 from hashell.lightclass import dataclass
 from hashell.model.clusteroptions import PROPERTIES, SET_BY_CLUSTER, newer_name
+from hashell.model.query.fencing import find_fence_devices
 from hashell.model.resourceoptions import CLONE_OPTIONS, OPERATION_OPTIONS, RESOURCE_OPTIONS
 from hashell.model.values import integer
 
@@ -190,6 +191,4 @@ def _levels_field(target: tuple[tuple[str, str], ...], devices: tuple[Choice, ..
 
 
 def _devices(config: Configuration) -> Iterable[Choice]:
-    for element in config.objects():
-        if element.tag == "primitive" and element.get("class") == "stonith":
-            yield Choice(object_id(element), element.get("type", ""))
+    return [Choice(device.id, device.agent) for device in find_fence_devices(config.query)]

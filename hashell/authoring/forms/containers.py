@@ -70,7 +70,7 @@ def as_they_start(config: Configuration, names: Iterable[str]) -> list[str]:
 
     def rank(name: str) -> int:
         element = config.find(name)
-        kind = element.get("type", "") if element is not None else ""
+        kind = config.query.agent(element).type if element is not None else ""
         return _FIRST_IN_GROUPS.index(kind) if kind in _FIRST_IN_GROUPS else len(_FIRST_IN_GROUPS)
 
     return sorted(names, key=rank)
@@ -95,10 +95,10 @@ def _members(config: Configuration, element: Element) -> Slot:
     several, tags = element.tag == "group", _KINDS[element.tag][1]
     held = Members(config.find).read(element).split()
     free = [
-        Choice(object_id(e), e.get("type") or e.tag)
+        Choice(object_id(e), config.query.agent(e).type or e.tag)
         for e in config.objects()
         if e.tag in tags
-        and e.get("class") != "stonith"
+        and not config.query.is_fence_device(e)
         and (object_id(e) in held or (config.container_of(e) is None and object_id(e) != element.get("id")))
     ]
     about = "the resources, in the order in which they start" if several else "the resource that it is made of"

@@ -39,13 +39,8 @@ def option_slots(options: Iterable[Option], section: str, tag: str, first: Colle
 
 def resource_options(config: Configuration) -> list[Option]:
     """The options of resources, each with the default that this configuration gives it."""
-    given = {
-        pair.get("name"): pair.get("value")
-        for one in reversed(config.root.findall("configuration/rsc_defaults/meta_attributes"))
-        if one.find("rule") is None
-        for pair in one.iterfind("nvpair")
-    }
-    return [replace(option, default=given.get(option.name) or option.default) for option in RESOURCE_OPTIONS]
+    given = config.query.defaults("rsc_defaults")
+    return [replace(option, default=given.unconditional(option.name) or option.default) for option in RESOURCE_OPTIONS]
 
 
 def pairs_slot(

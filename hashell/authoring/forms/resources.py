@@ -18,8 +18,8 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.tree import keyword_of
 from hashell.grammar.valuetypes import kind_of
 from hashell.lightclass import replace
-from hashell.model.agentmeta import agent_name
 from hashell.model.fenceoptions import FENCE_OPTIONS
+from hashell.model.query import Agent, CibQuery
 from hashell.model.resourceoptions import GUEST_OPTIONS
 from hashell.model.secrets import is_secret, without_login
 
@@ -36,23 +36,22 @@ _SHOWN = 6  #: of an agent that requires nothing
 
 def resource_form(config: Configuration, agents: AgentDirectory, element: Element) -> ElementForm:
     """The form of a primitive or template that exists."""
-    source = _source(config, element)
-    info = _info(agents, source) or AgentInfo(partial=True)
-    slots = [id_slot(), *_slots(config, element, source, info)]
+    agent = config.query.agent(element)
+    info = agents.info(*agent) or AgentInfo(partial=True)
+    slots = [id_slot(), *_slots(config, element, agent, info)]
     title = object_id(element)
-    about = _about(source, info) + _where_ruled(element)
+    about = _about(agent, info) + _where_ruled(config, element)
     return ElementForm(config, element, keyword_of(element), slots, title=title, about=about)
 
 
-def _where_ruled(element: Element) -> str:
+def _where_ruled(config: Configuration, element: Element) -> str:
     """The parameters for which the fields do not tell all: rules give them other values at times, or on some nodes."""
-    ruled = element.iterfind("instance_attributes[rule]/nvpair")
-    names = dict.fromkeys(pair.get("name", "") for pair in ruled)
+    names = config.query.parameters(element).conditional_names()
     return f"; where a rule holds, it has another {', '.join(names)}: key v has all of them" if names else ""
 
 
-def _about(source: Element, info: AgentInfo) -> str:
-    return f"{info.short} ({agent_name(source)})" if info.short else agent_name(source)
+def _about(agent: Agent, info: AgentInfo) -> str:
+    return f"{info.short} ({agent.spec})" if info.short else agent.spec
 
 
 def new_resource_form(
@@ -65,35 +64,38 @@ def new_resource_form(
     else:
         standard, provider, kind = named_agent(agents, what)
         element.attrib.update({"class": standard, **({"provider": provider} if provider else {}), "type": kind})
-    source = _source(config, element)
-    info = _info(agents, source)
+    agent = config.query.agent(element)
+    info = agents.info(*agent)
     if info is None:
-        near = agents.near(source.get("class", ""), source.get("type", ""))
+        near = agents.near(agent.klass, agent.type)
         raise fault(f"there is no agent {what}", f"did you mean '{near}'?" if near else "")
     if not element.get("template"):
         operations = etree.SubElement(element, "operations")
-        for advised in advised_operations(info, fence=source.get("class") == "stonith"):
+        for advised in advised_operations(info, fence=agent.is_fencing):
             etree.SubElement(operations, "op", advised)
     _propose_address(config, element)
-    name = source.get("type", "").removeprefix("fence_").lower()
-    slots = [id_slot(free_id(config, name)), *_slots(config, element, source, info)]
-    return ElementForm(config, element, keyword, slots, title=f"new: {source.get('type')}", about=_about(source, info))
+    name = agent.type.removeprefix("fence_").lower()
+    slots = [id_slot(free_id(config, name)), *_slots(config, element, agent, info)]
+    return ElementForm(config, element, keyword, slots, title=f"new: {agent.type}", about=_about(agent, info))
 
 
 def _propose_address(config: Configuration, element: Element) -> None:
     """Have a new server listen where people reach it, if there is one floating address and nobody listens there."""
-    parameter, addresses = listens_by(element.get("type", "")), list(brought_addresses(config).values())
-    taken = {pair.get("value") for pair in config.root.iterfind(f".//instance_attributes/nvpair[@name='{parameter}']")}
-    if parameter and len(addresses) == 1 and addresses[0] not in taken:
+    query = config.query
+    parameter, addresses = listens_by(query.agent(element).type), list(brought_addresses(config).values())
+    if not parameter or parameter in query.parameters(element):
+        return
+    taken = {value for each in query.primitives() for value in query.parameters(each).possible(parameter)}
+    if len(addresses) == 1 and addresses[0] not in taken:
         attributes = etree.SubElement(element, "instance_attributes")
         etree.SubElement(attributes, "nvpair", name=parameter, value=addresses[0])
 
 
-def _slots(config: Configuration, element: Element, source: Element, info: AgentInfo) -> list[Slot]:
-    guest = source.get("type") in _MACHINES or element.find("meta_attributes/nvpair[@name='remote-node']") is not None
-    fence = source.get("class") == "stonith"
+def _slots(config: Configuration, element: Element, agent: Agent, info: AgentInfo) -> list[Slot]:
+    guest = agent.type in _MACHINES or "remote-node" in config.query.meta(element)
+    fence = agent.is_fencing
     return [
-        *_parameters(element, source, info, tuple(Choice(name, "node") for name in config.node_names())),
+        *_parameters(config, element, agent, info, tuple(Choice(name, "node") for name in config.node_names())),
         *operation_slots(element, info, fence=fence),
         *option_slots(resource_options(config), "meta", "meta_attributes"),
         *(option_slots(GUEST_OPTIONS, "remote", "meta_attributes") if guest else ()),
@@ -102,23 +104,15 @@ def _slots(config: Configuration, element: Element, source: Element, info: Agent
     ]
 
 
-def _source(config: Configuration, element: Element) -> Element:
-    """The element that names the agent: the template, where there is one."""
-    template = config.find(element.get("template", "")) if element.get("template") else None
-    return element if template is None else template
-
-
-def _info(agents: AgentDirectory, source: Element) -> AgentInfo | None:
-    return agents.info(source.get("class", ""), source.get("provider", ""), source.get("type", ""))
-
-
 # -- parameters --------------------------------------------------------------------------------------------------
 
 
-def _parameters(element: Element, source: Element, info: AgentInfo, nodes: tuple[Choice, ...]) -> Iterator[Slot]:
-    tag, fence = "instance_attributes", source.get("class") == "stonith"
+def _parameters(
+    config: Configuration, element: Element, agent: Agent, info: AgentInfo, nodes: tuple[Choice, ...]
+) -> Iterator[Slot]:
+    tag, fence = "instance_attributes", agent.is_fencing
     given = _given(element, tag)
-    inherited = _given(source, tag) if source is not element else {}
+    inherited = _find_inherited(config.query, element)
     former = {p.former for p in info.parameters.values() if p.former}
     known = [p for p in info.parameters.values() if p.name not in former or p.name in given]
     first = {p.name for p in known if p.required or p.common}
@@ -145,6 +139,17 @@ def _parameters(element: Element, source: Element, info: AgentInfo, nodes: tuple
             yield Slot(_concealed(Field(name, about), given), Pair(tag, name))
     if info.partial:
         yield pairs_slot("others", "parameters of its agent: name=value …", "params", tag, [*named, *given], first=True)
+
+
+def _find_inherited(query: CibQuery, element: Element) -> dict[str, str]:
+    """Return the parameter values that apply while a field is empty: from templates, references and parents."""
+    parameters = query.parameters(element)
+    return {
+        name: setting.value
+        for name in parameters
+        for setting in reversed(parameters.settings(name))
+        if not setting.conditional and element not in setting.source.iterancestors()
+    }
 
 
 def _concealed(field: Field, given: Mapping[str, str]) -> Field:

@@ -43,7 +43,10 @@ class SetupForm:
 
     def _choices(self, kind: str) -> tuple[Choice, ...]:
         if kind == "resource":
-            return tuple(Choice(object_id(element), element.get("type", "")) for element in self._config.resources())
+            return tuple(
+                Choice(object_id(element), self._config.query.agent(element).type)
+                for element in self._config.resources()
+            )
         return tuple(map(Choice, self._config.node_names() if kind == "node" else ()))
 
 

@@ -20,6 +20,7 @@ from hashell.grammar.sentences.writing import written
 from hashell.grammar.tree import CONSTRAINTS, CONTAINERS
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import HashellError
+from hashell.model.query.agents import is_fence_agent
 
 #: The slot at the end that lets a sentence go on.
 MORE = "more"
@@ -89,7 +90,7 @@ class Sentence:
         others = [name for name in changes.about(self.values) if name not in own]
         related = {one for name in others for one in _around_and_inside(self.config, name)}
         found = [choice for choice in field.choices if choice.value not in related]
-        return tuple(sorted(found, key=lambda choice: choice.about.startswith("stonith:")))
+        return tuple(sorted(found, key=lambda choice: is_fence_agent(choice.about)))
 
     def having(self, slot: str, value: str) -> Sentence:
         """The sentence with another value in a slot, which may change its shape."""
@@ -152,10 +153,7 @@ def _around_and_inside(config: Configuration, name: str) -> Iterator[str]:
 
 def _promotable(config: Configuration, name: str) -> bool:
     element = config.find(name)
-    if element is None:
-        return False
-    pairs = element.findall("meta_attributes/nvpair[@name='promotable']")
-    return element.tag == "master" or any((pair.get("value") or "").lower() == "true" for pair in pairs)
+    return element is not None and config.query.is_promotable(element)
 
 
 def _proposed(config: Configuration, values: Mapping[str, str]) -> str:

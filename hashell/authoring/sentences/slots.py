@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
-from lxml import etree
-
 from hashell.authoring.forms.field import Choice, Field
 from hashell.authoring.forms.optionfields import resource_options
 from hashell.authoring.sentences.changes import KEYWORDS
@@ -17,7 +15,6 @@ from hashell.grammar.sentences.pieces import Values, key
 from hashell.grammar.sentences.reading import BY_RULE, INFINITY, NODES_WHERE
 from hashell.grammar.tree import keyword_of
 from hashell.lightclass import dataclass
-from hashell.model.agentmeta import agent_name
 from hashell.model.scores import add_scores, score, score_text
 
 Pairs = Iterable[tuple[str, str]]
@@ -96,12 +93,12 @@ _REQUIRED = ("resources", "relation", "where", "ticket", "test", "points")
 
 
 def _resources(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
-    found = [(object_id(e), _what(e)) for e in config.objects() if e.tag in _TARGETS]
+    found = [
+        (object_id(e), (e.tag == "primitive" and config.query.agent(e).spec) or keyword_of(e))
+        for e in config.objects()
+        if e.tag in _TARGETS
+    ]
     return "a resource, or several", "resources", found
-
-
-def _what(element: etree._Element) -> str:
-    return agent_name(element) or keyword_of(element) if element.tag == "primitive" else keyword_of(element)
 
 
 def _relation(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
@@ -129,9 +126,7 @@ def _stickiness(config: Configuration, name: str) -> str:
     resource, total = config.find(name), 0
     members = list(resource.iter("primitive")) if resource is not None else []
     for primitive in members:
-        around = (primitive, *primitive.iterancestors())
-        own = [p.get("value") for e in around for p in e.iterfind(f"meta_attributes/nvpair[@name='{_STICKS}']")]
-        total = add_scores(total, score(next(iter(own), usual)))
+        total = add_scores(total, score(config.query.meta(primitive).unconditional(_STICKS) or usual))
     return score_text(total) if members else usual or "0"
 
 
@@ -226,9 +221,10 @@ def _attributes(config: Configuration) -> dict[str, dict[str, None]]:
 
 
 def _pairs(config: Configuration) -> Iterator[tuple[str, str]]:
-    for pair in config.configuration.iterfind("nodes/node/instance_attributes/nvpair[@name]"):
-        if pair.get("name") not in ("standby", "maintenance"):
-            yield pair.get("name", ""), pair.get("value", "")
+    for node in config.configuration.iterfind("nodes/node"):
+        for name, value in config.query.attributes(node, "instance_attributes").items():
+            if name not in ("standby", "maintenance"):
+                yield name, value
 
 
 _MAKERS: Mapping[str, Callable[[Configuration, Values, str], tuple[str, str, Pairs]]] = {

@@ -4,25 +4,27 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.grammar.cib import Cib, property_pair
+from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodes import set_node_attribute
-from hashell.grammar.edit.values import find_pair, set_option
+from hashell.grammar.edit.values import set_option
 from hashell.model.turns import Turn, is_mark, mark
 from hashell.model.values import is_true
 
 
 def set_standby(cib: Cib, turn: Turn) -> None:
     """Put a node in standby for its turn, unless an administrator did."""
-    if _is_free(find_pair(cib.node(turn.node), "instance_attributes", "standby")):
+    if _is_free(cib.query.attributes(cib.node(turn.node), "instance_attributes").source("standby")):
         set_node_attribute(cib, turn.node, "standby", "on")
-        _rename(find_pair(cib.node(turn.node), "instance_attributes", "standby"), mark(cib.root, turn))
+        _rename(
+            cib.query.attributes(cib.node(turn.node), "instance_attributes").source("standby"), mark(cib.root, turn)
+        )
 
 
 def set_maintenance(cib: Cib, turn: Turn) -> None:
     """Have the cluster leave all resources alone, unless an administrator did."""
-    if _is_free(property_pair(cib, "maintenance-mode")):
+    if _is_free(cib.query.options().source("maintenance-mode")):
         set_option(cib, "maintenance-mode", "true")
-        _rename(property_pair(cib, "maintenance-mode"), mark(cib.root, turn))
+        _rename(cib.query.options().source("maintenance-mode"), mark(cib.root, turn))
 
 
 def _is_free(pair: etree._Element | None) -> bool:

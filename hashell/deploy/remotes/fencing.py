@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from hashell.grammar.cib import Cib, object_id
+from hashell.grammar.cib import Cib
 from hashell.grammar.edit.nodetraces import fenced_nodes
-from hashell.grammar.fencedevices import is_fencing_on
 from hashell.lightclass import dataclass
+from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
 
 
 @dataclass(frozen=True)
@@ -18,14 +18,13 @@ class Fenced:
 
 
 def of_node(config: Cib, name: str) -> Fenced:
-    devices = [one for one in config.objects() if one.tag == "primitive" and one.get("class") == "stonith"]
-    if not is_fencing_on(config):
+    if not is_fencing_enabled(config.query):
         return Fenced(
             f"fencing is disabled: if {name} is lost, its services may run twice or not at all",
             sure=False,
             remedy="help Fencing",
         )
-    listed = {object_id(one): set(fenced_nodes(one)) for one in devices}
+    listed = {one.id: set(fenced_nodes(one.params)) for one in find_fence_devices(config.query) if not one.stopped}
     named = [device for device, nodes in listed.items() if name in nodes]
     if named:
         return Fenced(f"{name} is fenced by {' '.join(named)}")

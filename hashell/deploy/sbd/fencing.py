@@ -9,12 +9,13 @@ from lxml import etree
 from hashell.deploy.events import Tell, warn
 from hashell.deploy.running import Running, cluster_property
 from hashell.deploy.sbd.settings import RACE_SECONDS, Timeouts, stonith_timeout
-from hashell.grammar.apply import Mode, apply_statements
 from hashell.grammar.cib import Cib
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.edit import objects, values
 from hashell.grammar.tree import detach
 from hashell.model.durations import interval_ms
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import find_fence_primitives, has_fencing_method
 
 _AGENT = "fence_sbd"
 _DEVICE_ID = "stonith-sbd"
@@ -25,7 +26,8 @@ _CRASHDUMP = "crashdump"
 
 def fencing_devices(cib: etree._Element) -> list[etree._Element]:
     """The resources that fence through sbd."""
-    return [e for e in cib.iter("primitive") if e.get("class") == "stonith" and e.get("type") == _AGENT]
+    query = CibQuery(cib)
+    return [each for each in find_fence_primitives(query) if query.agent(each).type == _AGENT]
 
 
 def unheld(running: Running) -> list[str]:
@@ -90,14 +92,17 @@ def configure(running: Running, disks: Sequence[str], timeouts: Timeouts, ring: 
 def _set_race(cib: Cib, name: str, race: int) -> None:
     """The delay of two nodes, which more of them do not need; another one that somebody chose stays."""
     pair = values.find_pair(cib.resource(name), "instance_attributes", _DELAY)
-    if race and pair is None:
+    if race and _DELAY not in cib.query.parameters(cib.resource(name)):
         values.set_parameter(cib, name, _DELAY, f"{race}s")
     elif not race and pair is not None and pair.get("value") == f"{RACE_SECONDS}s":
         values.delete_parameter(cib, name, _DELAY)
 
 
 def take_out_devices(tell: Tell, running: Running) -> None:
-    """Delete the fencing devices that use sbd. Without any other, fencing is off: else no resource would be started."""
+    """Delete the fencing devices that use sbd. Disable fencing only if no other device or watchdog fencing remains.
+
+    With fencing enabled and no way to fence, no resource would start.
+    """
     last: list[bool] = []
 
     def work(cib: Cib) -> None:
@@ -106,10 +111,9 @@ def take_out_devices(tell: Tell, running: Running) -> None:
         objects.delete(config, names)
         for pair in config.configuration.findall(f"crm_config//nvpair[@name='{_TIMEOUT}']"):
             detach(pair)
-        last[:] = [not any(e.get("class") == "stonith" for e in config.configuration.iter("primitive"))]
+        last[:] = [not has_fencing_method(config.query)]
         if last[0]:
-            off = config.parser.parse_text("property stonith-enabled=false\n", "sbd purge")
-            apply_statements(config, off.check(), Mode.UPDATE)
+            values.set_option(config, "stonith-enabled", "false")
         cib.root = config.root
 
     if not fencing_devices(running.ask(lambda cluster: cluster.cib())):

@@ -14,6 +14,7 @@ from hashell.deploy.sbd.fencing import fencing_devices
 from hashell.deploy.sbd.machine import Disk
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
+from hashell.model.query import CibQuery
 from hashell.stack.watchdog.variables import Variables
 
 #: What a machine is asked, a line each.
@@ -63,7 +64,7 @@ def look(hosts: Sequence[Host], settings: Variables, cib: etree._Element) -> Sta
     return State(
         nodes,
         [disk for disk in disks if disk.header is not None],
-        {device.get("id", ""): _value(device, "instance_attributes", "devices") for device in devices},
+        {device.get("id", ""): CibQuery(device).parameters(device).get("devices", "") for device in devices},
         [*lost, *(Warned(message=problem, hint=again) for problem in problems)],
     )
 
@@ -118,9 +119,5 @@ def _of_devices(devices: Sequence[etree._Element]) -> list[str]:
     return [
         f"{device.get('id')} is stopped, so that nobody is fenced by it"
         for device in devices
-        if _value(device, "meta_attributes", "target-role").lower() == "stopped"
+        if CibQuery(device).is_stopped(device)
     ]
-
-
-def _value(resource: etree._Element, tag: str, name: str) -> str:
-    return next((p.get("value", "") for p in resource.iterfind(f"{tag}/nvpair") if p.get("name") == name), "")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from lxml import etree
 
 from hashell.grammar.cib import Cib
-from hashell.grammar.edit.values import delete_pair, find_pair, set_pair
+from hashell.grammar.edit.values import delete_pair, set_pair
 from hashell.grammar.tree import detach
 
 Element = etree._Element
@@ -70,8 +70,7 @@ def transient(cib: Element, name: str, attribute: str) -> list[Element]:
 
 
 def node_attribute(cib: Cib, name: str, attribute: str, *, tag: str = "instance_attributes") -> str | None:
-    pair = find_pair(cib.node(name), tag, attribute)
-    return pair.get("value") if pair is not None else None
+    return cib.query.attributes(cib.node(name), tag).get(attribute)
 
 
 def delete_node(cib: Cib, name: str) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from lxml import etree
 
@@ -20,12 +20,12 @@ _PLUGS = ("port", "plug", "nodename")
 
 def only_about(cib: Cib, name: str) -> list[str]:
     """The fence devices and constraints that are about that node and nothing else."""
-    return [object_id(element) for element in cib.objects() if _about(element, name) is True]
+    return [object_id(element) for element in cib.objects() if _about(cib, element, name) is True]
 
 
 def also_about(cib: Cib, name: str) -> list[str]:
     """The fence devices and constraints that name that node beside others."""
-    return [object_id(element) for element in cib.objects() if _about(element, name) is False]
+    return [object_id(element) for element in cib.objects() if _about(cib, element, name) is False]
 
 
 def delete_traces(cib: Cib, name: str) -> list[str]:
@@ -41,21 +41,20 @@ def delete_traces(cib: Cib, name: str) -> list[str]:
     return gone
 
 
-def _about(element: Element, name: str) -> bool | None:
+def _about(cib: Cib, element: Element, name: str) -> bool | None:
     """True: only about that node. False: about it and others. None: not about it."""
     keyword = keyword_of(element)
-    if keyword == "primitive" and element.get("class") == "stonith":
-        nodes = set(fenced_nodes(element))
+    if cib.query.is_fence_device(element):
+        nodes = set(fenced_nodes(cib.query.parameters(element)))
     elif keyword == "location":
-        nodes = set(_placed(element))
+        nodes = set(_placed(cib, element))
     else:
         return None
     return nodes == {name} if name in nodes else None
 
 
-def fenced_nodes(device: Element) -> Iterator[str]:
-    """The nodes that a device names as those that it fences."""
-    given = {pair.get("name"): pair.get("value") or "" for pair in device.iterfind("instance_attributes/nvpair")}
+def fenced_nodes(given: Mapping[str, str]) -> Iterator[str]:
+    """Yield the nodes that a fence device's parameters name as its targets."""
     listed = [given[key] for key in _LISTS if given.get(key)]
     for text in listed:
         yield from (word.partition(":")[0] for word in re.split(r"[\s,;]+", text) if word)
@@ -63,11 +62,11 @@ def fenced_nodes(device: Element) -> Iterator[str]:
         yield from (given[key] for key in _PLUGS if given.get(key))
 
 
-def _placed(constraint: Element) -> Iterator[str]:
+def _placed(cib: Cib, constraint: Element) -> Iterator[str]:
     """The nodes that a constraint names; "" for a condition that is more than `is this node`."""
     if node := constraint.get("node"):
         yield node
-    for rule in constraint.iter("rule"):
+    for rule in cib.query.rules(constraint):
         conditions = [inner for inner in rule if inner.tag in ("expression", "date_expression", "rule")]
         for inner in conditions:
             alone = len(conditions) == 1 or rule.get("boolean-op") == "or"

@@ -80,15 +80,11 @@ def default_timeouts(cib: Cib, names: list[str], agents: AgentDirectory) -> None
     """Set advised timeouts on existing operations and add the ones that are missing."""
     for name in names:
         element = cib.get(name)
-        info = (
-            agents.info(element.get("class", ""), element.get("provider", ""), element.get("type", ""))
-            if element.tag == "primitive"
-            else None
-        )
+        info = agents.info(*cib.query.agent(element)) if element.tag == "primitive" else None
         if info is None:
             raise fault(f"default-timeouts: {name}: no agent metadata", "it needs a primitive whose agent is known")
         operations = own_operations(element)
-        present = [o.get("name") for o in operations]
+        present = [o.get("name") for o in cib.query.operations(element)]
         for op in operations.findall("op"):
             advised = info.action(op.get("name", ""), op.get("role", ""))
             if advised is not None and advised.timeout:

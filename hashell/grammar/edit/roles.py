@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.grammar.cib import Cib, fault, property_value
-from hashell.grammar.edit.values import add_pair, delete_pair, set_pair, set_parameter, values_of
+from hashell.grammar.cib import Cib, fault
+from hashell.grammar.edit.values import add_pair, delete_pair, set_pair, set_parameter
 from hashell.grammar.tree import RESOURCES
-from hashell.model.values import is_true
+from hashell.model.values import boolean
 
 Element = etree._Element
 
@@ -45,7 +45,11 @@ def set_meta(cib: Cib, name: str, attribute: str, value: str, *, follow: bool = 
         ident = child.get("id", "")
         if follow:
             delete_pair(child, _META, attribute)
-            cib.note(f"{attribute} of {ident} removed, so that {owner.get('id')} decides")
+            if _differs(cib, child, attribute, value):
+                set_pair(cib, child, f"{ident}-{_META}", attribute, value, tag=_META)
+                cib.note(f"{attribute} of {ident} set to {value}, to override its template or a shared set")
+            else:
+                cib.note(f"{attribute} of {ident} removed, so that {owner.get('id')} decides")
         else:
             command = _COMMANDS.get((attribute, value), "").format(ident) or f"resource meta {ident} delete {attribute}"
             cib.note(f"{ident} has a {attribute} of its own, which stays: `{command}` changes it")
@@ -60,13 +64,19 @@ def contradicting(cib: Cib, name: str, attribute: str, value: str, *, itself: bo
     return [
         child
         for child in owner.iter(*RESOURCES)
-        if (itself or child is not owner) and any(own != value for own in values_of(child, _META, attribute))
+        if (itself or child is not owner) and _differs(cib, child, attribute, value)
     ]
+
+
+def _differs(cib: Cib, resource: Element, attribute: str, value: str) -> bool:
+    """Return whether the resource or its template sets the meta attribute to something other than `value`."""
+    values, flag = cib.query.attributes(resource, _META).possible(attribute), boolean(value)
+    return any(each.lower() != value.lower() if flag is None else boolean(each) is not flag for each in values)
 
 
 def in_maintenance(cib: Cib) -> bool:
     """Whether the whole cluster is."""
-    return is_true(property_value(cib, "maintenance-mode"))
+    return cib.query.is_enabled("maintenance-mode")
 
 
 def set_target_role(cib: Cib, name: str, role: str, *, follow: bool = True) -> None:
@@ -75,32 +85,30 @@ def set_target_role(cib: Cib, name: str, role: str, *, follow: bool = True) -> N
         set_parameter(cib, cib.acted_on(name).get("id", ""), "target-role", role, tag=_META)
         return
     set_meta(cib, name, "target-role", role, follow=follow)
-    if role == "Started" and (above := _stopped_above(cib.acted_on(name))):
+    if role == "Started" and (above := _stopped_above(cib, cib.acted_on(name))):
         cib.note(f"{name} waits for {above}, which is stopped; `resource start {above}` starts all of it")
 
 
-def _stopped_above(element: Element) -> str:
+def _stopped_above(cib: Cib, element: Element) -> str:
     """The container that is to be stopped, "" if none is."""
-    stopped = (e for e in element.iterancestors(*RESOURCES) if "Stopped" in values_of(e, _META, "target-role"))
-    return next((above.get("id", "") for above in stopped), "")
+    for above in element.iterancestors(*RESOURCES):
+        if "stopped" in map(str.lower, cib.query.attributes(above, _META).possible("target-role")):
+            return above.get("id", "")
+    return ""
 
 
 def set_promotion(cib: Cib, name: str, role: str) -> None:
     """Promote or demote a promotable clone. Raises HashellError."""
     owner = cib.acted_on(name)
-    if owner.tag != "bundle" and not promotable(owner):
+    if owner.tag != "bundle" and not cib.query.is_promotable(owner):
         whole = whole_clone(owner)
         raise fault(
             f"{name} is not a promotable resource",
             f"all of {whole.get('id')} is promoted together"
-            if promotable(whole)
+            if cib.query.is_promotable(whole)
             else "a clone is promotable with meta promotable=true",
         )
     set_target_role(cib, name, role)
-
-
-def promotable(owner: Element) -> bool:
-    return owner.tag == "master" or any(map(is_true, values_of(owner, _META, "promotable")))
 
 
 def whole_clone(element: Element) -> Element:

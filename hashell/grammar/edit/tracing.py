@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from copy import deepcopy
+
 from lxml import etree
 
 from hashell.grammar.cib import Cib, fault
 from hashell.grammar.edit.operations import own_operations
-from hashell.grammar.edit.roles import promotable, whole_clone
+from hashell.grammar.edit.roles import whole_clone
 from hashell.grammar.edit.values import delete_pair, set_pair
 from hashell.grammar.tree import detach
 from hashell.model.durations import same_span
@@ -17,6 +19,7 @@ Element = etree._Element
 _UNCONFIGURED = ("notify", "migrate_to", "migrate_from", "reload", "reload-agent")
 #: Where agents trace to that are told no folder.
 _TRACES = "/var/lib/heartbeat/trace_ra"
+_SHARED_HINT = "trace the resource in which they are defined"
 _TAG = "instance_attributes"
 
 
@@ -26,7 +29,7 @@ def _operations(cib: Cib, name: str, operation: str, interval: str) -> list[Elem
         raise fault(f"{name} is not a primitive", "name one of its members")
     return [
         op
-        for op in owner.findall("operations/op")
+        for op in cib.query.operations(owner)
         if (not operation or op.get("name") == operation) and (not interval or same_span(op.get("interval"), interval))
     ]
 
@@ -42,7 +45,7 @@ def trace(cib: Cib, name: str, operation: str = "", interval: str = "", folder: 
     The probe is the monitor operation with interval 0.
     """
     owner = cib.resource(name)
-    made = ["start", "stop"] + (["promote", "demote"] if promotable(whole_clone(owner)) else [])
+    made = ["start", "stop"] + (["promote", "demote"] if cib.query.is_promotable(whole_clone(owner)) else [])
     operation, interval = _probe(operation, interval)
     made += ["monitor"] if operation == "monitor" and same_span(interval, "0") else []
     made += [operation] if operation in _UNCONFIGURED else []
@@ -52,21 +55,40 @@ def trace(cib: Cib, name: str, operation: str = "", interval: str = "", folder: 
             f"{name} has no operation {operation}{f' with interval {interval}' if interval else ''}",
             f"operations: {' '.join([*known, *(m for m in made if m not in known)])}",
         )
+    _copy_inherited(cib, owner, operation)
     for action in [operation] if operation in made else [] if operation else made:
         if owner.tag == "primitive" and not _operations(cib, name, action, interval):
-            holder = own_operations(owner, "trace the resource in which they are defined")
+            holder = own_operations(owner, _SHARED_HINT)
             ident = cib.ids().new(f"{name}-{action}-{interval or '0'}")
             etree.SubElement(holder, "op", id=ident, name=action, interval=interval or "0")
     for op in _operations(cib, name, operation, interval):
         for parameter, value in (("trace_ra", "1"), ("trace_dir", folder)):
             if value:
                 set_pair(cib, op, f"{op.get('id')}-{_TAG}", parameter, value, tag=_TAG)
-    place = f"{folder.rstrip('/') or _TRACES}/{owner.get('type', '')}"
+    place = f"{folder.rstrip('/') or _TRACES}/{cib.query.agent(owner).type}"
     cib.note(f"{name} is traced into {place}; `resource untrace {name}` ends it")
 
 
+def _copy_inherited(cib: Cib, owner: Element, operation: str) -> None:
+    """Copy the template's operations with this name, or all of them, into the resource.
+
+    An `op` that is added for tracing overrides the template's, so it must carry the same timeout and other options.
+    """
+    name, ids = owner.get("id", ""), cib.ids()
+    for op in _operations(cib, name, operation, ""):
+        if owner not in op.iterancestors():
+            copy = deepcopy(op)
+            for element in copy.iter(etree.Element):
+                if id := element.get("id"):
+                    element.set("id", ids.new(f"{name}-{id}"))
+            own_operations(owner, _SHARED_HINT).append(copy)
+            cib.note(f"{name} now has its own copy of the template's {op.get('name')} operation")
+
+
 def untrace(cib: Cib, name: str, operation: str = "", interval: str = "") -> None:
-    found = [op for op in _operations(cib, name, *_probe(operation, interval)) if delete_pair(op, _TAG, "trace_ra")]
+    owner = cib.resource(name)
+    own = (op for op in _operations(cib, name, *_probe(operation, interval)) if owner in op.iterancestors())
+    found = [op for op in own if delete_pair(op, _TAG, "trace_ra")]
     for op in found:
         delete_pair(op, _TAG, "trace_dir")
         _drop_bare(op, name)

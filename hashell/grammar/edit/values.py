@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.grammar.cib import Cib, fault, property_pair
+from hashell.grammar.cib import Cib, fault
 from hashell.grammar.tree import DEFAULT_SET_IDS
 from hashell.model.ids import sanitize_id
+from hashell.model.scores import score, score_text
 from hashell.model.secrets import HIDDEN, stands_for_secret
 
 Element = etree._Element
@@ -18,11 +19,6 @@ Element = etree._Element
 def find_pair(owner: Element, tag: str, name: str) -> Element | None:
     """The first pair of that name in the owner's sets of that tag."""
     return next((pair for pair in owner.iterfind(f"{tag}/nvpair") if pair.get("name") == name), None)
-
-
-def values_of(owner: Element, tag: str, name: str) -> list[str]:
-    """All that the owner's sets of that tag say; rules may choose between them."""
-    return [pair.get("value", "") for pair in owner.iterfind(f"{tag}/nvpair") if pair.get("name") == name]
 
 
 def add_pair(cib: Cib, block: Element, name: str, value: str) -> None:
@@ -36,13 +32,28 @@ def set_pair(cib: Cib, owner: Element, set_id: str, name: str, value: str, *, ta
     own_set: a new pair goes into the set of that id only, as Pacemaker's crm_resource does it.
     """
     sets = [block for block in owner.findall(tag) if block.get("id-ref") is None]
-    for block in sets:
-        for pair in block.findall("nvpair"):
-            if pair.get("name") == name:
-                pair.set("value", value)
-                return
-    plain = next((s for s in sets if s.find("rule") is None and (not own_set or s.get("id") == set_id)), None)
-    add_pair(cib, plain if plain is not None else etree.SubElement(owner, tag, id=cib.ids().new(set_id)), name, value)
+    pair = find_pair(owner, tag, name)
+    if pair is not None:
+        pair.set("value", value)
+    else:
+        plain = next((s for s in sets if s.find("rule") is None and (not own_set or s.get("id") == set_id)), None)
+        block = plain if plain is not None else etree.SubElement(owner, tag, id=cib.ids().new(set_id))
+        add_pair(cib, block, name, value)
+    _enforce(cib, owner, set_id, name, value, tag)
+
+
+def _enforce(cib: Cib, owner: Element, set_id: str, name: str, value: str, tag: str) -> None:
+    """Make a value effective if another set outranks it, without editing the template or a referenced set."""
+    winner = next(iter(cib.query.attributes(owner, tag).settings(name)), None)
+    if winner is None or winner.conditional or winner.value == value:
+        return
+    if owner in winner.source.iterfind("../.."):
+        winner.source.set("value", value)
+        return
+    highest = max(score(block.get("score")) for block in cib.query.children(winner.owner, tag))
+    block = etree.Element(tag, id=cib.ids().new(set_id), score=score_text(highest + 1))
+    owner.findall(tag)[-1].addnext(block)
+    add_pair(cib, block, name, value)
 
 
 def delete_pair(owner: Element, tag: str, name: str, *, keep: bool = False) -> bool:
@@ -74,7 +85,7 @@ def delete_parameter(
 
 def set_option(cib: Cib, name: str, value: str) -> None:
     """Set an option of the whole cluster."""
-    pair = property_pair(cib, name)
+    pair = cib.query.options().source(name)
     if pair is not None:
         pair.set("value", value)
         return

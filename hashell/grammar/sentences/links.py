@@ -12,6 +12,7 @@ from hashell.grammar.sentences.pieces import Values, key
 from hashell.grammar.sentences.reading import AFTER, AVOIDS, BY_RULE, INFINITY, NEEDS, NEVER, NODES_WHERE, heads, read
 from hashell.grammar.tree import CONSTRAINTS
 from hashell.lightclass import dataclass
+from hashell.model.query import CibQuery
 
 #: One of several that are meant alike: the end of a set that is tied to the next one.
 _SEPARATE = ("any", "one")
@@ -47,9 +48,10 @@ def links_in(configuration: etree._Element) -> tuple[list[Link], list[Note]]:
     """All that the constraints of a configuration say."""
     links: list[Link] = []
     notes: list[Note] = []
+    query = CibQuery(configuration)
     for element in configuration.iterfind("constraints/*"):
         if element.tag in CONSTRAINTS:
-            values = read(element)
+            values = read(element, query)
             links += links_of(values)
             notes += notes_of(values)
     return links, notes

@@ -13,6 +13,8 @@ from hashell.grammar.render_constraints import resource_words
 from hashell.grammar.sentences.conditions import read_conditions
 from hashell.grammar.sentences.pieces import Values, key
 from hashell.grammar.tree import attributes, keyword_of
+from hashell.model.query import CibQuery
+from hashell.model.values import boolean
 
 Element = etree._Element
 
@@ -37,13 +39,15 @@ _SIDES = {
 }
 
 
-def read(element: Element) -> dict[str, str]:
+def read(element: Element, query: CibQuery | None = None) -> dict[str, str]:
     """The values of a constraint."""
     values = {"keyword": keyword_of(element), "id": element.get("id") or ""}
+    # Without a query, references stay as written, so that editing a constraint keeps them.
+    sets = element.findall("resource_set") if query is None else query.children(element, "resource_set")
     if element.tag == "rsc_location":
-        values |= _location(element)
+        values |= _location(element, sets)
     else:
-        values |= _parties(element)
+        values |= _parties(element, sets)
     if element.tag == "rsc_colocation":
         values["relation"], values["points"] = _colocated(_score(element))
         values["node-attribute"] = element.get("node-attribute") or ""
@@ -96,8 +100,7 @@ def heads(values: Values) -> list[str]:
     return found
 
 
-def _location(element: Element) -> dict[str, str]:
-    sets = element.findall("resource_set")
+def _location(element: Element, sets: list[Element]) -> dict[str, str]:
     pattern = element.get("rsc-pattern")
     target = element.get("rsc") or ""
     if sets:
@@ -128,9 +131,8 @@ def _rule(rule: Element) -> dict[str, str]:
 # -- resources that are tied together ------------------------------------------------------------------------------
 
 
-def _parties(element: Element) -> dict[str, str]:
+def _parties(element: Element, sets: list[Element]) -> dict[str, str]:
     values: dict[str, str] = {}
-    sets = element.findall("resource_set")
     for number, each in enumerate(sets, start=1):
         part = str(number)
         names = " ".join(ref.get("id") or "" for ref in each.iterchildren("resource_ref"))
@@ -148,8 +150,8 @@ def _parties(element: Element) -> dict[str, str]:
 
 def _how(resource_set: Element) -> str:
     """How the members of a set belong together; '' is one after the other, as they stand."""
-    sequential = resource_set.get("sequential", "true") != "false"
-    if resource_set.get("require-all", "true") == "false":
+    sequential = boolean(resource_set.get("sequential")) is not False
+    if boolean(resource_set.get("require-all")) is False:
         return "one-in-turn" if sequential else "one"
     return "" if sequential else "any"
 

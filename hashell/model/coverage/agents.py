@@ -9,10 +9,8 @@ from __future__ import annotations
 
 from enum import StrEnum
 from types import MappingProxyType
-from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
-    from lxml.etree import _Element
+from hashell.model.query import Agent
 
 
 class Trait(StrEnum):
@@ -65,13 +63,9 @@ def _table() -> dict[tuple[str, str], Trait]:
 _TRAITS = MappingProxyType(_table())
 
 
-def trait_of(agent: _Element) -> Trait:
-    """The trait of a primitive, or of the template that names its agent."""
-    return trait_named(agent.get("class", ""), agent.get("provider", ""), agent.get("type", ""))
-
-
-def trait_named(kind: str, provider: str, name: str) -> Trait:
-    """The trait of an agent by its class, provider and type."""
+def trait_of(agent: Agent) -> Trait:
+    """Return what is known about the agent's safety under a lease."""
+    kind, provider, name = agent
     if kind == "ocf":
         return _TRAITS.get(("", name)) or _TRAITS.get((provider, name), Trait.UNKNOWN)
     if kind in ("systemd", "service", "lsb"):

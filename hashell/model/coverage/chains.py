@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from itertools import pairwise
 from typing import TYPE_CHECKING, TypeVar
 
-from hashell.model.rules import resolve
+from hashell.model.query import CibQuery
 from hashell.model.scores import INFINITY, score
 
 if TYPE_CHECKING:
@@ -27,6 +27,7 @@ class Chains:
     """
 
     def __init__(self, configuration: _Element, *, loosely: bool = False) -> None:
+        self.query = CibQuery(configuration)
         self.primitives: dict[str, _Element] = {}  #: also those in clones; bundles beside them
         self.cloned: dict[str, _Element] = {}  #: those in clones, with the clone
         self._parts: dict[str, list[str]] = {}  #: by the ids that a constraint may name
@@ -87,9 +88,7 @@ class Chains:
     def _constrain(self, constraint: _Element) -> None:
         """Tie what a constraint names, whatever the direction: a chain is covered as a whole or not at all."""
         ids = [constraint.get(name) for name in ("first", "then", "rsc", "with-rsc")]
-        for group in constraint.iterchildren("resource_set"):
-            resolved = resolve(group)
-            ids += [ref.get("id") for ref in resolved.iterchildren("resource_ref")] if resolved is not None else []
+        ids += self.query.set_members(constraint)
         self._tie([part for id in ids for part in self.named(id)])
 
     def _tie(self, parts: list[str]) -> None:

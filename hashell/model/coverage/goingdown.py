@@ -9,12 +9,10 @@ from typing import TYPE_CHECKING, Final
 from lxml import etree
 
 from hashell.model.coverage.chains import Chains
-from hashell.model.coverage.metas import Metas
 from hashell.model.coverage.sequence import companions
 from hashell.model.ids import base_name
 from hashell.model.operation.history import was_active
 from hashell.model.operation.unfinished import Unfinished, show_as_pending
-from hashell.model.values import is_true
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -27,7 +25,7 @@ class GoingDown:
 
     def __init__(self, configuration: _Element) -> None:
         self._chains = chains = Chains(configuration)
-        self._configuration, self._metas = configuration, Metas(configuration)
+        self._configuration, self._query = configuration, chains.query
         self._chain = {id: frozenset(own) for own, _ in chains.all() for id in own}
 
     def better_elsewhere(self, one: Unfinished) -> Iterator[str]:
@@ -47,10 +45,7 @@ class GoingDown:
     def is_replica(self, one: Unfinished) -> bool:
         """It is stopping, and the policy engine might pick it for a promotion that another instance can have now."""
         clone = self._chains.cloned.get(base_name(one.resource))
-        return one.task == "stop" and clone is not None and self._is_promotable(clone)
-
-    def _is_promotable(self, clone: _Element) -> bool:
-        return clone.tag == "master" or any(map(is_true, self._metas.values(clone, "promotable")))
+        return one.task == "stop" and clone is not None and self._query.is_promotable(clone)
 
     @cached_property
     def _running(self) -> set[str]:
@@ -61,15 +56,11 @@ class GoingDown:
         """The members of chains that have a say in the place of another chain, or of a promotion."""
         found = set[str]()
         for colocation in self._configuration.iterfind("constraints/rsc_colocation"):
-            ids = [
-                colocation.get("rsc"),
-                colocation.get("with-rsc"),
-                *(e.get("id") for e in colocation.iter("resource_ref")),
-            ]
+            ids = [colocation.get("rsc"), colocation.get("with-rsc"), *self._query.set_members(colocation)]
             parts = [part for id in ids for part in self._chains.named(id)]
             chains = {self._chain[part] for part in parts if part in self._chain}
             clones = [self._chains.cloned[part] for part in parts if part not in self._chain]
-            if len(chains) > 1 or any(map(self._is_promotable, clones)):
+            if len(chains) > 1 or any(map(self._query.is_promotable, clones)):
                 found.update(*chains)
         return found
 

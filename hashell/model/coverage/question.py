@@ -8,12 +8,13 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.coverage.goingdown import build_on_none
-from hashell.model.coverage.metas import Metas
 from hashell.model.coverage.nodes import any_failure_fences, doubtful_nodes, is_member
+from hashell.model.coverage.overrides import Overrides
 from hashell.model.coverage.resting import count_resting
 from hashell.model.coverage.rule import coverage_of
 from hashell.model.coverage.takeover import begun, call_done, movable
-from hashell.model.coverage.use import has_fencing
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import is_fencing_enabled
 from hashell.model.values import is_true
 
 if TYPE_CHECKING:
@@ -101,7 +102,7 @@ class Questions:
         # An address waits for all instances of its web server, also for one that starts on a node that came just now.
         self._eased = frozenset(_undecided(cib, self.covered | coverage.beneath))
         # Without fencing the policy engine counts nothing that a lost node ran, and needs no help.
-        self._movable = frozenset(movable(cib) if has_fencing(cib.find("configuration/crm_config")) else ())
+        self._movable = frozenset(movable(cib) if is_fencing_enabled(CibQuery(cib)) else ())
         self._strict = any_failure_fences(cib)
         self._stamp = stamp if None not in stamp[:2] else ()
 
@@ -111,10 +112,10 @@ def _undecided(cib: _Element, ids: Collection[str]) -> Iterator[str]:
     configuration = cib.find("configuration")
     if configuration is None or not ids:
         return
-    metas = Metas(configuration)
+    overrides = Overrides(configuration)
     for top in configuration.iterfind("resources/*"):
         members = [top] if top.tag == "primitive" else top.findall(".//primitive")
-        free = [each.get("id", "") for each in members if each.get("id") in ids and not metas.requires(each)]
+        free = [each.get("id", "") for each in members if each.get("id") in ids and not overrides.requires(each)]
         yield from [top.get("id", "")] if free and len(free) == len(members) else free
 
 

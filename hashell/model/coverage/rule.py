@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING
 from hashell.lightclass import dataclass, field
 from hashell.model.coverage.agents import Trait, trait_of
 from hashell.model.coverage.chains import Chains
-from hashell.model.coverage.metas import Metas
+from hashell.model.coverage.overrides import Overrides
 from hashell.model.coverage.use import is_wanted
 from hashell.model.nodekinds import NodeKind, remote_nodes
+from hashell.model.query import CibQuery
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -55,10 +56,10 @@ def coverage_of(cib: _Element) -> Coverage:
     if configuration is None or not is_wanted(configuration.find("crm_config")):
         return found
     of_all = _obstacle_of_all(configuration)
-    chains, metas = Chains(configuration), Metas(configuration)
+    chains, overrides = Chains(configuration), Overrides(configuration)
     for members, clones in chains.all():
-        members = [id for id in members if chains.primitives[id].get("class") != "stonith"]
-        obstacle, addresses = (of_all, []) if of_all else _judge(chains, metas, [*members, *clones])
+        members = [id for id in members if not chains.query.is_fence_device(chains.primitives[id])]
+        obstacle, addresses = (of_all, []) if of_all else _judge(chains, overrides, [*members, *clones])
         address = next((id for id in addresses if id not in chains.cloned), "")
         for id in members:
             if obstacle is None and address:
@@ -75,21 +76,21 @@ def covered(cib: _Element) -> dict[str, str]:
     return coverage_of(cib).covered
 
 
-def _judge(chains: Chains, metas: Metas, ids: list[str]) -> tuple[Obstacle | None, list[str]]:
+def _judge(chains: Chains, overrides: Overrides, ids: list[str]) -> tuple[Obstacle | None, list[str]]:
     """The first of the worst obstacles among resources, and the addresses."""
     obstacles, addresses = [], []
     for id in ids:
         element = chains.primitives[id]
-        trait = trait_of(metas.agent(element))
+        trait = trait_of(chains.query.agent(element))
         if trait is Trait.ADDRESS:
             addresses.append(id)
         clone = chains.cloned.get(id)
-        if clone is not None and (clone.tag == "master" or "true" in metas.values(clone, "promotable")):
+        if clone is not None and chains.query.is_promotable(clone):
             why: Why | None = Why.PROMOTABLE
-        elif trait is Trait.ADDRESS and metas.has_namespace(element):
+        elif trait is Trait.ADDRESS and overrides.has_namespace(element):
             why = Why.NAMESPACE
         else:
-            why = _obstacle(element, trait, metas.requires(element), metas.lease(element))
+            why = _obstacle(element, trait, overrides.requires(element), overrides.lease(element))
         if why is not None:
             obstacles.append(Obstacle(why, id))
     order = list(Why)
@@ -120,6 +121,7 @@ def _obstacle_of_all(configuration: _Element) -> Obstacle | None:
             return Obstacle(Why.REMOTE, node.name)
     for pair in configuration.iter("nvpair"):
         if pair.get("name") in ("provides", "requires") and pair.get("value") == "unfencing":
-            owner = next((each for each in pair.iterancestors() if each.tag in ("primitive", "template")), pair)
-            return Obstacle(Why.UNFENCING, owner.get("id", ""))
+            query = CibQuery(configuration)
+            users = (each for each in query.primitives() if pair in query.meta(each).sources())
+            return Obstacle(Why.UNFENCING, next(users, pair).get("id", ""))
     return None

@@ -8,8 +8,7 @@ from itertools import pairwise, product
 from typing import TYPE_CHECKING
 
 from hashell.model.coverage.chains import Chains, is_mandatory, reached
-from hashell.model.coverage.metas import Metas
-from hashell.model.rules import resolve
+from hashell.model.query import CibQuery
 from hashell.model.values import boolean
 
 if TYPE_CHECKING:
@@ -34,13 +33,13 @@ class Sequences:
         found, configuration = cls(), cib.find("configuration")
         if configuration is None:
             return found
-        chains, metas = Chains(configuration), Metas(configuration)
+        chains, query = Chains(configuration), CibQuery(configuration)
 
         def primitives(pairs: Iterable[_Pair]) -> set[tuple[str, str]]:
             return {pair for one, other in pairs for pair in product(chains.named(one), chains.named(other))}
 
-        together = primitives((*_of_groups(configuration, metas, "colocated"), *_of_colocations(configuration)))
-        both_ways = primitives((*_of_groups(configuration, metas, "ordered"), *_of_orders(configuration)))
+        together = primitives((*_of_groups(configuration, query, "collocated"), *_of_colocations(configuration)))
+        both_ways = primitives((*_of_groups(configuration, query, "ordered"), *_of_orders(configuration, query)))
         for first, then in both_ways | primitives(_of_start_orders(configuration)):
             if first != then and (first, then) in both_ways:
                 found.below.setdefault(then, set()).add(first)
@@ -74,10 +73,10 @@ def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) ->
     return ordered
 
 
-def _of_groups(configuration: _Element, metas: Metas, meta: str) -> Iterator[_Pair]:
+def _of_groups(configuration: _Element, query: CibQuery, meta: str) -> Iterator[_Pair]:
     """Neighbours in the groups that do not deny this meta attribute."""
     for group in configuration.iterfind("resources/group"):
-        if all(boolean(value) is not False for value in metas.values(group, meta)):
+        if all(boolean(value) is not False for value in query.meta(group).possible(meta)):
             yield from pairwise(member.get("id") for member in group.iterchildren("primitive"))
 
 
@@ -93,7 +92,7 @@ def _of_start_orders(configuration: _Element) -> Iterator[_Pair]:
             yield order.get("first"), order.get("then")
 
 
-def _of_orders(configuration: _Element) -> Iterator[_Pair]:
+def _of_orders(configuration: _Element, query: CibQuery) -> Iterator[_Pair]:
     """Those that are symmetrical."""
     for order in filter(is_mandatory, configuration.iterfind("constraints/rsc_order")):
         if boolean(order.get("symmetrical")) is False:
@@ -101,11 +100,10 @@ def _of_orders(configuration: _Element) -> Iterator[_Pair]:
         action = order.get("first-action", "start")
         if order.get("then-action", action) == action:
             yield from _as_starts(action, [(order.get("first"), order.get("then"))])
-        yield from _of_sets(order)
+        yield from _of_sets(order, query.children(order, "resource_set"))
 
 
-def _of_sets(order: _Element) -> Iterator[_Pair]:
-    sets = [found for each in order.iterchildren("resource_set") if (found := resolve(each)) is not None]
+def _of_sets(order: _Element, sets: list[_Element]) -> Iterator[_Pair]:
     for one in sets:
         if boolean(one.get("sequential")) is not False:
             yield from _as_starts(one.get("action", "start"), pairwise(_members(one)))

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.coverage.agents import Trait, trait_of
-from hashell.model.coverage.metas import Metas
 from hashell.model.coverage.nodes import found, is_member
 from hashell.model.operation import TransitionKey
+from hashell.model.query import CibQuery
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -35,10 +35,10 @@ def movable(cib: _Element) -> Iterator[str]:
     configuration = cib.find("configuration")
     if configuration is None:
         return
-    metas = Metas(configuration)
+    query = CibQuery(configuration)
     for path in ("resources/primitive", "resources/group/primitive"):
         for primitive in configuration.iterfind(path):
-            if primitive.get("class") != "stonith" and trait_of(metas.agent(primitive)) is not Trait.DATA:
+            if not query.is_fence_device(primitive) and trait_of(query.agent(primitive)) is not Trait.DATA:
                 yield primitive.get("id", "")
 
 

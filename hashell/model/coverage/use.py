@@ -5,15 +5,24 @@ By this the controllers ask their ring for leases, and `why` says what a service
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING
 
+from hashell.model.clusteroptions import newer_name
+from hashell.model.query import CibQuery
 from hashell.model.values import boolean, is_true
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
 
-_FENCING = ("stonith-enabled", "fencing-enabled")
+#: For each option, the test for the values that rule out leases.
+_FORBIDDING: Mapping[str, Callable[[str], bool]] = {
+    "fencing-lease": lambda value: value.lower() != "auto",
+    "stonith-enabled": lambda value: boolean(value) is False,
+    "maintenance-mode": is_true,
+    "no-quorum-policy": lambda value: value.lower() in ("ignore", "freeze"),
+}
 
 
 def is_wanted(crm_config: _Element | None) -> bool:
@@ -26,33 +35,19 @@ def option_against(crm_config: _Element | None) -> str:
 
     Without fencing nobody waits, and some services are to go on whatever the ring does.
     """
-    said = _said(crm_config)
-    against = {
-        "fencing-lease": said.get("fencing-lease", "auto").lower() != "auto",
-        **{name: boolean(said.get(name)) is False for name in _FENCING},
-        "maintenance-mode": is_true(said.get("maintenance-mode")),
-        "no-quorum-policy": said.get("no-quorum-policy", "").lower() in ("ignore", "freeze"),
-    }
-    return next((f"{name}={said[name]}" for name, holds in against.items() if holds), "")
+    if crm_config is None:
+        return ""
+    options = CibQuery(crm_config).options()
+    for name, forbids in _FORBIDDING.items():
+        for value in filter(forbids, options.possible(name)):
+            return f"{newer_name(name) if newer_name(name) in options else name}={value}"
+    return ""
 
 
 def ignores_quorum(crm_config: _Element | None) -> bool:
     """Does a part without quorum start services?"""
-    return _said(crm_config).get("no-quorum-policy", "").lower() == "ignore"
-
-
-def has_fencing(crm_config: _Element | None) -> bool:
-    """Does anything wait until a lost node is fenced?"""
-    said = _said(crm_config)
-    return all(boolean(said.get(name)) is not False for name in _FENCING)
-
-
-def _said(crm_config: _Element | None) -> dict[str, str]:
-    """The options; the first set that has one decides it."""
-    said: dict[str, str] = {}
-    for pair in crm_config.iter("nvpair") if crm_config is not None else ():
-        said.setdefault(pair.get("name", ""), pair.get("value", ""))
-    return said
+    policies = CibQuery(crm_config).options().possible("no-quorum-policy") if crm_config is not None else []
+    return "ignore" in map(str.lower, policies)
 
 
 def leaves_alone(element: _Element) -> bool:

@@ -63,6 +63,14 @@ class Attributes(Mapping[str, str]):
                 break
         return values
 
+    def unconditional(self, name: str) -> str | None:
+        """Return the value that applies when no unevaluated rule is satisfied."""
+        return next((setting.value for setting in self.settings(name) if not setting.conditional), None)
+
+    def conditional_names(self) -> list[str]:
+        """Return the names that have a setting under an unevaluated rule."""
+        return [name for name, settings in self._settings.items() if any(each.conditional for each in settings)]
+
     def source(self, name: str) -> _Element | None:
         """Return the element that holds the effective value, or None if the name is unset."""
         return self._settings[name][0].source if name in self._settings else None

@@ -49,6 +49,17 @@ class CibQuery:
         """Return the children with this tag, such as `rule` or `resource_set`, with references resolved."""
         return list(self._references.children(parent, tag))
 
+    def rules(self, owner: _Element) -> list[_Element]:
+        """Return the rules anywhere inside an element and those that they refer to, each once."""
+        found: dict[_Element, None] = {}
+        pending = list(owner.iter("rule"))
+        for element in pending:
+            rule = self.resolve(element)
+            if rule is not None and rule not in found:
+                found[rule] = None
+                pending.extend(rule.iterchildren("rule"))
+        return list(found)
+
     def set_members(self, constraint: _Element) -> list[str]:
         """Return the ids in all resource sets of a constraint."""
         sets = self._references.children(constraint, "resource_set")
@@ -79,6 +90,12 @@ class CibQuery:
         agent = self.agent(owner) if tag == "meta_attributes" else None
         return Attributes(SetReader(self._references, tag, self._now, agent=agent).read(self._definitions(owner), {}))
 
+    def own_names(self, owner: _Element, tag: str) -> list[str]:
+        """Return the names in the element's own and referenced `tag` sets, whether or not they take effect."""
+        pairs = (pair for block in self.children(owner, tag) for pair in block.iterchildren("nvpair"))
+        named = (pair if pair.get("name") else self.resolve(pair) for pair in pairs)
+        return [pair.get("name", "") for pair in named if pair is not None]
+
     def parameters(self, resource: _Element, node: Mapping[str, str] | None = None) -> Attributes:
         """Return a resource's instance attributes: its own and its template's, then its parents'.
 
@@ -106,6 +123,10 @@ class CibQuery:
         reader.read(self._sections("rsc_defaults"), settings)
         # A name that `#default` has removed falls back to its effective value on the parent.
         return self._read_meta(parents[0]) | settings if parents and reader.has_removed else settings
+
+    def defaults(self, section: str) -> Attributes:
+        """Return the values of `rsc_defaults` or `op_defaults` that are not limited to certain agents or operations."""
+        return Attributes(SetReader(self._references, "meta_attributes", self._now).read(self._sections(section), {}))
 
     def is_stopped(self, resource: _Element) -> bool:
         """Return whether `target-role` stops the resource, or may do so under an unevaluated rule."""

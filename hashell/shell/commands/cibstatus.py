@@ -16,6 +16,7 @@ from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
+from hashell.model.query import CibQuery
 from hashell.model.values import boolean, is_true
 from hashell.model.xmltext import parse, pretty
 from hashell.shell.commands.cib import shadow_path
@@ -164,7 +165,7 @@ def op(session: Session, words: list[str]) -> None:
     if element is None:
         raise failed(f"primitive {resource} does not exist", "`resource status` lists all")
     rc, state, target = _outcome(words[2:], [n.get("uname", "") for n in cib.iterfind("configuration/nodes/node")])
-    configured = next((o.get("interval") for o in element.iterfind("operations/op") if o.get("name") == name), "0")
+    configured = next((o.get("interval") for o in CibQuery(cib).operations(element) if o.get("name") == name), "0")
     span = 0 if name == "probe" else milliseconds(interval or configured or "0") or 0
     task = "monitor" if name == "probe" else name
     injection = parse_injection(f"{resource}_{task}_{span}@{target}={rc}")

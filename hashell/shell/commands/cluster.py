@@ -18,7 +18,6 @@ from hashell.deploy.machines.unit import set_at_boot
 from hashell.deploy.remotes import connection
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
-from hashell.model.nodekinds import is_connection
 from hashell.settings import NodeSettings, embedded_dir
 from hashell.shell.commands import corosync
 from hashell.shell.commands.leaving import agree_to_start_voters, agree_to_stop
@@ -156,10 +155,10 @@ def _tell_started(session: Session, cluster: EmbeddedCluster) -> None:
 def _has_services(session: Session) -> bool:
     """Whether somebody has configured resources, which an example might overwrite."""
     try:
-        found = session.cib().root.iterfind("configuration/resources//primitive")
+        query = session.cib().query
     except HashellError:  # the nodes take longer than usual
         return False
-    return any(element.get("class") != "stonith" and not is_connection(element) for element in found)
+    return any(not (agent.is_fencing or agent.is_remote) for agent in map(query.agent, query.primitives()))
 
 
 def _is_node() -> bool:

@@ -9,7 +9,7 @@ from contextlib import suppress
 
 from hashell.authoring.interruption import refuse_members
 from hashell.client.diagnostics import UnreadableFile, Warned, failed
-from hashell.grammar.cib import Cib, property_value
+from hashell.grammar.cib import Cib
 from hashell.grammar.edit import objects, operations
 from hashell.grammar.selection import select
 from hashell.model.commandcodes import ExitCode
@@ -75,7 +75,7 @@ def get_property(session: Session, words: list[str]) -> None:
 
         property_names(session)
     for name in names:
-        value = property_value(session.workspace.config, name)
+        value = session.workspace.config.query.options().get(name)
         option = PROPERTIES.get(name)
         if value is None and option is not None:
             value = option.default
@@ -89,21 +89,19 @@ def get_property(session: Session, words: list[str]) -> None:
 
 
 def validate_all(session: Session, words: list[str]) -> ExitCode:
-    from hashell.ra.agent import AgentId, AgentJob
+    from hashell.shell.localjobs import build_local_job
 
     element = session.workspace.config.get(words[0])
     if element.tag != "primitive":
         raise failed(f"{words[0]} is not a primitive", "validate-all asks the agent of a primitive")
-    params = {p.get("name", ""): p.get("value", "") for p in element.findall("instance_attributes/nvpair")}
-    agent = AgentId(element.get("class", ""), element.get("provider", ""), element.get("type", ""))
-    job = AgentJob(agent, words[0], "validate-all", 60.0, params=params)
+    job = build_local_job(element, "validate-all", 60.0)
     result = session.run(session.workspace.agents.registry.run(job))
     if int(result.rc) == 0:
-        session.note(f"{agent} accepts the parameters of {words[0]}")
+        session.note(f"{job.agent} accepts the parameters of {words[0]}")
         return ExitCode.OK
     raise failed(
-        f"{agent} refuses {words[0]}: {result.reason or result.output.strip() or f'rc={int(result.rc)}'}",
-        f"see: ra info {agent}",
+        f"{job.agent} refuses {words[0]}: {result.reason or result.output.strip() or f'rc={int(result.rc)}'}",
+        f"see: ra info {job.agent}",
     )
 
 

@@ -77,7 +77,7 @@ def ring_values(session: Session, keys: tuple[str, ...]) -> list[str] | None:
 
 def may_race(session: Session) -> bool:
     """Whether each of two nodes has quorum alone, and would fence the other one at once. Raises HashellError."""
-    from hashell.grammar.fencedevices import fence_at_once
+    from hashell.grammar.fencingrace import fence_at_once
 
     return fence_at_once(session.cib()) and ring_values(session, ("quorum.two_node",)) == ["1"]
 

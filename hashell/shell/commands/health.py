@@ -16,10 +16,12 @@ from hashell.client.hosts import all_hosts, last_line, own_cluster
 from hashell.client.secrets.health import check_secrets
 from hashell.client.voter import nodes_to_ask
 from hashell.deploy.ring.former import removal_here
-from hashell.grammar.fencedevices import RACE
+from hashell.grammar.fencingrace import RACE
 from hashell.lightclass import dataclass, replace
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError, Severity
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import has_fence_device, has_watchdog_fencing
 from hashell.model.silentdaemons import EXECUTOR
 from hashell.settings import NodeSettings
 from hashell.shell.diagnostics import WrongArguments
@@ -88,7 +90,6 @@ def findings(session: Session) -> list[Finding]:
 
     refused, found = session.workspace.findings(everything=True)
     errors = sum(d.severity is Severity.ERROR for d in (*refused, *found))
-    devices = [e for e in session.workspace.config.objects() if e.tag == "primitive" and e.get("class") == "stonith"]
     checks = [
         Finding(f"the configuration has {errors} error{'s' * (errors != 1)}: `verify` lists them", False)
         if errors
@@ -98,10 +99,7 @@ def findings(session: Session) -> list[Finding]:
     voters, lists = session.run(voters_of(source)), session.run(node_lists_of(source))
     shut_out = session.run(shut_out_of(source))
     board = replace(session.board(), voters=tuple(voters.items()), lists=lists, shut_out=shut_out)
-    if not devices:
-        checks.append(Finding("no fencing device is defined: `help Fencing` tells how to do it", False))
-    elif not board.unfenced and not doubted_nodes(board):  # else it is among the problems
-        checks.append(Finding("each node has a fencing device"))
+    checks += _check_fencing(session.workspace.config.query, board)
     if not board.have_quorum and not session.is_file and (removed := removal_here(session.environ())) is not None:
         return [Finding(f"{removed.text()}: {removed.remedy()}", False)]  # nothing else here is worth a look
     problems = problems_of(board)
@@ -130,6 +128,15 @@ def _check_timing(session: Session) -> list[Finding]:
     found = [Finding(f"{hazard.text()}: {hazard.remedy()}", False) for hazard in report.hazards]
     found += [Finding(f"timeouts were not fully checked: cannot read {what}", None) for what in report.unreadable]
     return found or [Finding("the timeouts on this node let a lost node stop before its resources are recovered")]
+
+
+def _check_fencing(query: CibQuery, board: Board) -> list[Finding]:
+    """Report how nodes are fenced. Nodes that cannot be fenced are listed among the board's problems instead."""
+    if has_fence_device(query):
+        return [] if board.unfenced or doubted_nodes(board) else [Finding("each node has a fencing device")]
+    if not has_watchdog_fencing(query):
+        return [Finding("no fencing device is defined: `help Fencing` tells how to do it", False)]
+    return [Finding("watchdog fencing is configured")] if board.stonith_enabled and not board.unguarded else []
 
 
 def _race(session: Session) -> list[Finding]:

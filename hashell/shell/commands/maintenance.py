@@ -11,7 +11,6 @@ from hashell.client.hosts import all_hosts
 from hashell.grammar.edit.roles import in_maintenance
 from hashell.grammar.edit.values import set_option
 from hashell.model.commandcodes import ExitCode
-from hashell.model.values import is_true
 from hashell.shell.commands.resource import change, set_meta
 from hashell.shell.session import Session
 from hashell.stack.interpreter import python_command
@@ -39,18 +38,12 @@ def off(session: Session, words: list[str]) -> None:
 def _in_maintenance(session: Session, element: etree._Element) -> bool:
     if in_maintenance(session.workspace.config):
         return True
-    above: etree._Element | None = element
-    while above is not None:
-        for pair in above.findall("meta_attributes/nvpair"):
-            if pair.get("name") == "maintenance" and is_true(pair.get("value")):
-                return True
-        above = above.getparent()
-    return False
+    return session.workspace.config.query.meta(element).flag("maintenance")
 
 
 def action(session: Session, words: list[str]) -> ExitCode:
     """Run one action of an agent here and now, with the configured parameters."""
-    from hashell.ra.agent import AgentId, AgentJob
+    from hashell.shell.localjobs import build_local_job
 
     name, what = words[0], words[1]
     if words[2:] == ["ssh"]:
@@ -60,9 +53,7 @@ def action(session: Session, words: list[str]) -> ExitCode:
         raise failed(f"{name} is not a primitive", "actions are run for primitives")
     if not session.options.force and what not in ("monitor", "validate-all") and not _in_maintenance(session, element):
         raise failed("not in maintenance mode", f"maintenance on {name}; or force it with -F")
-    params = {p.get("name", ""): p.get("value", "") for p in element.findall("instance_attributes/nvpair")}
-    agent = AgentId(element.get("class", ""), element.get("provider", ""), element.get("type", ""))
-    job = AgentJob(agent, name, what, 60.0, params=params)
+    job = build_local_job(element, what, 60.0)
     result = session.run(session.workspace.agents.registry.run(job))
     for text in (result.output.strip(), result.reason):
         if text:

@@ -16,7 +16,7 @@ from hashell.grammar.edit.nodetraces import also_about, delete_traces, only_abou
 from hashell.model.diagnostics import HashellError
 from hashell.model.nodekinds import NodeKind, RemoteNode
 from hashell.model.nodenames import hint
-from hashell.model.selffencing import waiting_ms
+from hashell.model.query.fencing import has_fencing_method
 from hashell.model.values import boolean, is_true
 from hashell.shell.commands.freeing import agree_to_transient
 from hashell.shell.commands.leaving import agree_to_change, agree_to_standby, also_lost
@@ -55,7 +55,9 @@ def show(session: Session, words: list[str]) -> None:
         remote = cib.remote_node(name)
         kind = remote.words if remote is not None else node.get("type", "member")
         session.out(f"{node.get('uname')}({node.get('id')}): {kind}{state}")
-        pairs = [(p.get("name"), p.get("value")) for p in node.iter("nvpair")]
+        pairs = [
+            pair for tag in ("instance_attributes", "utilization") for pair in cib.query.attributes(node, tag).items()
+        ]
         if pairs:
             session.out("\t" + "\n\t".join(f"{k}={v}" for k, v in pairs))
 
@@ -150,19 +152,13 @@ def fence(session: Session, words: list[str]) -> None:
     session.cib().node(words[0])
     _refuse_inside(session, words[0], "is needed to end it")
     answered = session.options.yes or session.options.force
-    if not answered and not session.is_file and not _can_fence(session.cib()):
+    if not answered and not session.is_file and not has_fencing_method(session.cib().query):
         raise failed(f"there is no fencing device, so nothing can fence {words[0]}", "`help Fencing` tells more")
     asked = None if answered else time.time()  # nobody who was not asked means a fencing of before
     if not session.is_file:
         session.confirm(f"Fencing {words[0]} cuts it off or restarts it{also_lost(session, words[:1])}. Do it")
     session.run(session.cluster().fence(words[0], asked=asked))
     session.note(f"{words[0]} was fenced")
-
-
-def _can_fence(cib: Cib) -> bool:
-    """Whether there is a device, or a watchdog in its place."""
-    devices = any(each.get("class") == "stonith" for each in cib.root.iterfind("configuration/resources//*"))
-    return devices or waiting_ms(cib.configuration.iterfind("crm_config//nvpair")) > 0
 
 
 def clearstate(session: Session, words: list[str]) -> None:

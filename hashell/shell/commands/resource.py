@@ -237,7 +237,7 @@ def failcount(session: Session, words: list[str]) -> None:
             raise failed(f"'{words[3]}' is not a number of failures", "it is a number or INFINITY")
         operation = words[4] if len(words) > 4 else "monitor"
         configured = next(
-            (op.get("interval") for op in element.findall("operations/op") if op.get("name") == operation), None
+            (op.get("interval") for op in cib.query.operations(element) if op.get("name") == operation), None
         )
         interval = milliseconds(words[5] if len(words) > 5 else configured or "0") or 0
         counted = f"fail-count-{name}#{operation}_{interval}"
@@ -283,7 +283,8 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
                 f"Set '{name}' option: id={pair.get('id')} set={holder.get('id')} name={attribute} value={words[3]}"
             )
     elif verb == "show" and len(words) == 3:
-        pair = values.find_pair(Cib(session.connection.read_cib()).resource(name), tag, attribute)
+        cib = Cib(session.connection.read_cib())
+        pair = cib.query.attributes(cib.resource(name), tag).source(attribute)
         if pair is None:
             session.note(f"{label} '{attribute}' of {name} is not set")
             return

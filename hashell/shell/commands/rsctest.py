@@ -8,10 +8,10 @@ from hashell.client.diagnostics import failed
 from hashell.client.source import LiveSource, embedded_dir, embedded_nodes
 from hashell.model.commandcodes import ExitCode
 from hashell.model.operation import OperationResult
-from hashell.model.values import is_true
-from hashell.ra.agent import AgentId, AgentJob
+from hashell.model.query import CibQuery
 from hashell.ra.registry import AgentRegistry
 from hashell.settings import NodeSettings
+from hashell.shell.localjobs import build_local_job
 from hashell.shell.session import Session
 
 Element = etree._Element
@@ -72,9 +72,7 @@ def _places(session: Session, nodes: list[str]) -> list[tuple[str, AgentRegistry
 
 def _steps(element: Element, config_top: Element) -> list[tuple[str, tuple[int, ...]]]:
     """(action, exit codes that are right) in order; promotable resources are promoted and demoted too."""
-    promotable = any(
-        p.get("name") == "promotable" and is_true(p.get("value")) for p in config_top.findall("meta_attributes/nvpair")
-    )
+    promotable = CibQuery(config_top).is_promotable(config_top)
     middle: list[tuple[str, tuple[int, ...]]] = (
         [("promote", (0,)), ("monitor", (8,)), ("demote", (0,)), ("monitor", (0,))] if promotable else []
     )
@@ -109,13 +107,7 @@ def _test_node(session: Session, registry: AgentRegistry, primitives: list[Eleme
 
 
 def _run(session: Session, registry: AgentRegistry, element: Element, action: str) -> OperationResult:
-    source = element
-    if element.get("template"):
-        source = session.workspace.config.get(element.get("template", ""))
-    holders = [source, element] if source is not element else [element]
-    params = {p.get("name", ""): p.get("value", "") for e in holders for p in e.findall("instance_attributes/nvpair")}
-    agent = AgentId(source.get("class", ""), source.get("provider", ""), source.get("type", ""))
-    return session.run(registry.run(AgentJob(agent, element.get("id", ""), action, _SECONDS, params=params)))
+    return session.run(registry.run(build_local_job(element, action, _SECONDS)))
 
 
 def _say(session: Session, element: Element, action: str, result: OperationResult, right: tuple[int, ...]) -> bool:

@@ -11,7 +11,6 @@ from hashell.deploy.ring.conffile import check_one_cluster
 from hashell.deploy.sbd import applying, fencing, machine, setup, state
 from hashell.deploy.sbd.settings import TIMEOUTS
 from hashell.deploy.sbd.setup import CRASHDUMP, WATCHDOG_DEVICE, Setup
-from hashell.grammar.cib import property_value
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.shell.commands.running import SessionCluster
@@ -158,7 +157,7 @@ def _show(session: Session, words: Sequence[str]) -> ExitCode:
 def _show_properties(session: Session) -> None:
     config = session.workspace.config
     for name in _PROPERTIES:
-        value = property_value(config, name)
+        value = config.query.options().get(name)
         if value is not None:
             session.out(f"{name}={value}")
     for one in fencing.fencing_devices(config.configuration):

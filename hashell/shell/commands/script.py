@@ -8,6 +8,7 @@ from hashell.client.diagnostics import Warned, failed
 from hashell.grammar.apply import Mode
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError, Severity
+from hashell.model.values import is_true
 from hashell.shell.commands.freeing import agree_to_commit
 from hashell.shell.consequences import show_plan
 from hashell.shell.diagnostics import WrongArguments
@@ -57,7 +58,6 @@ def run(session: Session, words: list[str]) -> ExitCode:
     return _run(session, words, commit=True)
 
 
-_YES = ("yes", "true", "1", "on")
 #: Parameters of scripts of crmsh, which say how it reaches the nodes. Ours change the CIB, which is one for all.
 _ABOUT_NODES = ("nodes", "node", "user", "sudo", "port", "timeout", "statefile")
 
@@ -69,9 +69,9 @@ def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
     given = pairs(words[1:], "run SCRIPT NAME=VALUE…")
     for name in [name for name in given if name in _ABOUT_NODES and not wizard.has(name)]:
         del given[name]
-    if not wizard.has("install") and given.pop("install", "no").lower() in _YES:
+    if not wizard.has("install") and is_true(given.pop("install", None)):
         session.tell(Warned(message=f"{wizard.name} installs no packages", hint="install them on every node"))
-    if not wizard.has("dry_run") and given.pop("dry_run", "no").lower() in _YES:
+    if not wizard.has("dry_run") and is_true(given.pop("dry_run", None)):
         commit = False
     if commit and session.terminal:
         _ask_missing(wizard, given)

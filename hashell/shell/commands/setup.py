@@ -16,7 +16,7 @@ from hashell.deploy.plan import carry_out
 from hashell.deploy.ring import conffile, quorumdevice
 from hashell.deploy.sbd import setup as sbdsetup
 from hashell.grammar.edit.nodetraces import only_about
-from hashell.grammar.fencedevices import RACE
+from hashell.grammar.fencingrace import RACE
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings

@@ -10,6 +10,7 @@ from hashell.client.diagnostics import failed
 from hashell.client.tickets import VERBS, written_by
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
+from hashell.model.values import is_true
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
@@ -36,7 +37,7 @@ def ticket(session: Session, words: list[str]) -> None:
     if state is None and not used and verb != "grant" and not session.options.force:
         raise failed(f"there is no ticket {name}", _known(cib))
     if verb == "delete":
-        if state is not None and state.get("granted") == "true" and not session.options.force:
+        if state is not None and is_true(state.get("granted")) and not session.options.force:
             raise failed(f"ticket {name} is granted", f"revoke it first: site ticket revoke {name}")
         session.run(session.cluster().set_ticket(name, None))
         session.note(f"ticket {name} deleted")
@@ -73,6 +74,6 @@ def _look(session: Session, verb: str, name: str, state: etree._Element | None) 
     if verb == "time":
         session.out(shown)
         return
-    word = "granted" if state.get("granted") == "true" else "revoked"
-    standby = ", standby" if state.get("standby") == "true" else ""
+    word = "granted" if is_true(state.get("granted")) else "revoked"
+    standby = ", standby" if is_true(state.get("standby")) else ""
     session.out(f"{name}: {word}{standby}, last granted {shown}")

@@ -8,6 +8,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from hashell.lightclass import replace
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.model.query.agents import is_fence_agent
 from hashell.shell.commands.running import SessionCluster
 from hashell.status.board.problems import problems_of
 from hashell.status.board.views import Board, ResourceView
@@ -59,7 +60,7 @@ def _names(board: Board, wanted: Callable[[ResourceView], bool]) -> frozenset[st
 
     def found() -> Iterator[str]:
         for resource in board.resources:
-            if resource.kind == "primitive" and not resource.agent.startswith("stonith:") and wanted(resource):
+            if resource.kind == "primitive" and not is_fence_agent(resource.agent) and wanted(resource):
                 yield resource.id.partition(":")[0]
 
     return frozenset(found())

@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.model import patterns
 from hashell.model.durations import milliseconds
 from hashell.model.scores import add_scores, score
-from hashell.model.values import integer
+from hashell.model.values import integer, is_true
 from hashell.stack.wire.access.verdicts import PROTOCOL, RESERVED, SHUTDOWN
 
 INSTANCE, UTILIZATION = "instance_attributes", "utilization"
@@ -87,7 +87,7 @@ class AttributeTable:
                 set_id=source.get("attr_set") or "",
                 user=source.get("attr_user") or "",
                 dampening=seconds(source.get("attr_dampening")),
-                private=truth(source.get("attr_is_private")),
+                private=is_true(source.get("attr_is_private")),
             )
             self._attributes[name] = found
         return found
@@ -127,10 +127,6 @@ class AttributeTable:
         texts = [v.text for v in found.values.values()] if found else []
         versions = [integer(text) for text in texts if text and text.isdecimal()]
         return min(versions, default=0)
-
-
-def truth(text: str | None) -> bool:
-    return (text or "").lower() in ("true", "1", "yes", "y", "on")
 
 
 def seconds(text: str | None) -> float:

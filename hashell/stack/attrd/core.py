@@ -35,8 +35,9 @@ from lxml import etree
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import quoted
 from hashell.model.document import Rc, rc_text
+from hashell.model.values import is_true
 from hashell.stack.attrd import messages, resuming
-from hashell.stack.attrd.attributes import Attribute, AttributeTable, Value, failure_pattern, seconds, truth
+from hashell.stack.attrd.attributes import Attribute, AttributeTable, Value, failure_pattern, seconds
 from hashell.stack.attrd.cibwrites import CibWrites
 from hashell.stack.attrd.updates import to_broadcast
 from hashell.stack.attrd.waitlist import Waitlist
@@ -245,7 +246,7 @@ class AttrdCore:
         for part in parts:
             effects += self._apply(part, element, now)
         call = element.get("call-id")
-        if call and truth(element.get("confirm")):
+        if call and is_true(element.get("confirm")):
             if sender == self.node:
                 done = self._waitlist.applied(call)
                 effects += [AckClient(done[0], done[1], ExitCode.INDETERMINATE)] if done else []
@@ -285,7 +286,7 @@ class AttrdCore:
         value = attribute.entry(host)
         node_id = part.get("attr_host_id") or self.members.get(host, "")
         value.node_id = node_id or value.node_id
-        value.is_remote = truth(part.get("attr_is_remote")) if "attr_is_remote" in part.attrib else value.is_remote
+        value.is_remote = is_true(part.get("attr_is_remote")) if "attr_is_remote" in part.attrib else value.is_remote
         text = part.get("attr_value")
         if (text or "").lower() == (value.text or "").lower() and (text is None) == (value.text is None):
             return False

@@ -36,6 +36,8 @@ from hashell.model.diagnostics import quoted
 from hashell.model.digest import digest_v2
 from hashell.model.document import CallOption, Rc, copy_tree, rc_text
 from hashell.model.featureset import newest_schema
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import has_watchdog_fencing
 from hashell.model.readable import message_fault
 from hashell.model.request.apply import (
     CibOutcome,
@@ -70,7 +72,7 @@ _NOTIFY_TYPES = ("cib_post_notify", "cib_pre_notify", "cib_update_confirmation",
 
 def has_nodes_reset(request: etree._Element, cib: etree._Element) -> bool:
     """Does a request switch it on that nodes fence themselves?"""
-    return waiting_ms(request.iter("nvpair")) > 0 and not waiting_ms(cib.iterfind("configuration/crm_config//nvpair"))
+    return waiting_ms(request.iter("nvpair")) > 0 and not has_watchdog_fencing(CibQuery(cib))
 
 
 def _no_groups(_user: str) -> tuple[str, ...]:

@@ -22,12 +22,13 @@ from lxml import etree
 
 from hashell.model.agentcodes import OcfCode
 from hashell.model.coverage import covered
-from hashell.model.coverage.agents import NAMESPACE, Trait, trait_named
+from hashell.model.coverage.agents import NAMESPACE, Trait, trait_of
 from hashell.model.coverage.sequence import Sequences, in_start_order
 from hashell.model.coverage.takeover import taken_from
 from hashell.model.dates import from_epoch
 from hashell.model.operation import DEFAULT_TIMEOUT_MS, Operation
 from hashell.model.operation.timeouts import Timeouts
+from hashell.model.query import Agent
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fsa import State
@@ -220,4 +221,4 @@ class Clearance:
 def _is_address(agent: AgentId, parameters: Mapping[str, str] | None) -> bool:
     """Is it one whose addresses a lease silences?"""
     elsewhere = parameters is not None and parameters.get(NAMESPACE)
-    return not elsewhere and trait_named(agent.klass, agent.provider, agent.type) is Trait.ADDRESS
+    return not elsewhere and trait_of(Agent(agent.klass, agent.provider, agent.type)) is Trait.ADDRESS

@@ -16,6 +16,7 @@ from enum import IntEnum
 
 from lxml import etree
 
+from hashell.model.query.agents import read_agent
 from hashell.model.scores import INFINITY, score
 from hashell.model.values import integer, integer_of, scan_integer
 from hashell.stack.crmd.lrmstate import CONNECTION, agent_of
@@ -65,7 +66,7 @@ class Action:
         if resource is None:
             return
         self.resource_id = resource.get("id", "")
-        if resource.get("class") == "stonith":
+        if read_agent(resource).is_fencing:
             self.counted_as = "device"
         elif agent_of(resource) == CONNECTION:
             self.counted_as = "connection"

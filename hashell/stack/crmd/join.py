@@ -15,6 +15,7 @@ from hashell.model.coverage.nodes import is_member
 from hashell.model.document import CallOption, copy_tree
 from hashell.model.operation.history import was_active
 from hashell.model.operation.unfinished import carry_over
+from hashell.model.values import is_true
 from hashell.model.version import COUNTERS, counter
 from hashell.model.xmltext import literal
 from hashell.stack.crmd.context import Context, compatible
@@ -219,7 +220,7 @@ class DcJoin:
         """
         for state in states:
             name, node_id = state.get("uname", ""), state.get("id", "")
-            if not name or not node_id.isdecimal() or state.get("remote_node") == "true":
+            if not name or not node_id.isdecimal() or is_true(state.get("remote_node")):
                 continue
             peer = self.ctx.peers.by_id(node_id) or self.ctx.peers.get(name)
             if peer is not None and peer.active and str(peer.node_id) != node_id:

@@ -17,6 +17,7 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.document import CallOption
 from hashell.model.operation import PENDING, Operation, OperationResult, TransitionKey
 from hashell.model.operation.history import NO_UUID, NOT_RECORDED, AgentTraits, by_standing_order, node_history, record
+from hashell.model.query.agents import is_fence_agent
 from hashell.model.values import integer, is_true
 from hashell.model.xmltext import literal
 from hashell.ra.agent import AgentId
@@ -111,7 +112,7 @@ class NodeExecutor:
     def _reload(self, target: etree._Element, op: Operation, asker: Asker) -> None:
         """Agents of OCF 1.0 call it `reload`, which only their metadata tell."""
         agent = agent_of(target)
-        if agent in self._traits or agent.klass == "stonith":
+        if agent in self._traits or is_fence_agent(agent.klass):
             op.action = self.traits_of(agent).reload or op.action
             self._begin(target, op, asker)
             return
@@ -156,7 +157,7 @@ class NodeExecutor:
         """Have the agent's metadata read, which records need: before each start, else when it was never read."""
         agent = resource.agent
         wanted = op.action == "start" or not self.knows(agent)
-        if wanted and agent.klass != "stonith" and agent != CONNECTION:
+        if wanted and not is_fence_agent(agent.klass) and agent != CONNECTION:
             self._awaited.setdefault(agent, [])
             self.ctx.emit(FetchMetadata(agent))
 

@@ -15,6 +15,7 @@ from hashell.model.document import copy_tree
 from hashell.model.operation import PENDING, Operation, TransitionKey
 from hashell.model.operation.history import AgentTraits, record
 from hashell.model.operation.unfinished import AT_JOIN, TASKS, mark
+from hashell.model.query.agents import read_agent
 from hashell.ra.agent import AgentId
 
 #: What the controller does itself: connections to remote nodes.
@@ -27,7 +28,7 @@ CONTAINER = "CRM_meta_container"
 
 def agent_of(resource: etree._Element) -> AgentId:
     """The agent that a `<primitive>` names."""
-    return AgentId(resource.get("class", ""), resource.get("provider", ""), resource.get("type", ""))
+    return AgentId(*read_agent(resource))
 
 
 def _as_stop(last: Operation) -> Operation:

@@ -12,8 +12,9 @@ from typing import Any
 
 from lxml import etree
 
-from hashell.model.clusteroptions import NEWER_NAMES, PROPERTIES
+from hashell.model.clusteroptions import PROPERTIES
 from hashell.model.durations import parse_interval
+from hashell.model.query import CibQuery
 from hashell.model.scores import score
 from hashell.model.values import integer, is_true
 
@@ -72,11 +73,10 @@ class Options:
 
     @classmethod
     def read(cls, crm_config: etree._Element | None) -> Options:
-        """The options of a `<crm_config>` element; the first set that has an option decides it."""
-        texts: dict[str, str] = {}
-        for pair in crm_config.iter("nvpair") if crm_config is not None else ():
-            texts.setdefault(pair.get("name", ""), pair.get("value", ""))
-        texts |= {name: texts[newer] for newer, name in NEWER_NAMES.items() if newer in texts}
+        """Return the effective options of a `<crm_config>` element."""
+        if crm_config is None:
+            return cls()
+        texts = CibQuery(crm_config).options()
         given = [one for one in fields(cls) if one.metadata["name"] in texts]
         values = {one.name: one.metadata["read"](texts[one.metadata["name"]]) for one in given}
         return cls(**{name: value for name, value in values.items() if value is not None})

@@ -13,6 +13,7 @@ from hashell.model.coverage.nodes import is_member
 from hashell.model.coverage.takeover import starting
 from hashell.model.document import CallOption, taken_out
 from hashell.model.operation.history import forget_cured
+from hashell.model.query import CibQuery
 from hashell.model.xmltext import literal
 from hashell.stack.crmd.bundles import Bundles
 from hashell.stack.crmd.context import Context
@@ -263,5 +264,7 @@ def _forget_cured(cib: etree._Element) -> None:
 def _resting(cib: etree._Element) -> set[str]:
     """The nodes that say anything of a maintenance: a transition too many does no harm."""
     places = ("configuration/nodes/node", "status/node_state/transient_attributes")
-    pairs = (pair for place in places for pair in cib.iterfind(f"{place}/*/nvpair[@name='maintenance']"))
-    return {next(pair.iterancestors("node", "node_state")).get("uname", "") for pair in pairs}
+    query = CibQuery(cib)
+    owners = (owner for place in places for owner in cib.iterfind(place))
+    marked = (owner for owner in owners if "maintenance" in query.attributes(owner, "instance_attributes"))
+    return {next(owner.iterancestors("node_state"), owner).get("uname", "") for owner in marked}

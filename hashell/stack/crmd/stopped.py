@@ -10,6 +10,7 @@ def have_stopped(element: etree._Element) -> None:
     for pair in element.iterfind("meta_attributes/nvpair[@name='target-role']"):
         pair.set("value", "Stopped")
     word = f"{element.get('id')}-stopped"
-    meta = etree.Element("meta_attributes", id=word)
+    meta = etree.Element("meta_attributes", id=word, score="INFINITY")  # outranks templates and referenced sets
     etree.SubElement(meta, "nvpair", id=f"{word}-role", name="target-role", value="Stopped")
-    element.insert(0, meta)
+    others = element.findall("meta_attributes")
+    element.insert(element.index(others[-1]) + 1 if others else 0, meta)

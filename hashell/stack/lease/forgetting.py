@@ -13,7 +13,7 @@ from hashell.model.coverage.agents import ADDRESSES
 from hashell.model.ids import base_name
 from hashell.model.operation.digest import operation_digest
 from hashell.model.operation.history import was_active
-from hashell.model.parameters import parameters
+from hashell.model.query import CibQuery
 from hashell.model.values import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.lease.filter import Filter, key_of, own_folder
@@ -70,8 +70,11 @@ def forget(address: str, cib: etree._Element, notes: Path) -> None:
 
 def _is_configured(address: str, cib: etree._Element) -> bool:
     """Whether a parameter names it, however that is written; a resource may refer to any set."""
+    query = CibQuery(cib)
+    cloned = (given for given in map(query.parameters, query.primitives()) if "unique_clone_address" in given)
+    bases = {each.source for given in cloned for name in ADDRESSES.values() for each in given.settings(name)}
     for pair in (pair for pair in cib.iterfind("configuration//nvpair") if pair.get("name") in ADDRESSES.values()):
-        counted = pair.find("../nvpair[@name='unique_clone_address']") is not None
+        counted = pair in bases or pair.find("../nvpair[@name='unique_clone_address']") is not None
         with suppress(ValueError):
             behind = int.from_bytes(key_of(address)) - int.from_bytes(key_of(pair.get("value", "")))
             if 0 <= behind < (_INSTANCES if counted else 1):
@@ -87,8 +90,9 @@ def _is_remembered(resource: str, cib: etree._Element, noted: float) -> bool:
     configured = (each for each in cib.iterfind("configuration//primitive") if each.get("id") == base_name(resource))
     if (primitive := next(configured, None)) is None:
         return bool(histories)
-    present = operation_digest(parameters(primitive), recurring=False)
+    parameters = CibQuery(cib).parameters(primitive)
+    present = operation_digest(dict(parameters), recurring=False)
     last = (op for each in histories if was_active(each) for op in each if op.get("id") == f"{resource}_last_0")
-    if primitive.find("instance_attributes/rule") is not None:  # only the scheduler knows which parameters it has
+    if parameters.conditional_names():  # only the scheduler knows which parameters it has
         return any(integer_of(op, "last-rc-change") <= noted for op in last)
     return any(op.get("op-digest") != present for op in last)

@@ -20,6 +20,7 @@ from lxml import etree
 
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.query.agents import is_fence_agent
 from hashell.ra.classes import AgentClass
 from hashell.settings import NodeSettings
 from hashell.stack.effects import Effect, ReplyClient, SendEvent
@@ -84,7 +85,7 @@ class RemoteNodeDaemon(ExecutorFrame):
 
     def choose_classes(self, classes: list[AgentClass]) -> list[AgentClass]:
         """All but fence devices: those belong to cluster nodes, which have a fencer."""
-        return [found for found in classes if found.name != "stonith"]
+        return [found for found in classes if not is_fence_agent(found.name)]
 
     # -- life ------------------------------------------------------------------------------------------------
 

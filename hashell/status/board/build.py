@@ -13,14 +13,16 @@ from hashell.client.fencedevices import fencers_of
 from hashell.client.fencereach import device_users, lacks
 from hashell.lightclass import replace
 from hashell.model.agentcodes import ExecStatus
-from hashell.model.agentmeta import agent_name
 from hashell.model.coverage import Questions
 from hashell.model.dates import DateTime, from_epoch, parse_date
 from hashell.model.featureset import held_feature_set
 from hashell.model.ids import base_name
 from hashell.model.operation.unfinished import put_down_on, show_as_pending
+from hashell.model.query import CibQuery
+from hashell.model.query.agents import read_agent
+from hashell.model.query.fencing import has_watchdog_fencing
 from hashell.model.release import OUR_MARK
-from hashell.model.selffencing import ATTRIBUTE, MISSING, waiting_ms
+from hashell.model.selffencing import ATTRIBUTE, MISSING
 from hashell.model.silentdaemons import ATTRIBUTE as SILENT
 from hashell.model.silentdaemons import read as read_silent
 from hashell.model.turns import turns_in
@@ -144,7 +146,7 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Bo
     unled = {top.id for top in demoted(working_set)}
     ends = _ends(working_set, rests, unled)
     partial = is_partial(cib)
-    any_failed = _has_failed_device(working_set) and not waiting_ms(cib.iterfind("configuration/crm_config//nvpair"))
+    any_failed = _has_failed_device(working_set) and not has_watchdog_fencing(CibQuery(cib))
     doubted = [node.name for node in working_set.nodes if node.unclean or (any_failed and node.online)]
     board = Board(
         cluster_name=working_set.options.get("cluster-name", ""),
@@ -204,8 +206,8 @@ def _has_failed_device(working_set: WorkingSet) -> bool:
 
 def with_beside(board: Board, cib: etree._Element, beside: Beside, now: float) -> Board:
     """The board with what no CIB tells. A node of ours has leases, and knows what kind the others are."""
-    version = cib.find("configuration/crm_config//nvpair[@name='dc-version']")
-    foreign = version is not None and OUR_MARK not in version.get("value", "")
+    version = CibQuery(cib).options().get("dc-version")
+    foreign = version is not None and OUR_MARK not in version
     return replace(
         board,
         fencing=tuple(beside.fencing),
@@ -221,8 +223,7 @@ def with_beside(board: Board, cib: etree._Element, beside: Beside, now: float) -
 
 def _missed(cib: etree._Element, lease: LeaseView | None) -> LeaseView | None:
     """The lease of a mute node, and one that is not there although somebody has asked for leases."""
-    options = cib.find("configuration/crm_config")
-    wanted = options is not None and options.find(".//nvpair[@name='fencing-lease'][@value='auto']") is not None
+    wanted = CibQuery(cib).options().get("fencing-lease", "").lower() == "auto"
     if lease is None or lease.held or not (wanted or lease.state == "muted"):
         return None
     return lease.under(cib)
@@ -340,7 +341,7 @@ def _view(rsc: Resource, depth: int, idle: bool) -> ResourceView:
         id=rsc.display_id(),
         kind="promotable" if rsc.variant == Variant.CLONE and rsc.promotable else kind,
         depth=depth,
-        agent=agent_name(rsc.xml),
+        agent=read_agent(rsc.xml).spec,
         role=_role(rsc, leaves),
         nodes=tuple(nodes),
         left=tuple(left),

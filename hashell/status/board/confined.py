@@ -79,4 +79,4 @@ def _is_service(top: Resource) -> bool:
 
 def _is_device(top: Resource) -> bool:
     """Or a group or clone of nothing else."""
-    return all(leaf.agent_class() == "stonith" for leaf in top.leaves())
+    return all(leaf.fence_device for leaf in top.leaves())

@@ -8,10 +8,11 @@ from collections.abc import Iterator, Mapping
 from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus, OcfCode, outcome_words
-from hashell.model.agentmeta import agent_name
 from hashell.model.ids import base_name
+from hashell.model.query.agents import read_agent
 from hashell.model.values import integer, integer_of
 from hashell.stack.pengine.kinds import INF
+from hashell.stack.pengine.operations.parameters import parameters
 from hashell.stack.pengine.state import Resource
 from hashell.stack.pengine.unpack.criteria import threshold_reached
 from hashell.stack.pengine.unpack.history.entry import Entry
@@ -31,9 +32,7 @@ def failures_of(ws: WorkingSet) -> Iterator[FailureView]:
     for entry in ws.failed:
         name, node, reason = entry.get("rsc_id") or "", entry.get("uname") or "", entry.get("exit-reason") or ""
         rsc = find_resource(ws, name)
-        params: dict[str, str] = {}
-        for pair in rsc.xml.iterfind("instance_attributes/nvpair") if rsc is not None else ():
-            params.setdefault(pair.get("name") or "", pair.get("value") or "")
+        params = parameters(ws, rsc, ws.find_node(node)) if rsc is not None else {}
         yield FailureView(
             resource=name or (entry.get("operation_key") or "").rsplit("_", 2)[0],
             node=node or entry.get("on_node") or "",
@@ -44,7 +43,7 @@ def failures_of(ws: WorkingSet) -> Iterator[FailureView]:
             count=_count(entry, attributes.get(node, {})),
             refused=Entry(entry).is_masked_probe(),
             parameter=_blamed(params, reason),
-            log=log_of(agent_name(rsc.xml), params) if rsc is not None else "",
+            log=log_of(read_agent(rsc.xml).spec, params) if rsc is not None else "",
             over=latest.get(base_name(name), 0) > integer(entry.get("last-rc-change")) + _ANSWER
             and not _is_banned(ws, rsc, node),
         )

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from hashell.lightclass import replace
 from hashell.model.ids import base_name
+from hashell.model.query.agents import is_fence_agent
 from hashell.model.silentdaemons import CONTROLLER, EXECUTOR
 from hashell.status.board.cures import CLEANUP, alike, cure, often, times
 from hashell.status.board.migrating import begun, other_kinds
@@ -61,7 +62,7 @@ def problems_of(board: Board) -> list[Problem]:
     ]
     if not board.stonith_enabled:
         found.append(no_fencing(board))
-    elif board.unguarded and not any(resource.agent.startswith("stonith:") for resource in board.resources):
+    elif board.unguarded and not any(is_fence_agent(resource.agent) for resource in board.resources):
         what = f"no watchdog resets {some(list(board.unguarded))}: what runs there waits when the node is lost"
         found.append(Problem(what, "help Fencing", "; {} tells how to set it up", grave=False))
     found += [*_missing_voters(board), *(begun(board, turn) for turn in board.turns)]

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from hashell.client.fencereach import HARM, Lack, by_reason
 from hashell.lightclass import replace
 from hashell.model.ids import base_name
+from hashell.model.query.agents import is_fence_agent
 from hashell.status.board.cures import alike
 from hashell.status.board.problem import Problem, some
 from hashell.status.board.views import Board
@@ -19,7 +20,7 @@ STARTING = "no node has joined yet: the cluster is starting, waits a while for a
 def no_fencing(board: Board) -> Problem:
     """Where there is no device yet, one has to come first: without it, enabled fencing would let nothing start."""
     what = "fencing is disabled: services of a lost node may run twice, which destroys data, or not at all"
-    if any(resource.agent.startswith("stonith:") for resource in board.resources):
+    if any(is_fence_agent(resource.agent) for resource in board.resources):
         return Problem(what, "configure property stonith-enabled=true", "; {} enables it", grave=False)
     return Problem(what, "help Fencing", "; {} tells how to set it up", grave=False)
 

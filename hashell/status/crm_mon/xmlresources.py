@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.model.agentmeta import agent_name
+from hashell.model.query.agents import read_agent
 from hashell.stack.pengine.kinds import Role, Variant
 from hashell.stack.pengine.queries import is_active
 from hashell.stack.pengine.unpack.resources.resource import is_disabled
@@ -117,7 +117,7 @@ def add_primitive(facts: Facts, parent: etree._Element, rsc: Resource, described
     lost = facts.display.lost and is_lost(rsc)
     role = "Lost" if lost else "Unknown" if rsc.id in facts.display.unknown else ""
     role = role or pending_word(rsc) or Role.TEXT[shown_role(rsc)]
-    attributes = {"id": rsc.display_id(), "resource_agent": agent_name(rsc.xml), "role": role}
+    attributes = {"id": rsc.display_id(), "resource_agent": read_agent(rsc.xml).spec, "role": role}
     target = rsc.meta.get("target-role")
     if target:
         attributes["target_role"] = target

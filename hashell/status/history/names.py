@@ -8,6 +8,8 @@ from lxml import etree
 
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.operation.history import was_active
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import find_fence_primitives
 
 
 @dataclass(frozen=True)
@@ -25,7 +27,7 @@ class Names:
     def of(cls, cib: etree._Element) -> Names:
         listed = [each for each in cib.iterfind("configuration/nodes/node") if each.get("type") != "remote"]
         nodes = {each.get("id", ""): each.get("uname", "") for each in listed}
-        devices = cib.iterfind("configuration/resources//primitive[@class='stonith']")
+        devices = find_fence_primitives(CibQuery(cib))
         tops = [top for top in cib.iterfind("configuration/resources/*") if top.tag != "primitive"]
         members = {top.get("id", ""): frozenset(e.get("id", "") for e in top.iter("primitive")) for top in tops}
         copied = frozenset(e.get("id", "") for top in tops if top.tag != "group" for e in top.iter("primitive"))

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass, field
-from hashell.model.agentmeta import agent_name
 from hashell.model.durations import readable_interval
 from hashell.model.ids import base_name
 from hashell.model.operation.timeouts import Timeouts
+from hashell.model.query.agents import read_agent
 from hashell.model.values import integer
 from hashell.status.times import host_moment
 
@@ -102,7 +102,7 @@ def runs_of(cib: etree._Element, timeouts: Timeouts, only: frozenset[tuple[str, 
             name = lrm.get("id") or ""
             if only is not None and (state.get("id") or "", name) not in only:
                 continue
-            agent = agent_name(lrm)
+            agent = read_agent(lrm).spec
             for op in lrm.iterchildren("lrm_rsc_op"):
                 if op.get("exec-time") is None or op.get("op-status") == "-1":
                     continue

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.model.query import CibQuery
+from hashell.model.query.agents import read_agent
 from hashell.model.scores import INFINITY
 from hashell.model.values import integer
 from hashell.status.listing.nodelist import node_title
@@ -33,10 +35,9 @@ def expected_value(ws: WorkingSet, node: Node, name: str) -> int | None:
 
 
 def _expected(rsc: Resource, name: str) -> int | None:
-    if rsc.xml.get("type") not in ("ping", "pingd"):
+    if read_agent(rsc.xml).type not in ("ping", "pingd"):
         return None
-    pairs = rsc.xml.iterfind("instance_attributes/nvpair")
-    params = {pair.get("name") or "": pair.get("value") or "" for pair in pairs}
+    params = CibQuery(rsc.xml).parameters(rsc.xml)
     if params.get("name", "pingd") != name:
         return None
     hosts = params.get("host_list", "").split()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from hashell.model.agentmeta import agent_name
+from hashell.model.query.agents import read_agent
 from hashell.stack.pengine.kinds import Role
 from hashell.status.listing.resourceline import is_lost
 
@@ -20,7 +20,7 @@ def write_briefly(resources: list[Resource], out: Outline, display: Display, *, 
     active: dict[str, Counter[str]] = {}
     known: Counter[str] = Counter()
     for rsc in resources:
-        agent = agent_name(rsc.xml)
+        agent = read_agent(rsc.xml).spec
         known[agent] += 1
         place = active.setdefault(agent, Counter())
         for node in rsc.active_nodes if not (display.lost and is_lost(rsc)) else ():

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from hashell.latepattern import late_pattern
 from hashell.model.agentcodes import exit_words
-from hashell.model.agentmeta import agent_name
+from hashell.model.query.agents import read_agent
 from hashell.model.values import is_true
 from hashell.stack.pengine.kinds import Role, Variant, parse_role
 from hashell.stack.pengine.queries import current_node
@@ -112,7 +112,7 @@ def primitive_line(
         node = current_node(rsc) or rsc.pending_node
     node = None if several or display.by_node else node or rsc.lock_node
     role = shown_role(rsc)
-    text = f"{name}\t({agent_name(rsc.xml)}):\t"
+    text = f"{name}\t({read_agent(rsc.xml).spec}):\t"
     if rsc.removed and rsc.id not in display.unknown:
         text += " ORPHANED"
     if rsc.failed:

@@ -10,6 +10,7 @@ from hashell.model.agentcodes import outcome_words
 from hashell.model.ids import base_name
 from hashell.model.operation import TransitionKey
 from hashell.model.operation.history import is_failure
+from hashell.model.query.agents import read_agent
 from hashell.model.values import integer
 from hashell.status.board.problem import Problem
 from hashell.status.board.problems import MAINTENANCE, NO_DC, NO_QUORUM
@@ -205,7 +206,7 @@ def _operation(op: etree._Element, lrm: etree._Element, node: str) -> Event | No
         return Event(when, "failure", name, text, True)
     if task == "monitor":
         return None
-    called = f"the device {name}" if lrm.get("class") == "stonith" else name
+    called = f"the device {name}" if read_agent(lrm).is_fencing else name
     return Event(when, "resource", name, f"{task} of {called} on {node}: {outcome_words(rc, status)}", rc != 0)
 
 

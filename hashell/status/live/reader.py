@@ -13,9 +13,9 @@ from copy import deepcopy
 from lxml import etree
 
 from hashell.client.fencing import FencingEvent
-from hashell.grammar.cib import Cib
-from hashell.grammar.fencedevices import configured_devices
 from hashell.lightclass import replace
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import find_fence_devices
 from hashell.model.version import CibVersion
 from hashell.status.board.advice import with_warnings
 from hashell.status.board.beside import of_ring
@@ -64,7 +64,7 @@ class Reader:
             shot = snapshot_of(cib, fencing, when=moment, ring=ring, lease=lease)
             shot = replace(shot, board=with_warnings(shot.board, cib, old))
             self._tops = _tops(cib)
-            for device in configured_devices(Cib(cib)):  # whether one is missed depends on the constraints
+            for device in find_fence_devices(CibQuery(cib)):  # whether one is missed depends on the constraints
                 self._tops.pop(device.id, None)
         else:
             shot = replace(shot, board=with_beside(shot.board, cib, of_ring(fencing, ring, lease), moment), ring=ring)

@@ -10,6 +10,8 @@ from hashell.client.source import LiveSource, Source
 from hashell.lightclass import dataclass, replace
 from hashell.model.coverage.nodes import is_member
 from hashell.model.coverage.use import left_alone, option_against
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import has_fencing_method
 from hashell.model.values import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync.clients import CorosyncError
@@ -97,7 +99,7 @@ def _against(cib: _Element) -> tuple[str, str]:
         name = option.partition("=")[0]
         if name == "maintenance-mode":
             return option, "maintenance off"
-        refused = name in _FENCING and cib.find("configuration/resources//primitive[@class='stonith']") is None
+        refused = name in _FENCING and not has_fencing_method(CibQuery(cib))
         return option, "" if refused else f"configure property {name}={_IN_FAVOUR[name]}"
     left = left_alone(cib)
     if left is None:
@@ -106,6 +108,9 @@ def _against(cib: _Element) -> tuple[str, str]:
     owner = next(above, None)
     if owner is not None and owner.get("uname"):
         return f"node {owner.get('uname')} is in maintenance", f"node ready {owner.get('uname')}"
+    if owner is not None and owner.tag == "template":
+        query = CibQuery(cib)
+        owner = next((each for each in query.primitives() if left in query.meta(each).sources()), owner)
     maintained = left.get("name") == "maintenance"
     state = "in maintenance" if maintained else "not managed"
     if owner is None:

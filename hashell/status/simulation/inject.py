@@ -15,6 +15,7 @@ from hashell.client.tickets import put_ticket
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.clusteroptions import option_value
 from hashell.model.operation import Operation, OperationResult
+from hashell.model.query import CibQuery
 from hashell.model.values import integer, is_true
 from hashell.stack.pengine import new_working_set
 from hashell.stack.pengine.unpack import unpack_cluster
@@ -83,10 +84,9 @@ def _set_option(cib: _Element, name: str, value: str) -> None:
     block = section.find("cluster_property_set")
     if block is None:
         block = etree.SubElement(section, "cluster_property_set", id="cib-bootstrap-options")
-    for pair in section.iter("nvpair"):
-        if pair.get("name") == name:
-            pair.set("value", value)
-            return
+    if (pair := CibQuery(cib).options().source(name)) is not None:
+        pair.set("value", value)
+        return
     etree.SubElement(block, "nvpair", id=f"{block.get('id')}-{name}", name=name, value=value)
 
 

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
 from hashell.grammar.tree import CONTAINERS
-from hashell.model.parameters import agent_element, parameters
+from hashell.model.query import CibQuery
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -28,26 +28,29 @@ def unserved(
 
 def _readdressed(cib: _Element, wanted: _Element, names: Collection[str]) -> Iterator[tuple[str, str]]:
     """The addresses that go, and what there is instead."""
-    after = {each.get("id"): _address(each) for each in wanted.iterfind("configuration/resources//primitive")}
+    after = _find_addresses(wanted)
     kept = {*after.values()}
-    for primitive in cib.iterfind("configuration/resources//primitive"):
-        name, address = primitive.get("id", ""), _address(primitive)
+    for name, address in _find_addresses(cib).items():
         if name in names and address and address not in kept and (new := after.get(name)):
             yield address, f"{name} has {new} instead"
 
 
-def _address(primitive: _Element) -> str:
-    """Where it is served. That of a fence device is the address of a switch, which stays where it is."""
-    return "" if agent_element(primitive).get("class") == "stonith" else parameters(primitive).get("ip", "")
+def _find_addresses(cib: _Element) -> dict[str, str]:
+    """Return the service addresses by resource id. The `ip` of a fence device is not a service address."""
+    query = CibQuery(cib)
+    services = (each for each in query.primitives() if not query.is_fence_device(each))
+    return {each.get("id", ""): address for each in services if (address := query.parameters(each).get("ip"))}
 
 
 def _services(cib: _Element, names: Collection[str], changed: Collection[str] = ()) -> Iterator[str]:
     """With the addresses that they have, without those that are changed."""
+    served = _find_addresses(cib) if names else {}
     for top in cib.iterfind("configuration/resources/*"):
         inside = {each.get("id") for each in top.iter("primitive", *CONTAINERS)}
         if inside & set(names):
-            hit = [each for each in top.iter("primitive") if each.get("id") in names]
+            members = [each.get("id", "") for each in top.iter("primitive")]
+            hit = [each for each in members if each in names]
             # An address that goes alone takes no other one with it; a server is missed at all of them.
-            asked = hit if hit and all(map(_address, hit)) else top.iter("primitive")
-            addresses = [address for each in asked if (address := _address(each)) not in ("", *changed)]
+            asked = hit if hit and all(map(served.get, hit)) else members
+            addresses = [address for each in asked if (address := served.get(each, "")) not in ("", *changed)]
             yield f"{top.get('id')} ({', '.join(addresses)})" if addresses else top.get("id", "")

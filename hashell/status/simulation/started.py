@@ -10,6 +10,10 @@ import copy
 
 from lxml import etree
 
+from hashell.grammar.cib import Cib
+from hashell.grammar.edit.values import set_option
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import has_fence_device
 from hashell.status.simulation.afterwards import afterwards
 from hashell.status.simulation.record import IMAGINED, Recorder, as_if_up
 from hashell.status.times import host_now
@@ -20,8 +24,8 @@ def as_if_started(configuration: etree._Element) -> tuple[etree._Element, tuple[
     named = copy.deepcopy(configuration)
     _add_nodes(named)
     cib, names = as_if_up(named)
-    if cib.find("configuration/resources//primitive[@class='stonith']") is None:
-        _switch_fencing_off(cib)
+    if not has_fence_device(CibQuery(cib)):
+        set_option(Cib(cib), "stonith-enabled", "false")  # a lost node then counts as fenced
     recorder = Recorder(cib, host_now().epoch())
     for primitive in cib.iterfind("configuration/resources//clone//primitive"):
         for name in names:
@@ -41,15 +45,3 @@ def _add_nodes(cib: etree._Element) -> None:
         etree.SubElement(nodes, "node", id=str(len(nodes) + 1), uname=name)
     for name in IMAGINED[len(nodes) :]:
         etree.SubElement(nodes, "node", id=str(len(nodes) + 1), uname=name)
-
-
-def _switch_fencing_off(cib: etree._Element) -> None:
-    """What is lost counts as fenced then."""
-    options = cib.find("configuration/crm_config")
-    assert options is not None
-    block = options.find("cluster_property_set")
-    if block is None:
-        block = etree.SubElement(options, "cluster_property_set", id="cib-bootstrap-options")
-    for pair in block.iterfind("nvpair[@name='stonith-enabled']"):
-        block.remove(pair)
-    etree.SubElement(block, "nvpair", id="as-if-fenced", name="stonith-enabled", value="false")

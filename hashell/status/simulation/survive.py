@@ -17,11 +17,11 @@ from hashell.client.fencereach import device_users, lacks
 from hashell.lightclass import dataclass, field
 from hashell.model.agentcodes import ExecStatus, OcfCode
 from hashell.model.coverage import Questions
-from hashell.model.durations import interval_ms
 from hashell.model.operation import Operation, OperationResult
 from hashell.stack.pengine import new_working_set, run
 from hashell.stack.pengine.changes import resource_changes
 from hashell.stack.pengine.kinds import Role, Variant
+from hashell.stack.pengine.operations.configured import configured_ops
 from hashell.stack.pengine.operations.digests import operation_digests
 from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.unpack.upgrade import upgrade
@@ -198,14 +198,7 @@ class Survival:
         """Let the monitor of the resource fail, after it has been started where it only is going to be."""
         rsc = next(leaf for leaf in self._leaves() if leaf.display_id() == loss.resource and at(leaf) == loss.node)
         resource, only = recorder.lrm_resource(loss.node, None, rsc.id, rsc.xml)
-        interval = next(
-            (
-                str(interval_ms(op.get("interval")))
-                for op in rsc.xml.iter("op")
-                if op.get("name") == "monitor" and interval_ms(op.get("interval"))
-            ),
-            "10000",
-        )
+        interval = next((str(ms) for task, ms, _ in configured_ops(rsc) if task == "monitor" and ms), "10000")
         name, written = loss.resource, [f"{loss.resource}_last_failure_0", f"{loss.resource}_monitor_{interval}"]
         if all(node.name != loss.node for node in rsc.active_nodes):
             started = Operation(name, "start", result=OperationResult(OcfCode.OK, ExecStatus.DONE))

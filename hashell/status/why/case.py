@@ -12,6 +12,7 @@ from hashell.model.coverage import Questions
 from hashell.model.dates import DateTime
 from hashell.model.diagnostics import HashellError
 from hashell.model.nodenames import hint
+from hashell.model.query import CibQuery
 from hashell.stack.pengine import new_working_set, run
 from hashell.stack.pengine.changes import resource_changes
 from hashell.stack.pengine.kinds import INF, Variant
@@ -52,6 +53,7 @@ class Case(ABC):
         if not self.ws.accepted:
             raise HashellError(*result.messages)
         self.graph = result.graph
+        self._query = CibQuery(tree, self.ws.now)
         self.elements: dict[str, _Element] = {}
         for element in tree.iter("*"):
             id = element.get("id")
@@ -154,27 +156,16 @@ class Case(ABC):
         """(id of the nvpair that sets an attribute of the resource, the resource it is set on; None for defaults)."""
         each: Resource | None = rsc
         while each is not None:
-            for xml in (each.xml, each.orig_xml):
-                if xml is None:
-                    continue
-                for block in xml.iterchildren(tag):
-                    for pair in block.iterchildren("nvpair"):
-                        if pair.get("name") == name:
-                            return pair.get("id") or "", each
+            if (pair := self._query.attributes(each.xml, tag).source(name)) is not None:
+                return pair.get("id", ""), each
             each = each.parent
-        if self.ws.rsc_defaults is not None:
-            for pair in self.ws.rsc_defaults.iter("nvpair"):
-                if pair.get("name") == name:
-                    return pair.get("id") or "", None
-        return "", None
+        default = self._query.meta(rsc.xml).source(name)
+        return "" if default is None else default.get("id", ""), None
 
     def option(self, name: str) -> str:
         """Id of the nvpair that sets a cluster option."""
-        for section in self.ws.cib.iter("crm_config"):
-            for pair in section.iter("nvpair"):
-                if pair.get("name") == name:
-                    return pair.get("id") or ""
-        return ""
+        pair = self._query.options().source(name)
+        return "" if pair is None else pair.get("id", "")
 
     def node_pair(self, node: Node, *names: str) -> tuple[str, bool]:
         """(id of the nvpair that sets one of the node attributes, whether it is a transient one)."""
@@ -182,7 +173,9 @@ class Case(ABC):
             for element in self.ws.cib.iter(tag):
                 if (element.get("uname") or "").lower() != node.name.lower():
                     continue
-                for pair in element.iter("nvpair"):
+                owners = element.findall("transient_attributes") if transient else [element]
+                found = (self._query.attributes(owner, "instance_attributes") for owner in owners)
+                for pair in (source for attributes in found for source in attributes.sources()):
                     if any((pair.get("name") or "").startswith(name) for name in names):
                         return pair.get("id") or "", transient
         return "", False

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from hashell.grammar.agents import package_of
 from hashell.model.agentcodes import outcome_words
+from hashell.model.query.agents import read_agent
 from hashell.model.values import integer
 from hashell.stack.pengine.kinds import INF
 from hashell.stack.pengine.ledger import Entry, Kind
@@ -96,7 +97,7 @@ def _repair(operation: _Element | None, node: Node | None, rsc: Resource) -> str
     if operation is None or operation.get("op-status") == _TIMEOUT or operation.get("operation") == "stop":
         return ""
     name, at = name_of(rsc), f" on {node.name}" if node is not None else ""
-    package = package_of(rsc.xml.get("class") or "", rsc.xml.get("provider") or "")
+    package = package_of(*read_agent(rsc.xml)[:2])
     if operation.get("op-status") == _NO_AGENT and package:
         return f"install its agent{at}: apt-get install {package}"
     lasting = {

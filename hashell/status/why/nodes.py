@@ -74,7 +74,7 @@ def _unclean(case: Case, node: Node) -> Cause:
     reason = f" ({fencing.reason})" if fencing is not None and fencing.reason else ""
     said = f"{node.name} is unclean{reason}: what runs there is not known"
     confirm = f"node clearstate {node.name}"
-    devices = [leaf for top in case.ws.resources for leaf in top.leaves() if leaf.agent_class() == "stonith"]
+    devices = [leaf for top in case.ws.resources for leaf in top.leaves() if leaf.fence_device]
     failed = {operation.get("rsc_id") for operation in case.ws.failed}
     broken = [leaf.id for leaf in devices if leaf.id in failed]
     if case.ws.fencing_enabled and broken and not any(leaf.active_nodes and not leaf.failed for leaf in devices):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.model.values import is_true
 from hashell.stack.pengine.kinds import MultiplyActive, Role, Variant, parse_role
 from hashell.stack.pengine.ledger import Kind
 from hashell.status.why.answer import Cause, shortest_first
@@ -93,8 +94,7 @@ def no_fence_device(case: Case) -> Cause:
 
 def _by_meta(case: Case, rsc: Resource) -> list[Cause]:
     found = []
-    truths = ("true", "on", "yes", "y", "1")
-    if rsc.meta.get("maintenance", "").lower() in truths:
+    if is_true(rsc.meta.get("maintenance")):
         id, owner = case.pair(rsc, "maintenance")
         name = name_of(owner or rsc)
         found.append(
@@ -103,7 +103,7 @@ def _by_meta(case: Case, rsc: Resource) -> list[Cause]:
             )
         )
     managed = rsc.meta.get("is-managed")
-    if managed is not None and managed.lower() not in (*truths, "default"):
+    if managed is not None and managed.lower() != "default" and not is_true(managed):
         id, owner = case.pair(rsc, "is-managed")
         name = name_of(owner or rsc)
         found.append(

@@ -15,10 +15,10 @@ from textual.widgets import Static
 from hashell.client.fencedevices import FenceDevice, NodeFencing, fencing_of_nodes, hanging_on_failed, monitored
 from hashell.client.fencereach import Lack, lacks
 from hashell.client.fencetest import FenceTest
-from hashell.grammar.cib import Cib
-from hashell.grammar.fencedevices import configured_devices, is_fencing_on
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
 from hashell.status.simulation.effects import listed
 from hashell.tui.grid import Grid, Row
 from hashell.tui.keyline import KeyLine
@@ -92,7 +92,7 @@ class FencingPage(Vertical):
         """The configuration has changed."""
         self._cib, self._found, self._lacks = cib, fencing_of_nodes(cib), lacks(cib)
         self._listed = fencing_of_nodes(cib, switched_off=True)
-        self._stopped = {device.id for device in configured_devices(Cib(cib)) if device.stopped}
+        self._stopped = {device.id for device in find_fence_devices(CibQuery(cib)) if device.stopped}
         self._draw()
 
     # -- drawing ------------------------------------------------------------------------------------------------
@@ -100,7 +100,7 @@ class FencingPage(Vertical):
     def _draw(self) -> None:
         self.grid.show([row for node in self._listed for row in self._rows(node)])
         said = summary(self._cib, self._found, self._lacks)
-        if not is_fencing_on(Cib(self._cib)):
+        if not is_fencing_enabled(CibQuery(self._cib)):
             said += f" {_way_to_fencing(self._found)}"
         self.query_one("#fencing-said", Static).update(said)
 
@@ -182,7 +182,7 @@ class FencingPage(Vertical):
         self.post_message(self.Wanted(row.node if row is not None else ""))
 
     def action_switch_on(self) -> None:
-        if is_fencing_on(Cib(self._cib)):
+        if is_fencing_enabled(CibQuery(self._cib)):
             self.notify("fencing is switched on already")
         else:
             self.post_message(self.SwitchedOn())
@@ -206,7 +206,7 @@ def _way_to_fencing(found: Sequence[NodeFencing]) -> str:
 
 def summary(cib: etree._Element, found: Sequence[NodeFencing], lacking: Mapping[str, Lack]) -> str:
     """Whether lost nodes are fenced, in a sentence."""
-    if not is_fencing_on(Cib(cib)):
+    if not is_fencing_enabled(CibQuery(cib)):
         return (
             "Fencing is switched off (option stonith-enabled): no node is fenced, whatever stands here, and one "
             "that is lost can hold its services for ever."

@@ -11,9 +11,9 @@ from rich.text import Text
 from hashell.authoring.draft.draft import Finding
 from hashell.authoring.draft.vain import cannot_start
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.edit.roles import promotable
 from hashell.model.diagnostics import HashellError
 from hashell.model.ids import base_name
+from hashell.model.query import CibQuery
 from hashell.status.board.build import build_board
 from hashell.status.simulation.effects import listed
 from hashell.status.simulation.forecast import Forecast
@@ -128,7 +128,8 @@ def _led_later(before: etree._Element, wanted: etree._Element) -> Iterator[str]:
         for end, how in (("with-rsc", "with-rsc-role"), ("first", "first-action"))
         if rule.get(how) in ("Promoted", "Master", "promote")
     }
+    query = CibQuery(wanted)
     for clone in wanted.iterfind("configuration/resources/*"):
         inside = {each.get("id") for each in clone.iter("primitive")}
-        if promotable(clone) and not inside & known and needed & {clone.get("id"), *inside}:
+        if query.is_promotable(clone) and not inside & known and needed & {clone.get("id"), *inside}:
             yield clone.get("id") or ""

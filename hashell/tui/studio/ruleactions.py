@@ -20,7 +20,6 @@ from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.parser import CrmParser
 from hashell.grammar.sentences.links import sentences_in
-from hashell.model.agentmeta import agent_name
 from hashell.model.diagnostics import HashellError
 from hashell.tui.studio.addbox import AddBox, agents_of
 from hashell.tui.studio.base import StudioBase
@@ -92,7 +91,7 @@ class RuleActions(StudioBase):
         alone = [
             each
             for each in config.objects()
-            if each.tag == "primitive" and each.get("class") != "stonith" and config.container_of(each) is None
+            if each.tag == "primitive" and not config.query.is_fence_device(each) and config.container_of(each) is None
         ]
         groups = [each for each in config.objects() if each.tag == "group" and config.container_of(each) is None]
         holder = config.container_of(here) if here is not None and here.tag == "primitive" else here
@@ -111,7 +110,9 @@ class RuleActions(StudioBase):
         }
 
         def about(one: etree._Element) -> str:
-            return f"the group of {groups[object_id(one)]}" if one.tag == "group" else agent_name(one)
+            if one.tag == "group":
+                return f"the group of {groups[object_id(one)]}"
+            return self.desk.picture.config.query.agent(one).spec
 
         def chosen(other: str | None) -> None:
             if other is not None and other in groups:

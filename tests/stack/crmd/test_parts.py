@@ -219,7 +219,7 @@ def test_durations(text: str | None, expected: float) -> None:
 
 def test_options_and_scores() -> None:
     config = etree.fromstring(
-        '<crm_config><cluster_property_set id="a"><nvpair name="dc-deadtime" value="3s"/>'
+        '<crm_config><cluster_property_set id="a" score="1"><nvpair name="dc-deadtime" value="3s"/>'
         '<nvpair name="stonith-max-attempts" value="0"/><nvpair name="load-threshold" value="50%"/>'
         '</cluster_property_set><cluster_property_set id="b"><nvpair name="dc-deadtime" value="9s"/>'
         "</cluster_property_set></crm_config>"

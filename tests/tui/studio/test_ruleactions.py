@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from hashell.authoring.agents import ClusterAgents
-from hashell.grammar.fencedevices import is_fencing_on
+from hashell.model.query.fencing import is_fencing_enabled
 from hashell.tui.grid import Grid
 from hashell.tui.studio.formview import FormView
 from hashell.tui.studio.graphview import GraphCanvas
@@ -185,6 +185,6 @@ async def test_the_first_device_leads_to_fencing_that_is_switched_on(tmp_path: P
         offer = said(app.screen, "fencing-said")
         assert "No device is for node2" in offer and "`o` switches fencing on" in offer
         await press(pilot, "o")
-        await until(pilot, lambda: is_fencing_on(screen.desk.picture.config))
-        assert not is_fencing_on(screen.desk.picture.original)
+        await until(pilot, lambda: is_fencing_enabled(screen.desk.picture.config.query))
+        assert not is_fencing_enabled(screen.desk.picture.original.query)
         assert "switched off" not in str(await screen.desk.do(lambda draft: draft.findings()))

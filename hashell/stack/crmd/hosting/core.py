@@ -14,6 +14,8 @@ from lxml import etree
 from hashell.model.document import CallOption, Rc
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.operation.history import was_active
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import find_fence_devices
 from hashell.model.values import integer_of
 from hashell.model.xmltext import literal
 from hashell.ra.agent import AgentId
@@ -121,11 +123,13 @@ class Hosting:
         """Tell a node that is taken for dead after a time: all nodes, or those that the device for that names."""
 
         def read(rc: int, found: etree._Element | None) -> None:
-            lists = [each.get("value") or "" for each in found.iter("nvpair")] if not rc and found is not None else []
+            devices = find_fence_devices(CibQuery(found)) if not rc and found is not None else []
+            watchdogs = (device.params for device in devices if device.agent == "fence_watchdog")
+            lists = [params["pcmk_host_list"] for params in watchdogs if "pcmk_host_list" in params]
             if not lists or any(name.lower() in re.split(r"[,;\s]+", text.lower()) for text in lists):
                 self.ctx.emit(TellWatchdogTimeout(name, self.ctx.options.watchdog_timeout))
 
-        path = "//primitive[@type='fence_watchdog']/instance_attributes/nvpair[@name='pcmk_host_list']"
+        path = "/cib/configuration[resources//*[@type='fence_watchdog']]"
         self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
 
     def _clean_up(self, name: str, uptime: float) -> None:

@@ -13,6 +13,7 @@ from hashell.model.agentcodes import ExecStatus
 from hashell.model.document import copy_tree
 from hashell.model.operation import Operation, OperationResult
 from hashell.model.operation.history import record
+from hashell.model.query.agents import is_fence_agent
 from hashell.model.values import integer_of
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
@@ -118,7 +119,7 @@ class RemoteExecutor(NodeExecutor):
     def _look_up(self, resource: Resource, op: Operation) -> None:
         """Once is enough: a service may begin on hundreds of remote nodes at the same time."""
         agent = resource.agent
-        if not self.knows(agent) and agent.klass != "stonith":
+        if not self.knows(agent) and not is_fence_agent(agent.klass):
             self._awaited.setdefault(agent, [])
             self._fetch(agent)
 

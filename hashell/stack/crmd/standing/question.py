@@ -16,6 +16,8 @@ from hashell.model.ids import base_name
 from hashell.model.operation import PENDING
 from hashell.model.operation.history import AgentTraits, forget_cured, node_history, record, was_active
 from hashell.model.operation.unfinished import unfinished
+from hashell.model.query import CibQuery
+from hashell.model.query.agents import read_agent
 from hashell.model.values import integer_of
 from hashell.stack.crmd.graph import Action
 from hashell.stack.crmd.lrm import requested
@@ -58,8 +60,7 @@ def worth_asking(question: etree._Element) -> bool:
     configuration = question.find("configuration")
     if configuration is None:
         return False
-    options = configuration.iterfind("crm_config//nvpair[@name='placement-strategy']")
-    by_load = any(pair.get("value") != "default" for pair in options)
+    by_load = any(value.lower() != "default" for value in CibQuery(question).options().possible("placement-strategy"))
     pairs = configuration.iterfind(".//nvpair[@name='requires']")
     return not by_load and any(pair.get("value") in _NEEDS_NO_FENCING for pair in pairs)
 
@@ -79,7 +80,7 @@ def holders(cib: etree._Element, names: Iterable[str]) -> dict[str, set[int]]:
     for state in cib.iterfind("status/node_state"):
         for resource in state.iterfind("lrm/lrm_resources/lrm_resource"):
             nodes = where.get(resource.get("id", ""))
-            special = resource.get("class") == "stonith" or resource.get("type") == "remote"
+            special = read_agent(resource).is_fencing or read_agent(resource).is_remote
             if nodes is not None and not special and was_active(resource):
                 nodes.add(integer_of(state, "id", -1))
     return where

@@ -1,0 +1,45 @@
+"""Warn about `id-ref` attributes that the scheduler ignores (docs/reference/scheduler-model.md 2.6).
+
+Like Pacemaker 3.0, the scheduler works on a separate copy of each resource that uses a template or is inside a clone or
+bundle. A set, pair or rule reference that points out of the copy has no effect.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from lxml import etree
+
+from hashell.grammar.cib import Cib, object_id
+from hashell.grammar.diagnostics import CheckWarning
+
+Element = etree._Element
+_REFERRING = ("instance_attributes", "meta_attributes", "utilization", "nvpair", "rule")
+
+
+def find_ignored_references(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
+    """Yield a warning for each ignored reference in the elements or their members."""
+    found = (each for element in elements for each in element.iter(*_REFERRING) if each.get("id-ref"))
+    for reference in dict.fromkeys(found):
+        resource = next(reference.iterancestors("primitive", "template", "group"), None)
+        target = cib.query.resolve(reference)
+        if resource is None or target is None:
+            continue
+        copied = _find_copied(cib, resource)
+        if copied and copied.isdisjoint(target.iterancestors()):
+            yield CheckWarning(
+                owner=object_id(resource),
+                message=f"the scheduler ignores the reference to {reference.get('id-ref')}: id-ref does not work in "
+                "templates, resources that use one, or members of clones and bundles",
+                hint="write the values out in the resource or in its rsc_template",
+            )
+
+
+def _find_copied(cib: Cib, resource: Element) -> set[Element]:
+    """Return the elements that the scheduler copies with this resource; none if it reads the resource in place."""
+    if resource.tag == "template":
+        return {resource}
+    if (template := cib.query.template(resource)) is not None:
+        return {resource, template}
+    clones = resource.iterancestors("clone", "master", "bundle")
+    return {child for clone in clones for child in clone.iterchildren("primitive", "group")}

@@ -1,0 +1,30 @@
+"""Detect fence races: two nodes that lose contact and fence each other at the same time."""
+
+from __future__ import annotations
+
+from hashell.grammar.cib import Cib
+from hashell.model.durations import milliseconds
+from hashell.model.fencehosts import parse_host_map
+from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
+
+_DELAYS = ("pcmk_delay_base", "pcmk_delay_max", "delay")
+#: With these no node switches another one off.
+_NO_SWITCH = ("fence_watchdog", "fence_lease", "fence_kdump", "fence_scsi", "fence_mpath")
+
+
+#: What is said where `fence_at_once`, and what helps.
+RACE = (
+    "no fencing device has a delay: two nodes that lose each other may switch each other off",
+    "`resource param DEVICE set pcmk_delay_base 10s` lets the node survive that DEVICE is for",
+)
+
+
+def fence_at_once(cib: Cib) -> bool:
+    """Whether devices are at work of which none waits: two nodes that lose each other then switch each other off."""
+    devices = [
+        device for device in find_fence_devices(cib.query) if not device.stopped and device.agent not in _NO_SWITCH
+    ]
+    delays = [device.params.get(name, "") for device in devices for name in _DELAYS]
+    delays.append(cib.query.options().get("priority-fencing-delay") or "")
+    spans = (span for delay in delays for span in parse_host_map(delay).values() or [delay])
+    return is_fencing_enabled(cib.query) and bool(devices) and not any(map(milliseconds, spans))

@@ -1,0 +1,21 @@
+"""Agent calls that the shell makes on this host, outside the cluster's control."""
+
+from __future__ import annotations
+
+from lxml import etree
+
+from hashell.client.hosts import this_machine
+from hashell.model.query import CibQuery
+from hashell.ra.agent import AgentId, AgentJob
+from hashell.status.times import host_now
+
+
+def build_local_job(primitive: etree._Element, action: str, timeout: float) -> AgentJob:
+    """Return the job for an action, with the primitive's rules evaluated for this host and the current time."""
+    query, name = CibQuery(primitive, host_now()), this_machine()
+    attributes = {"#uname": name}
+    for node in query.root.iterfind("configuration/nodes/node"):
+        if node.get("uname") == name:
+            attributes.update(query.attributes(node, "instance_attributes"))
+    parameters = dict(query.parameters(primitive, attributes))
+    return AgentJob(AgentId(*query.agent(primitive)), primitive.get("id", ""), action, timeout, params=parameters)

@@ -6,6 +6,7 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
+from lxml import etree
 
 from hashell.client.hosts import Host
 from hashell.client.source import LiveSource
@@ -14,6 +15,7 @@ from hashell.settings import NodeSettings
 from hashell.shell.commands import health
 from hashell.shell.session import Session
 from hashell.status.ring.lease import LeaseView
+from hashell.status.simulation.record import Recorder, as_if_up
 from tests.hashellcommand import Hashell
 
 
@@ -98,3 +100,21 @@ def test_nodes_are_not_said_to_run_hashell_because_one_has_its_shell(
     monkeypatch.setattr("hashell.deploy.ring.unlike.unlike", lambda _: None)
     session = Session()
     assert health._machines(session, session.board())[0].what == "the nodes with hashell have one release of it: 1.0.1"
+
+
+@pytest.mark.parametrize(
+    ("timeout", "missing", "healthy"), [("30s", "", True), ("30s", "node2", False), ("0", "", False)]
+)
+def test_watchdog_fencing_needs_no_device(
+    hashell: Hashell, cib_file: Path, timeout: str, missing: str, healthy: bool
+) -> None:
+    options = ("stonith-enabled=true", "have-watchdog=true", f"stonith-watchdog-timeout={timeout}")
+    assert hashell("-F", "configure", "property", *options).code == 0
+    cib, _ = as_if_up(etree.fromstring(cib_file.read_bytes()))
+    cib.set("dc-uuid", "1")
+    if missing:
+        Recorder(cib, 0).set_attribute(missing, "#watchdog", "none")
+    cib_file.write_bytes(etree.tostring(cib))
+    result = hashell("cluster", "health")
+    assert (result.code == 0) is healthy, result.out
+    assert ("no fencing device is defined" in result.out) is (timeout == "0")

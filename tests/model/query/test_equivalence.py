@@ -1,0 +1,58 @@
+"""A configuration and its template, id-ref and boolean-spelling equivalents give the same results."""
+
+from __future__ import annotations
+
+from copy import deepcopy
+from pathlib import Path
+from random import Random
+
+import pytest
+from lxml import etree
+
+from hashell.client.fencedevices import fencing_of_nodes
+from hashell.deploy.remotes.fencing import of_node
+from hashell.grammar.cib import Cib
+from hashell.grammar.edit.nodetraces import only_about
+from hashell.model.coverage.rule import coverage_of
+from hashell.model.coverage.sequence import Sequences
+from hashell.model.coverage.takeover import movable
+from hashell.shell.session import Session
+from hashell.status.simulation.plans import plan_of
+from hashell.status.simulation.started import as_if_started
+from hashell.status.takeover import takeovers
+from tests.hashellcommand import Hashell
+from tests.model.query.equivalents import ADDED, generate_configuration, respell_booleans, use_references, use_templates
+
+
+def observe(hashell: Hashell, cib_file: Path, configuration: etree._Element) -> dict[str, object]:
+    cib, _ = as_if_started(configuration)
+    cib_file.write_bytes(etree.tostring(cib))
+    refused, found = Session().workspace.findings(everything=True)
+    assert not refused
+    health = hashell("cluster", "health").out
+    assert "checks are good" in health
+    lost = deepcopy(cib)
+    lost.find("status/node_state[@uname='node1']").attrib.update({"in_ccm": "false", "crmd": "offline"})
+    return {
+        "checks": sorted(each.text() for each in found if not each.text().startswith(ADDED)),
+        "health": health,
+        "plans": [plan_of(lost), plan_of(lost, silent=[1])],
+        "lease": [coverage_of(cib), list(movable(cib)), Sequences.of(cib), takeovers(cib)],
+        "fencing": [fencing_of_nodes(cib), of_node(Cib(cib), "node2")],
+        "removed with node3": only_about(Cib(cib), "node3"),
+    }
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_equivalent_configurations_give_the_same_results(hashell: Hashell, cib_file: Path, seed: int) -> None:
+    random = Random(seed)
+    Path("generated.crm").write_text(generate_configuration(random))
+    loaded = hashell("-F", "configure", "load", "update", "generated.crm")
+    assert loaded.code == 0, loaded.err
+    plain = etree.fromstring(cib_file.read_bytes())
+    expected = observe(hashell, cib_file, plain)
+    for rewrite in (use_templates, use_references, respell_booleans):
+        variant = deepcopy(plain)
+        rewrite(variant, random)
+        for subject, result in observe(hashell, cib_file, variant).items():
+            assert result == expected[subject], f"{rewrite.__name__} changes: {subject}"

@@ -15,10 +15,16 @@ _BUS = "org.freedesktop.DBus"
 _BUS_PATH = "/org/freedesktop/DBus"
 _RETRY_SECONDS = 0.25
 _CLOSE_SECONDS = 1.0
-#: Errors of the bus about a service that is not (yet) on it again; with Spawn, all that begin so.
+#: dbus-next drops the connection when its socket is full, and the system bus allows 128 pending replies.
+_MAX_PENDING_CALLS = 32
+#: How long a service that has answered before may be away. The caller's own timeout normally ends the wait.
+_OUTAGE_SECONDS = 600.0
+#: Prefixes of the errors with which the bus reports that a service is not (yet) on it again.
 _ABSENT = tuple(
-    f"{_BUS}.Error.{name}" for name in ("ServiceUnknown", "NameHasNoOwner", "NoReply", "Disconnected", "Spawn.")
+    f"{_BUS}.Error.{name}"
+    for name in ("ServiceUnknown", "NameHasNoOwner", "NoReply", "Disconnected", "TimedOut", "Spawn.")
 )
+_OVERLOADED = f"{_BUS}.Error.LimitsExceeded"
 
 
 class BusError(Exception):
@@ -60,6 +66,9 @@ class SystemBus:
         self._loop: asyncio.AbstractEventLoop | None = None
         self._connecting = asyncio.Lock()
         self._greeted = False
+        self._slots = asyncio.Semaphore(_MAX_PENDING_CALLS)
+        self._has_answered = False
+        self.outage = ""  #: why calls are being repeated
         self._ending: asyncio.Future[Any] | None = None
 
     async def call(
@@ -67,26 +76,32 @@ class SystemBus:
     ) -> list[Any]:
         """Call a method and return the values of its reply.
 
-        A call whose connection ends under it, or whose service is not on the bus, is made again for at most `patience`
-        seconds: what is called here may be called twice. Raises BusError on an error reply and BusLost without a bus.
+        A call is repeated if its connection ends or its service is not on the bus, so it must be idempotent. That goes
+        on for `patience` seconds, or much longer once a call has succeeded. Raises BusError on an error reply and
+        BusLost without a bus.
         """
         loop = asyncio.get_running_loop()
         if self._loop is not loop:  # a connection belongs to the loop that it was made in
             self._loop, self._bus, self._connecting, self._greeted = loop, None, asyncio.Lock(), False
-        deadline = loop.time() + self._patience
+            self._slots = asyncio.Semaphore(_MAX_PENDING_CALLS)
+        began = loop.time()
         while True:
             try:
-                bus = await self._connected()
-                return await self._call_once(bus, destination, path, interface, member, signature, *body)
+                async with self._slots:
+                    bus = await self._connected()
+                    reply = await self._call_once(bus, destination, path, interface, member, signature, *body)
+                self._has_answered, self.outage = True, ""
+                return reply
             except BusError as error:
-                if not error.name.startswith(_ABSENT):
+                if error.name.startswith(_ABSENT):
+                    self._greeted = False  # the service may come back without its subscriptions
+                elif error.name != _OVERLOADED:
                     raise
-                self._greeted = False  # whoever comes in its place does not know us
-                reason = str(error)
+                self.outage = str(error)
             except (OSError, EOFError, BusLost) as error:
-                reason = str(error) or type(error).__name__
-            if loop.time() + _RETRY_SECONDS > deadline:
-                raise BusLost(reason)
+                self.outage = str(error) or type(error).__name__
+            if loop.time() + _RETRY_SECONDS - began > (_OUTAGE_SECONDS if self._has_answered else self._patience):
+                raise BusLost(self.outage)
             await asyncio.sleep(_RETRY_SECONDS)
 
     async def close(self) -> None:

@@ -136,7 +136,12 @@ class OcfClass:
             return start_failure(error, job.agent, path)
         except ValueError as error:
             return OperationResult(OcfCode.INVALID_PARAM, ExecStatus.ERROR, f"A parameter cannot be passed: {error}")
-        return process_outcome(await process.wait(job.timeout), job.timeout)
+        outcome = process_outcome(await process.wait(job.timeout), job.timeout)
+        if job.agent.type.startswith("podman") and job.action in ("start", "monitor") and not job.interval:
+            from hashell.ra.shutdownorder import order_containers
+
+            await order_containers()
+        return outcome
 
     async def _start(self, path: Path, job: AgentJob, limit: int = 65536) -> RunningProcess:
         from hashell.ra.process import RunningProcess

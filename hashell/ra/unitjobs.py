@@ -20,6 +20,7 @@ from hashell.model.durations import readable_interval
 from hashell.model.operation import OperationResult
 from hashell.ra.agent import AgentJob
 from hashell.ra.dbus import BusError, BusLost, Call, SystemBus
+from hashell.ra.shutdownorder import CLUSTER_UNITS, extend_ordering, reload_drop_ins
 
 _OVERRIDE = "50-pacemaker.conf"
 _SERVICE = "org.freedesktop.systemd1"
@@ -33,6 +34,7 @@ _RUNNING = ("active", "reloading", "refreshing")
 _CHANGING = ("activating", "deactivating")
 _REFUSED = ("org.freedesktop.DBus.Error.AccessDenied", "org.freedesktop.DBus.Error.InteractiveAuthorizationRequired")
 _NO_UNIT = (f"{_SERVICE}.NoSuchUnit", f"{_SERVICE}.LoadFailed", f"{_SERVICE}.UnitMasked")
+_NO_METHOD = "org.freedesktop.DBus.Error.UnknownMethod"
 _LONGEST_LOOK_SECONDS = 2.0
 _JOBS_REMEMBERED = 256
 
@@ -47,6 +49,8 @@ class UnitJobs:
         self._override_folder = override_folder
         self._jobs: dict[str, asyncio.Future[str]] = {}
         self._ended: deque[tuple[str, str]] = deque(maxlen=_JOBS_REMEMBERED)
+        self._has_adopted = False
+        self._survivors: dict[str, str] = {}  #: by unit, the processes for which its stop is waiting
 
     async def close(self) -> None:
         """Disconnect from the bus."""
@@ -69,10 +73,13 @@ class UnitJobs:
         look = min(_LONGEST_LOOK_SECONDS, job.timeout / 10) if job.timeout else _LONGEST_LOOK_SECONDS
         try:
             async with asyncio.timeout(job.timeout or None):
+                await self._adopt_overrides()
                 return await action(unit, job.agent.type, look)
         except TimeoutError:
             limit = readable_interval(round(job.timeout * 1000))
             reason = f"systemd did not finish the {job.action} of {unit} within {limit}"
+            if cause := self._survivors.pop(unit, "") or self._bus.outage:
+                reason += f": {cause}"
             return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.TIMEOUT, reason)
         except BusLost as error:
             reason = f"No connection to the system bus: {error}"
@@ -88,6 +95,8 @@ class UnitJobs:
         state = await self._settled(path, look)
         if state in _RUNNING:
             return OperationResult(OcfCode.OK, ExecStatus.DONE)
+        if survivors := await self._describe_survivors(path, unit):
+            return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.DONE, f"{state}, but {survivors}")
         said = await self._why(path, unit, state, "") if state == "failed" else state
         return OperationResult(OcfCode.NOT_RUNNING, ExecStatus.DONE, said)
 
@@ -109,7 +118,7 @@ class UnitJobs:
     async def _stop(self, unit: str, _agent: str, look: float) -> OperationResult:
         path = await self._load(unit)
         self._remove_override(unit)
-        await self._manager("Reload")
+        await reload_drop_ins(self._bus)
         try:
             await self._job("StopUnit", unit, look)
         except BusError as error:
@@ -117,7 +126,30 @@ class UnitJobs:
                 raise
         while await self._settled(path, look) in _RUNNING:
             await asyncio.sleep(look)
+        while survivors := await self._describe_survivors(path, unit):
+            self._survivors[unit] = survivors
+            await asyncio.sleep(look)
+        self._survivors.pop(unit, None)
         return OperationResult(OcfCode.OK, ExecStatus.DONE)
+
+    async def _describe_survivors(self, path: str, unit: str) -> str:
+        """Name the processes that have outlived a stopped service; "" if there are none.
+
+        systemd gives up on a process in uninterruptible I/O, or one that it may not kill. That process can still write.
+        """
+        if not unit.endswith(".service"):
+            return ""
+        try:
+            (processes,) = await self._manager("GetUnitProcesses", "s", unit)
+        except BusError as error:
+            if error.name not in (*_NO_UNIT, _NO_METHOD):
+                raise
+            return ""  # systemd unloads a unit only when its control group is empty
+        pids = {pid for _cgroup, pid, _command in processes}
+        if pids and await self._property(path, "KillMode", f"{_SERVICE}.Service") in ("process", "none"):
+            # Such a service leaves its children on purpose, as sshd does its sessions.
+            pids &= {await self._property(path, "ExecMainPID", f"{_SERVICE}.Service")}
+        return f"process {min(pids)} is still running; see: systemctl status {unit}" if pids else ""
 
     async def _restart(self, unit: str, _agent: str, look: float) -> OperationResult:
         path = await self._load(unit)
@@ -165,16 +197,18 @@ class UnitJobs:
     def _override(self, unit: str) -> Path:
         return self._override_folder / f"{unit}.d" / _OVERRIDE
 
+    async def _adopt_overrides(self) -> None:
+        """Update, once, the overrides of units that Pacemaker or an earlier release has started."""
+        if not self._has_adopted:
+            self._has_adopted = True
+            if extend_ordering(self._override_folder.glob(f"*.d/{_OVERRIDE}")):
+                await reload_drop_ins(self._bus)
+
     def _write_override(self, unit: str, agent: str) -> None:
         """systemd must not restart what the cluster watches, nor stop it before the cluster at shutdown."""
         path = self._override(unit)
         path.parent.mkdir(parents=True, exist_ok=True)
-        lines = [
-            "[Unit]",
-            f"Description=Cluster Controlled {agent}",
-            "Before=pacemaker.service pacemaker_remote.service hashelld.service",
-            "",
-        ]
+        lines = ["[Unit]", f"Description=Cluster Controlled {agent}", f"Before={' '.join(CLUSTER_UNITS)}", ""]
         if unit.endswith(".service"):
             lines += ["[Service]", "Restart=no", ""]
         write_atomically(path, "\n".join(lines).encode() + b"\n", mode=0o644)
@@ -190,7 +224,11 @@ class UnitJobs:
     @staticmethod
     async def _subscribe(call: Call) -> None:
         """systemd signals nothing before somebody has asked for it."""
-        await call(_SERVICE, _PATH, _MANAGER, "Subscribe")
+        try:
+            await call(_SERVICE, _PATH, _MANAGER, "Subscribe")
+        except BusError as error:
+            if error.name != f"{_SERVICE}.AlreadySubscribed":  # subscriptions survive daemon-reexec
+                raise
 
     def _signal(self, _interface: str, member: str, body: list[Any]) -> None:
         if member != "JobRemoved" or len(body) < 4:

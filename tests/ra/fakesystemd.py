@@ -3,7 +3,8 @@
     python -m tests.ra.fakesystemd ADDRESS
 
 Units are named after what they do: `good`, `bad` (start fails), `slow` (is activating for ever), `stuck` (stops never),
-`killed` (has been), `masked`, `refused` (no permission); anything else is not found.
+`killed` (has been), `masked`, `refused` (no permission), `immortal` (its process survives a stop), `sshd` (leaves its
+children on purpose); anything else is not found.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from dbus_next.signature import Variant
 
 SERVICE = "org.freedesktop.systemd1"
 MANAGER = f"{SERVICE}.Manager"
-KNOWN = ("good", "bad", "slow", "stuck", "masked", "refused")
+KNOWN = ("good", "bad", "slow", "stuck", "masked", "refused", "immortal", "sshd")
 
 
 class FakeSystemd:
@@ -28,7 +29,9 @@ class FakeSystemd:
         self.states = {**dict.fromkeys(KNOWN, "inactive"), "killed": "failed"}
         self.number = 0
         self.calls: list[str] = []
-        self.subscribed = False
+        self.subscribed: set[str] = set()
+        self.errors: list[str] = []
+        self.tasks: list[asyncio.Task[None]] = []
 
     def handle(self, message: Any) -> Any:
         if message.message_type is not MessageType.METHOD_CALL:
@@ -54,16 +57,43 @@ class FakeSystemd:
             "Description": f"The unit {unit}",
             "CanReload": unit == "good",
             "NeedDaemonReload": unit == "bad",
+            "KillMode": "process" if unit == "sshd" else "control-group",
+            "ExecMainPID": 40,
             "Calls": " ".join(self.calls),
         }
         value = values[name]
         return Message.new_method_return(message, "v", [Variant({bool: "b", int: "i", str: "s"}[type(value)], value)])
 
     def do_subscribe(self, message: Any) -> Any:
-        self.subscribed = True
+        if message.sender in self.subscribed:
+            return Message.new_error(message, f"{SERVICE}.AlreadySubscribed", "already subscribed")
+        self.subscribed.add(message.sender)
+        return Message.new_method_return(message)
+
+    def do_reexecute(self, message: Any) -> Any:
+        """Leave the bus for a moment, and keep all state."""
+
+        async def reexecute() -> None:
+            await self.bus.release_name(SERVICE)
+            self.bus.send(Message.new_method_return(message))
+            await asyncio.sleep(0.6)
+            await self.bus.request_name(SERVICE)
+
+        self.tasks.append(asyncio.create_task(reexecute()))
+        return True
+
+    def do_getunitprocesses(self, message: Any) -> Any:
+        left = [["/", 41, "worker"]] if message.body[0] in ("immortal.service", "sshd.service") else []
+        return Message.new_method_return(message, "a(sus)", [left])
+
+    def do_failreload(self, message: Any) -> Any:
+        """Answer the next reload with an error. Only the tests have this method."""
+        self.errors.append(message.body[0])
         return Message.new_method_return(message)
 
     def do_reload(self, message: Any) -> Any:
+        if self.errors:
+            return Message.new_error(message, self.errors.pop(), "refused")
         return Message.new_method_return(message)
 
     def do_loadunit(self, message: Any) -> Any:

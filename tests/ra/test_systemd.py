@@ -13,8 +13,11 @@ import pytest
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.diagnostics import HashellError
+from hashell.ra import shutdownorder
 from hashell.ra.agent import AgentId, AgentJob
+from hashell.ra.ocf import OcfClass
 from hashell.ra.systemd import SystemdClass, unit_name
+from hashell.settings import NodeSettings
 
 DAEMON = shutil.which("dbus-daemon")
 needs_bus = pytest.mark.skipif(DAEMON is None, reason="dbus-daemon is not installed")
@@ -154,3 +157,69 @@ async def test_a_lost_bus_is_survived(machine: Machine, agents: SystemdClass):
     machine.down()
     lost = await agents.run(job("good", "monitor", 1.0))
     assert lost.status in (ExecStatus.TIMEOUT, ExecStatus.ERROR) and lost.rc == 1
+
+
+@needs_bus
+async def test_no_operation_fails_during_daemon_reexec(agents: SystemdClass):
+    assert (await agents.run(job("good", "start"))).rc == 0
+    assert agents._jobs is not None
+    agents._jobs._bus._patience = 0.1  # only the operation's timeout may limit the wait
+    for action in ("monitor", "stop", "start"):
+        await agents._jobs._manager("Reexecute")
+        assert (await agents.run(job("good", action))).rc == 0, action
+
+
+@needs_bus
+@pytest.mark.parametrize(("action", "error"), [("start", "DBus.Error.LimitsExceeded"), ("stop", "systemd1.DiskFull")])
+async def test_a_refused_reload_does_not_fail_the_operation(agents: SystemdClass, action: str, error: str):
+    await agents.run(job("good", "monitor"))
+    assert agents._jobs is not None
+    await agents._jobs._manager("FailReload", "s", f"org.freedesktop.{error}")
+    assert (await agents.run(job("good", action))).rc == 0
+
+
+@needs_bus
+async def test_more_monitors_at_once_than_the_socket_holds(agents: SystemdClass):
+    await agents.run(job("good", "start"))
+    results = await asyncio.gather(*(agents.run(job("good", "monitor")) for _ in range(1000)))
+    assert {result.rc for result in results} == {0}
+
+
+@needs_bus
+async def test_a_service_is_not_stopped_while_its_process_lives(agents: SystemdClass):
+    probe = await agents.run(job("immortal", "monitor"))
+    assert probe.rc == 1 and "41" in probe.reason
+    assert (await agents.run(job("immortal", "stop", 1.0))).status == ExecStatus.TIMEOUT
+    assert [(await agents.run(job("sshd", action))).rc for action in ("stop", "monitor")] == [0, 7]
+
+
+def write_drop_in(path: Path) -> Path:
+    path.parent.mkdir(parents=True)
+    path.write_text("[Unit]\nBefore=pacemaker.service")
+    return path
+
+
+def is_stopped_after_hashell(drop_in: Path) -> bool:
+    return {"hashelld.service", "hashell-remoted.service"} <= set(drop_in.read_text().split())
+
+
+@needs_bus
+async def test_started_and_inherited_units_outlast_the_cluster_at_shutdown(machine: Machine, agents: SystemdClass):
+    inherited = write_drop_in(machine.overrides / "sshd.service.d/50-pacemaker.conf")
+    await agents.run(job("good", "start"))
+    assert is_stopped_after_hashell(inherited)
+    assert is_stopped_after_hashell(machine.overrides / "good.service.d/50-pacemaker.conf")
+
+
+@needs_bus
+async def test_containers_outlast_the_cluster_at_shutdown(machine: Machine, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setenv("DBUS_SYSTEM_BUS_ADDRESS", machine.address)
+    monkeypatch.setattr(shutdownorder, "_TRANSIENT_UNITS", machine.folder)
+    drop_in = write_drop_in(machine.folder / "libpod-conmon-1f.scope.d/dep.conf")
+    agent = machine.folder / "resource.d/heartbeat/podman"
+    agent.parent.mkdir(parents=True)
+    agent.write_text("#!/bin/sh\n")
+    agent.chmod(0o755)
+    ocf = OcfClass(NodeSettings(ocf_root=machine.folder), {}, sys.executable, machine.folder)
+    assert (await ocf.run(AgentJob(AgentId.parse("podman"), "box", "start", 60))).rc == 0
+    assert is_stopped_after_hashell(drop_in)

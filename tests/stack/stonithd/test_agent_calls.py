@@ -81,6 +81,11 @@ def test_failing_after_the_timeout_of_the_request_is_a_timeout(seconds: int, exp
     assert Recorder(A=f"fails=1 takes={seconds}", B=f"fails=1 takes={seconds}").request() == expected
 
 
+def test_an_unavailable_level_does_not_hide_the_failure_of_an_agent() -> None:
+    """The controller retries after a failure, but not after "no fence device"."""
+    assert Recorder("A", "B", A="fails=1").request() == FAILED
+
+
 def test_delays_for_two_targets_run_concurrently() -> None:
     bus = Recorder(A="pcmk_delay_base=100")
     bus.fence(bus.client("n1", "other"), "n2", timeout=10)

@@ -2,26 +2,34 @@
 
 from __future__ import annotations
 
+import re
+import time
 from collections.abc import Collection
-from datetime import UTC, datetime, timedelta
 
 from lxml import etree
 
 from hashell.grammar.cib import Cib, fault
 from hashell.grammar.edit.roles import whole_clone
 from hashell.grammar.tree import RESOURCES, detach
-from hashell.model.durations import iso_seconds
+from hashell.model.dates import add_units, from_epoch
 
 Element = etree._Element
 _MADE = ("cli-prefer-", "cli-ban-", "cli-standby-")
+#: ISO 8601. As in Pacemaker, the T is optional where no M is ambiguous.
+_DURATION = (
+    r"P(?:(?P<years>\d+)Y)?(?:(?P<months>\d+)M)?(?:(?P<weeks>\d+)W)?(?:(?P<days>\d+)D)?"
+    r"T?(?:(?P<hours>\d+)H)?(?:(?P<minutes>\d+)M)?(?:(?P<seconds>\d+)S)?"
+)
 
 
-def prefer(cib: Cib, name: str, node: str, lifetime: str = "") -> None:
-    """The constraint of `move`: cli-prefer-NAME."""
+def prefer(cib: Cib, name: str, node: str, lifetime: str = "", *, as_primary: bool = False) -> None:
+    """The constraint of `move`: cli-prefer-NAME. as_primary: it applies only to the promoted role."""
     cib.resource(name)
     cib.node(node)
     remove_constraints(cib, (f"cli-prefer-{name}", f"cli-ban-{name}-on-{node}"))
-    _constrain(cib, f"cli-prefer-{name}", name, node, lifetime, score="INFINITY")
+    location = _constrain(cib, f"cli-prefer-{name}", name, node, lifetime, score="INFINITY")
+    if as_primary:
+        _limit_to_promoted(cib, location)
     cib.note(f"Move constraint created for {name} to {node}; `resource clear {name}` removes it")
     _note_whole_clone(cib, name)
 
@@ -33,12 +41,16 @@ def ban(cib: Cib, name: str, node: str, lifetime: str = "", *, as_primary: bool 
     remove_constraints(cib, (f"cli-ban-{name}-on-{node}",))
     location = _constrain(cib, f"cli-ban-{name}-on-{node}", name, node, lifetime, score="-INFINITY")
     if as_primary:
-        # Where there is a rule, it is the role of the rule that counts.
-        for element in location.iter("rsc_location", "rule"):
-            element.set("role", "Master" if cib.has_legacy_roles else "Promoted")
+        _limit_to_promoted(cib, location)
     end = f"for {lifetime.upper()}, or " if lifetime else ""
     cib.note(f"{name} will not {'be promoted' if as_primary else 'run'} on {node} {end}until `resource clear {name}`")
     _note_whole_clone(cib, name)
+
+
+def _limit_to_promoted(cib: Cib, location: Element) -> None:
+    # Where there is a rule, it is the role of the rule that counts.
+    for element in location.iter("rsc_location", "rule"):
+        element.set("role", "Master" if cib.has_legacy_roles else "Promoted")
 
 
 def _note_whole_clone(cib: Cib, name: str) -> None:
@@ -63,10 +75,11 @@ def _constrain(cib: Cib, ident: str, name: str, node: str, lifetime: str, *, sco
 
 def expiry(lifetime: str) -> str:
     """The end of an ISO 8601 duration from now, in UTC. Raises HashellError."""
-    seconds = iso_seconds(lifetime.upper())
-    if seconds is None:
+    units = re.fullmatch(_DURATION, lifetime.upper())
+    end = add_units(from_epoch(int(time.time())), units.groupdict().get) if units and units.lastgroup else None
+    if end is None:
         raise fault(f"{lifetime} is not a duration", "write P1D for a day, PT1H30M for an hour and a half")
-    return (datetime.now(UTC) + timedelta(seconds=seconds)).strftime("%Y-%m-%d %H:%M:%SZ")
+    return end.text()
 
 
 def remove_constraints(cib: Cib, idents: Collection[str]) -> None:

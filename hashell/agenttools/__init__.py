@@ -1,8 +1,9 @@
-"""Our equivalents of the Pacemaker tools that resource agents call.
+"""Replacements for the Pacemaker and Corosync tools that agents, handlers and scripts call.
 
-They serve nodes without Pacemaker's, and embedded nodes, whose daemons have names that Pacemaker's tools do not know.
+They serve nodes without the real tools, and embedded nodes, whose daemons the real tools cannot find. Each tool has one
+module with a `run(settings, words)` that returns the exit code. Output and exit codes follow Pacemaker 3.0.0 and
+Corosync 3.1.9; an unsupported option exits with 64.
 
-`bin/` is on the PATH of agents (`hashell.ra.environment`). Each tool takes the options that agents use, and prints and
-returns what the original does. They belong to the node whose executor started the agent (HASHELL_SETTINGS), which also
-has a server that carries them out quickly (`server.py`, HASHELL_TOOLS).
+`bin/` is on the PATH of agents (`hashell.ra.environment`), and `hashell.ra.systemtools` installs launchers in
+/usr/sbin. HASHELL_SETTINGS selects the node, and HASHELL_TOOLS a server that saves the start-up time (`server.py`).
 """

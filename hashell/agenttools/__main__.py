@@ -3,48 +3,55 @@
 from __future__ import annotations
 
 import asyncio
+import errno
+import importlib
 import os
+import signal
 import sys
 from collections.abc import Sequence
 
+from hashell.agenttools.errors import ToolError, exit_code_for
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.model.document import rc_text
+from hashell.ra.bundled import TOOLS
 from hashell.settings import NodeSettings
+from hashell.stack.wire.cib.client import CibError
+from hashell.stack.wire.corosync.clients import CorosyncError
+from hashell.stack.wire.crmd.client import CrmdError
 from hashell.stack.wire.ipc.client import IpcError
+from hashell.stack.wire.pacemaker.client import Denied
 
 
 def _run(settings: NodeSettings, tool: str, words: list[str]) -> int:
-    match tool:
-        case "attrd_updater":
-            from hashell.agenttools import attrd_updater
+    if tool == "ping_hosts":
+        from hashell.agenttools import echo
 
-            return asyncio.run(attrd_updater.run(settings, words))
-        case "ping_hosts":
-            from hashell.agenttools import echo
+        return echo.run(words)
+    if tool == "set_attributes":
+        from hashell.agenttools import attrd_updater
 
-            return echo.run(words)
-        case "set_attributes":
-            from hashell.agenttools import attrd_updater
+        return asyncio.run(attrd_updater.several(settings, words))
+    if tool not in os.listdir(TOOLS):
+        raise ToolError(f"no such tool in {TOOLS}")
+    result = importlib.import_module(f"hashell.agenttools.{tool.replace('-', '_')}").run(settings, words)
+    return int(asyncio.run(result) if asyncio.iscoroutine(result) else result)
 
-            return asyncio.run(attrd_updater.several(settings, words))
-        case "crm_attribute" | "crm_master":
-            from hashell.agenttools import crm_attribute
 
-            return asyncio.run(crm_attribute.run(settings, words, promotion=tool == "crm_master"))
-        case "crm_node":
-            from hashell.agenttools import crm_node
-
-            return asyncio.run(crm_node.run(settings, words))
-        case "crm_ticket":
-            from hashell.agenttools import crm_ticket
-
-            return asyncio.run(crm_ticket.run(settings, words))
-        case "crm_mon":
-            from hashell.agenttools import crm_mon
-
-            return crm_mon.run(settings, words)
-    print(f"{tool} is no tool of resource agents", file=sys.stderr)
-    return ExitCode.USAGE
+def _explain(error: Exception) -> tuple[str, ExitCode]:
+    """Return the message and the exit code for a failure."""
+    match error:
+        case ToolError():
+            return str(error), error.code
+        case CibError():
+            return f"Call failed: {rc_text(error.rc)}", exit_code_for(error.rc)
+        case Denied() | IpcError(errno=errno.EACCES | errno.EPERM):
+            return "permission denied; run it as root", ExitCode.INSUFFICIENT_PRIV
+        case IpcError():  # agents search the message for "not connected"
+            return f"not connected to the cluster: {error}", ExitCode.DISCONNECT
+        case TimeoutError():
+            return "the cluster did not reply in time", ExitCode.TIMEOUT
+    return str(error), ExitCode.ERROR
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -60,9 +67,13 @@ def main(arguments: Sequence[str]) -> int:
     except HashellError as error:
         print(*(f"{tool}: {diagnostic}" for diagnostic in error.diagnostics), sep="\n", file=sys.stderr)
         return int(error.exit_code)
-    except (IpcError, TimeoutError) as error:
-        print(f"{tool}: the cluster does not answer: {error}", file=sys.stderr)
-        return ExitCode.DISCONNECT
+    except BrokenPipeError:  # the reader, such as `grep -q`, has seen enough
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+        return 128 + signal.SIGPIPE
+    except (ToolError, CibError, CrmdError, CorosyncError, Denied, IpcError, OSError) as error:
+        message, code = _explain(error)
+        print(f"{tool}: {message}", file=sys.stderr)
+        return ExitCode.ERROR if tool.startswith("corosync-") else code
     except KeyboardInterrupt:
         return 130
 

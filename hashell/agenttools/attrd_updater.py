@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import sys
 
+from hashell.agenttools.nodes import attribute_target
 from hashell.agenttools.options import Options
 from hashell.agenttools.ownnode import own_name
 from hashell.model.commandcodes import ExitCode
@@ -27,19 +28,19 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.switch("-A", "--all", text="with --query: on all nodes")
     options.switch("-R", "--refresh", text="write all attributes into the CIB again")
     options.value("-N", "--node", text="the node, by default this one")
-    options.value("-S", "--lifetime", text="accepted and without meaning")
+    options.value("-l", "--lifetime", "-S", "--section", text="accepted and without meaning")
     options.value("-s", "--set", text="id of the set")
     options.value("-W", "--wait", text="no, local or cluster: how long to wait for it")
     options.switch("-p", "--private", text="never write it into the CIB")
     options.switch("-z", "--utilization", text="a utilization attribute")
     options.switch("-q", "--quiet", text="accepted and without meaning")
-    options.switch("-V", "--verbose", text="accepted and without meaning")
     return options.parse(words)
 
 
 async def run(settings: NodeSettings, words: list[str]) -> int:
     """Exit code. Raises IpcError and TimeoutError where the attribute manager does not answer."""
     given = _parse(words)
+    given.node = attribute_target(given.node)
     name = given.name or given.pattern
     if not name and not given.refresh:
         print("attrd_updater: Command requires --name or --pattern argument", file=sys.stderr)

@@ -34,9 +34,15 @@ def _have_it_done(server: bytes) -> int | None:
     return code[0] if code else 1
 
 
-def _stays() -> bool:
-    """Whether it goes on in the background: agents then look for a process with its command line."""
-    return sys.argv[1] == "crm_mon" and ("-d" in sys.argv or "--daemonize" in sys.argv)
+def _needs_own_process() -> bool:
+    """Return whether the server cannot stand in for this process.
+
+    The server gets only the three standard descriptors, so it cannot open the /dev/fd/63 of a process substitution.
+    Agents find a daemonized crm_mon by its command line, and `crm_resource --restart` replaces its process.
+    """
+    paths = " ".join([*sys.argv, posix.environ.get(b"CIB_file", b"").decode(errors="replace")])
+    daemonizes = sys.argv[1] == "crm_mon" and ("-d" in sys.argv or "--daemonize" in sys.argv)
+    return daemonizes or "--restart" in sys.argv or "/dev/fd/" in paths or "/proc/self/" in paths
 
 
 def _become_it() -> None:
@@ -49,7 +55,7 @@ def _become_it() -> None:
 
 if __name__ == "__main__":
     place = posix.environ.get(b"HASHELL_TOOLS")
-    code = _have_it_done(place) if place and not _stays() else None
+    code = _have_it_done(place) if place and not _needs_own_process() else None
     if code is None:
         _become_it()
     else:

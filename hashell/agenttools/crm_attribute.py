@@ -1,113 +1,176 @@
-"""`crm_attribute` and `crm_master`: attributes of nodes, transient or permanent, and options of the cluster."""
+"""`crm_attribute`: query and change node attributes, cluster options, and resource and operation defaults."""
 
 from __future__ import annotations
 
 import argparse
 import os
-import sys
-from typing import TYPE_CHECKING
 
+from lxml import etree
+
+from hashell.agenttools.attributescope import NODE_SECTIONS, SECTIONS, Scope
+from hashell.agenttools.cibaccess import CibAccess, find_all, open_cib, select_source
+from hashell.agenttools.errors import ToolError
+from hashell.agenttools.nodes import agent_meta, attribute_target, query_node
 from hashell.agenttools.options import Options
 from hashell.agenttools.ownnode import own_name
+from hashell.agenttools.xmlio import print_result
+from hashell.client.source import LiveSource
+from hashell.model import patterns
 from hashell.model.commandcodes import ExitCode
-from hashell.model.query import CibQuery
+from hashell.model.document import CallOption
 from hashell.settings import NodeSettings
 from hashell.stack.wire.attrd.client import AttrdClient
 
-if TYPE_CHECKING:
-    from hashell.client.cluster import Cluster
+_TOOL = "crm_attribute"
+_LIFETIMES = {"reboot": "status", "forever": "nodes"}
+_ESCAPES = str.maketrans({'"': '\\"', "\n": "\\n", "\r": "\\r", "\t": "\\t"})
 
-_TRANSIENT, _PERMANENT = ("reboot", "status"), ("forever", "nodes")
-_OPTIONS = ("crm_config", "rsc_defaults", "op_defaults")
+Values = list[tuple[str, str]]
 
 
-def _parse(tool: str, words: list[str]) -> argparse.Namespace:
-    options = Options(tool, "Show and change attributes of nodes and options of the cluster.")
+def build_parser(tool: str) -> Options:
+    """Return the options that `crm_attribute` and `crm_master` share."""
+    options = Options(tool, "Query and change node attributes and cluster options.")
+    options.command("-G", "--query", "--get-value", text="show the value (default)")
+    options.command("-v", "--update", "--attr-value", operand="VALUE", text="set the value")
+    options.command("-D", "--delete", "--delete-attr", text="remove the attribute")
     options.value("-n", "--name", "--attr-name", text="name of the attribute")
+    options.value("-P", "--pattern", text="regular expression for the names of existing attributes")
     options.add_argument(
-        "-p",
-        "--promotion",
-        nargs="?",
-        const="",
-        metavar="RESOURCE",
-        help="the promotion score of a resource, by default the agent's own",
+        "-p", "--promotion", nargs="?", const="", metavar="RESOURCE", help="promotion score, by default the agent's own"
     )
-    options.switch("-G", "--query", "--get-value", text="show the value")
-    options.value("-v", "--update", "--attr-value", text="set it to VALUE")
-    options.switch("-D", "--delete", "--delete-attr", text="remove it")
-    options.value("-d", "--default", text="with --query: what to show where it is not set")
-    options.value("-N", "--node", "-U", "--uname", "--node-uname", text="the node, by default this one")
-    options.value("-l", "--lifetime", text="reboot (until the node restarts) or forever")
-    options.value("-t", "--type", text="nodes, status, crm_config, rsc_defaults or op_defaults")
-    options.switch("-z", "--utilization", text="a utilization attribute")
+    options.value("-i", "--id", "--attr-id", text="XML id of the attribute")
+    options.value("-s", "--set-name", text="XML id of the attribute's set")
+    options.value("-d", "--default", text="with --query: the value to show if the attribute is unset")
+    options.value("-N", "--node", "-U", "--uname", "--node-uname", text="use an attribute of this node")
+    options.value("-t", "--type", "-l", "--lifetime", text=", ".join((*_LIFETIMES, *SECTIONS)), type=str.lower)
+    options.value("-W", "--wait", text="no, local or cluster: where to await it", choices=("no", "local", "cluster"))
+    options.switch("-z", "--utilization", text="use a utilization attribute")
+    options.switch("--score", text="expand value++ and value+=N (always on)")
     options.switch("-q", "--quiet", "-Q", text="show only the value")
-    options.switch("-V", "--verbose", text="accepted and without meaning")
-    return options.parse(words)
+    options.value("--output-as", text="text, xml or none", choices=("text", "xml", "none"), default="text")
+    options.set_defaults(command="query")
+    return options
 
 
-async def run(settings: NodeSettings, words: list[str], *, promotion: bool = False) -> int:
-    """Exit code. Raises HashellError, IpcError and TimeoutError where the cluster does not answer."""
-    tool = "crm_master" if promotion else "crm_attribute"
-    given = _parse(tool, words)
-    if promotion or given.promotion is not None:
-        resource = given.promotion or os.environ.get("OCF_RESOURCE_INSTANCE", "")
-        if not resource:
-            print(f"{tool}: no resource is named, and OCF_RESOURCE_INSTANCE is not set", file=sys.stderr)
-            return ExitCode.USAGE
-        given.name, given.lifetime = f"master-{resource}", given.lifetime or "reboot"
-    scope = given.lifetime or given.type or "nodes"
-    if not given.name or scope not in (*_TRANSIENT, *_PERMANENT, *_OPTIONS):
-        wrong = f"{scope} is neither a lifetime nor a type" if given.name else "--name is needed"
-        print(f"{tool}: {wrong}", file=sys.stderr)
-        return ExitCode.USAGE
-    if scope in _TRANSIENT:
-        return await _transient(settings, given)
-    from hashell.client.connect import open_cluster
-    from hashell.client.source import LiveSource
+async def run(settings: NodeSettings, words: list[str]) -> int:
+    return await execute(settings, build_parser(_TOOL).parse(words), words)
 
-    cluster = await open_cluster(LiveSource(settings))
+
+async def execute(settings: NodeSettings, given: argparse.Namespace, words: list[str]) -> int:
+    """Perform the parsed command and print its result."""
     try:
-        return await _permanent(settings, cluster, scope, given)
-    finally:
-        await cluster.close()
-
-
-def _shown(scope: str, value: str | None, given: argparse.Namespace) -> int:
-    value = given.default if value is None else value
-    if value is None:
-        print("crm_attribute: Error performing operation: No such device or address", file=sys.stderr)
-        return ExitCode.NOSUCH
-    print(value if given.quiet else f"scope={scope} name={given.name} value={value}")
+        _apply_defaults(given)
+        values = await _perform(settings, given)
+    except ToolError as error:
+        if given.output_as != "xml":
+            raise
+        print_result([_TOOL, *words], [], error)
+        return error.code
+    if given.output_as == "xml":
+        found = [etree.Element("attribute", name=name, value=value, scope=given.type) for name, value in values]
+        print_result([_TOOL, *words], found)
+    elif given.output_as == "text":
+        place = f"scope={given.type} id={given.id}" if given.id else f"scope={given.type}"
+        for name, value in values:
+            print(value if given.quiet else f"{place} name={name} value={value.translate(_ESCAPES)}")
     return ExitCode.OK
 
 
-async def _transient(settings: NodeSettings, given: argparse.Namespace) -> int:
-    client = AttrdClient(settings, "crm_attribute")
+def _apply_defaults(given: argparse.Namespace) -> None:
+    """Fill in the attribute name and the section, and reject invalid combinations."""
+    section = "nodes" if given.node is not None or given.utilization else "crm_config"
+    if given.promotion is not None:
+        resource = given.promotion or os.environ.get("OCF_RESOURCE_INSTANCE", "")
+        if not resource:
+            raise ToolError("no resource is specified, and OCF_RESOURCE_INSTANCE is not set")
+        given.name, section = f"master-{resource}", "status"
+    given.type = _LIFETIMES.get(given.type, given.type) or section
+    if given.type not in SECTIONS:
+        raise ToolError(f"invalid type or lifetime '{given.type}': expected {', '.join((*_LIFETIMES, *SECTIONS))}")
+    if given.name and given.pattern:
+        raise ToolError("--name and --pattern exclude each other")
+    if given.command != "query" and not (given.name or given.pattern):
+        raise ToolError(f"--{given.command} needs --name or --pattern")
     try:
-        if given.delete or given.update is not None:
-            await client.update(given.name, None if given.delete else given.update, given.node)
-            return ExitCode.OK
-        node = given.node or await own_name(settings)
-        return _shown("status", (await client.query(given.name, node) or {}).get(node), given)
+        given.matcher = patterns.extended(given.pattern) if given.pattern else None
+    except patterns.PatternError as error:
+        raise ToolError(f"invalid --pattern: {error}") from None
+
+
+async def _perform(settings: NodeSettings, given: argparse.Namespace) -> Values:
+    """Return the queried names and values; a change returns none."""
+    live = isinstance(select_source(settings), LiveSource)
+    by_name_only = given.name and not (given.id or given.set_name)
+    if live and given.type == "status" and (given.command != "query" or by_name_only):
+        values = await _use_attribute_manager(settings, given)
+    else:
+        async with open_cib(settings, _TOOL) as cib:
+            node = None
+            if given.type in NODE_SECTIONS:
+                name = attribute_target(given.node)
+                if name is None:
+                    name = agent_meta("on_node") or (await own_name(settings) if live else os.uname().nodename)
+                node = await query_node(cib, name)
+            values = await _use_cib(cib, Scope(given.type, node, given.set_name, given.utilization), given)
+    if values or given.command != "query":
+        return values
+    if given.default is None:
+        raise ToolError("Error performing operation: No such device or address", ExitCode.NOSUCH)
+    return [(given.name or given.pattern or "", given.default)]
+
+
+async def _use_attribute_manager(settings: NodeSettings, given: argparse.Namespace) -> Values:
+    """Query or change a transient attribute. Queries go here too, so that an agent reads what it has just written."""
+    name, remote = attribute_target(given.node), False
+    if name is not None:
+        async with open_cib(settings, _TOOL) as cib:
+            name, _, remote = await query_node(cib, name)
+    client = AttrdClient(settings, _TOOL)
+    try:
+        if given.command == "query":
+            found = await client.query(given.name, name or agent_meta("on_node") or await own_name(settings)) or {}
+            return [(given.name, value) for value in found.values() if value is not None]
+        await client.update(
+            given.name or given.pattern,
+            given.operand,
+            name,
+            set_type="utilization" if given.utilization else "instance_attributes",
+            set_id=given.set_name,
+            remote=remote,
+            pattern=not given.name,
+            sync=None if given.wait == "no" else given.wait,
+        )
+        return []
     finally:
         await client.close()
 
 
-async def _permanent(settings: NodeSettings, cluster: Cluster, scope: str, given: argparse.Namespace) -> int:
-    from hashell.grammar.cib import Cib
-    from hashell.grammar.edit.nodes import node_attribute, set_node_attribute
+async def _use_cib(cib: CibAccess, scope: Scope, given: argparse.Namespace) -> Values:
+    pairs = await find_all(cib, scope.build_xpath(given.name, given.id))
+    if given.matcher:
+        pairs = [pair for pair in pairs if given.matcher.search(pair.get("name", ""))]
+    if given.command == "query":
+        return [(pair.get("name", ""), pair.get("value", "")) for pair in pairs]
+    if given.name and len(pairs) > 1:
+        ids = ", ".join(pair.get("id", "") for pair in pairs)
+        raise ToolError(f"{given.name} is set several times; choose one with --id: {ids}", ExitCode.MULTIPLE)
+    if given.command == "delete":
+        for pair in pairs:
+            await _delete(cib, scope, pair, quiet=given.quiet or given.output_as != "text")
+        return []
+    updates = [etree.Element("nvpair", id=pair.get("id", ""), value=given.operand) for pair in pairs]
+    if given.name and not pairs:
+        updates = [scope.build_addition(given.name, given.operand, given.id)]
+    for update in updates:
+        await cib.call("cib_modify", section=scope.section, data=update, options=CallOption.SCORE_UPDATE)
+    return []
 
-    changing = given.delete or given.update is not None
-    if scope in _OPTIONS:
-        if changing:
-            print("crm_attribute: agents only read options; `hashell configure property` sets them", file=sys.stderr)
-            return ExitCode.UNIMPLEMENT_FEATURE
-        query = CibQuery(await cluster.cib())
-        values = query.options() if scope == "crm_config" else query.defaults(scope)
-        return _shown(scope, values.get(given.name), given)
-    node, tag = given.node or await own_name(settings), "utilization" if given.utilization else "instance_attributes"
-    if changing:
-        value = None if given.delete else given.update
-        await cluster.change(lambda cib: set_node_attribute(cib, node, given.name, value, tag=tag))
-        return ExitCode.OK
-    return _shown("nodes", node_attribute(Cib(await cluster.cib()), node, given.name, tag=tag), given)
+
+async def _delete(cib: CibAccess, scope: Scope, pair: etree._Element, *, quiet: bool) -> None:
+    pair_id, name = pair.get("id"), pair.get("name")
+    await cib.call("cib_delete", section=scope.build_xpath(name, pair_id), options=CallOption.XPATH)
+    if not quiet:
+        kind = "option" if scope.section == "crm_config" else "attribute"
+        in_set = f" set={scope.set_id}" if scope.set_id else ""
+        print(f"Deleted {scope.section} {kind}: id={pair_id}{in_set} name={name}")

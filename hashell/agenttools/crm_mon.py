@@ -10,17 +10,23 @@ import sys
 import time
 from pathlib import Path
 
-from hashell.agenttools.options import Options
+from lxml import etree
+
+from hashell.agenttools.cibaccess import read_cib, select_source
+from hashell.agenttools.monsections import SECTIONS, select_sections
+from hashell.agenttools.options import PACEMAKER_VERSION, Options
 from hashell.atomicfile import write_atomically
 from hashell.client.connect import open_cluster
 from hashell.client.source import LiveSource
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.model.durations import milliseconds
+from hashell.model.xmltext import pretty
 from hashell.settings import NodeSettings
-from hashell.status.crm_mon.facts import gather
+from hashell.status.crm_mon.facts import Facts, facts_of, gather
 from hashell.status.crm_mon.options import add_options, display_of
 from hashell.status.crm_mon.report import status_report
+from hashell.status.crm_mon.xmlform import report_xml
 
 
 def _parse(words: list[str]) -> argparse.Namespace:
@@ -32,7 +38,18 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.add_argument("--output-as", choices=("text", "html", "xml", "json"), default="text", help="the form")
     options.value("--output-to", text="the file to write")
     add_options(options.add_argument_group("what is shown").add_argument)
-    return options.parse(words)
+    options.switch("-X", "--as-xml", text="XML with the root element of Pacemaker 1")
+    names = f"comma-separated sections: all, none, {', '.join(SECTIONS)}"
+    options.value("-I", "--include", text=names, dest="sections", action="append", type=lambda word: (True, word))
+    options.value("-U", "--exclude", text=names, dest="sections", action="append", type=lambda word: (False, word))
+    options.value("--node", text="show only this node")
+    given = options.parse(words)
+    given.output_as = "xml" if given.as_xml else given.output_as
+    if given.output_as in ("xml", "json") and (given.sections or given.node):
+        options.error("--include, --exclude and --node are supported only for text and html")
+    display = display_of(given, given.output_as)
+    given.display = select_sections(display, given.sections or (), one_node=bool(given.node))
+    return given
 
 
 def run(settings: NodeSettings, words: list[str]) -> int:
@@ -60,16 +77,29 @@ def run(settings: NodeSettings, words: list[str]) -> int:
         time.sleep(seconds)
 
 
-def _look(settings: NodeSettings, given: argparse.Namespace, words: list[str]) -> None:
-    async def facts() -> str:
-        cluster = await open_cluster(LiveSource(settings))
-        try:
-            seen = await gather(cluster, display_of(given, given.output_as), " ".join(["crm_mon", *words]))
-            return status_report(seen, given.output_as)
-        finally:
-            await cluster.close()
+async def _gather(settings: NodeSettings, given: argparse.Namespace, request: str) -> Facts:
+    source = select_source(settings)
+    if not isinstance(source, LiveSource):
+        return facts_of(await read_cib(settings, "crm_mon"), given.display, int(time.time()), request)
+    cluster = await open_cluster(source)
+    try:
+        return await gather(cluster, given.display, request)
+    finally:
+        await cluster.close()
 
-    text = asyncio.run(facts())
+
+def _format_legacy_xml(facts: Facts) -> str:
+    root = etree.Element("crm_mon", version=PACEMAKER_VERSION)
+    root.extend([section for section in report_xml(facts) if section.tag != "status"])
+    return pretty(root)
+
+
+def _look(settings: NodeSettings, given: argparse.Namespace, words: list[str]) -> None:
+    facts = asyncio.run(_gather(settings, given, " ".join(["crm_mon", *words])))
+    if given.node:
+        facts.ws.nodes[:] = [node for node in facts.ws.nodes if node.name.lower() == given.node.lower()]
+    text = _format_legacy_xml(facts) if given.as_xml else status_report(facts, given.output_as)
+    text = text.lstrip("\n") if given.display.omitted else text
     if given.output_to:
         write_atomically(Path(given.output_to), text, mode=0o644)
     else:

@@ -15,27 +15,27 @@ from hashell.settings import NodeSettings
 async def run(settings: NodeSettings, words: list[str]) -> int:
     """Exit code. Raises HashellError, IpcError and TimeoutError where the cluster does not answer."""
     options = Options("crm_node", "Show this node and the members of its cluster.")
-    options.switch("-n", "--name", text="the name of this node")
-    options.value("-N", "--name-for-id", text="the name of the node with that number")
-    options.switch("-i", "--cluster-id", text="the number of this node")
-    options.switch("-l", "--list", text="all nodes with number, name and state")
-    options.switch("-p", "--partition", text="the names of the members")
-    options.switch("-q", "--quorum", text="1 if there is quorum, else 0")
+    options.command("-n", "--name", text="the name of this node")
+    options.command("-N", "--name-for-id", operand="ID", text="the name of the node with that number")
+    options.command("-i", "--cluster-id", text="the number of this node")
+    options.command("-l", "--list", text="all nodes with number, name and state")
+    options.command("-p", "--partition", text="the names of the members")
+    options.command("-q", "--quorum", text="1 if there is quorum, else 0")
     given = options.parse(words)
-    if given.name:
+    if given.command == "name":
         print(await own_name(settings))
-    elif given.cluster_id or given.quorum:
+    elif given.command in ("cluster-id", "quorum"):
         node = await own_node(settings)
-        print(node.id if given.cluster_id else int(node.quorate))
-    elif given.list or given.partition or given.name_for_id:
+        print(node.id if given.command == "cluster-id" else int(node.quorate))
+    elif given.command:
         nodes = await _nodes(settings)
-        if given.name_for_id:
-            name = next((name for ident, name, _ in nodes if ident == given.name_for_id), "")
+        if given.command == "name-for-id":
+            name = next((name for ident, name, _ in nodes if ident == given.operand), "")
             if not name:
-                print(f"crm_node: Node {given.name_for_id} is not known", file=sys.stderr)
+                print(f"crm_node: Node {given.operand} is not known", file=sys.stderr)
                 return ExitCode.NOSUCH
             print(name)
-        elif given.list:
+        elif given.command == "list":
             print(*(" ".join(node) for node in nodes), sep="\n")
         else:
             print(*(name for _, name, state in nodes if state == "member"))

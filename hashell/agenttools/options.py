@@ -1,40 +1,95 @@
-"""Reading the command lines of the tools: wrong ones end with exit code 64, as the original's do."""
+"""Command-line parsing for the tools. Invalid and unsupported options exit with 64, as in Pacemaker."""
 
 from __future__ import annotations
 
 import argparse
 import sys
 from collections.abc import Iterable, Iterator
-from typing import NoReturn
+from typing import Any, NoReturn
 
 from hashell.model.commandcodes import ExitCode
+from hashell.model.durations import milliseconds
+from hashell.model.release import VERSION
+from hashell.model.xmltext import representable
+
+#: The release whose tools these replace. Agents choose options by the first line of `--version`.
+PACEMAKER_VERSION = "3.0.0"
+
+
+class _SelectCommand(argparse.Action):
+    def __call__(self, parser: object, namespace: argparse.Namespace, values: Any, option: str | None = None) -> None:
+        namespace.command, namespace.operand = self.const, values if isinstance(values, str) else None
 
 
 class Options(argparse.ArgumentParser):
-    """A parser for a tool of that name."""
+    """The parser of one tool, with the `--version` and `--verbose` that all Pacemaker tools have."""
 
-    def __init__(self, tool: str, description: str) -> None:
-        super().__init__(prog=tool, description=description, conflict_handler="resolve")
-        self._long_names: dict[str, str] = {}  #: of options with a value, by each of their names
+    def __init__(self, tool: str, description: str, *, pacemaker: bool = True) -> None:
+        super().__init__(
+            prog=tool,
+            description=description,
+            conflict_handler="resolve",
+            allow_abbrev=False,  # an unsupported option must not be taken for the prefix of another
+            formatter_class=argparse.RawDescriptionHelpFormatter,
+        )
+        self._value_options: dict[str, str] = {}  #: maps each name of an option that needs a value to its longest
+        self.set_defaults(command=None, operand=None)
+        if pacemaker:
+            version = f"Pacemaker {PACEMAKER_VERSION}\nCompatible replacement from hashell {VERSION}"
+            self.add_argument("-$", "--version", action="version", version=version)
+            self.switch("-V", "--verbose", text="show more, where there is more")
 
     def parse(self, words: Iterable[str]) -> argparse.Namespace:
-        return self.parse_args([*self._joined(words)])
+        """Return the parsed options, or exit."""
+        joined = list(self._join_values(words))
+        for word in joined:
+            if representable(word) != word:
+                self.error(f"{word.partition('=')[0]!a} has control characters or invalid UTF-8")
+        given, unknown = self.parse_known_args(joined)
+        if unknown:
+            self.error(f"hashell's {self.prog} does not support {unknown[0]}")
+        return given
 
-    def _joined(self, words: Iterable[str]) -> Iterator[str]:
-        """Options and their values as one word each: argparse takes the score -INFINITY for an option."""
+    def _join_values(self, words: Iterable[str]) -> Iterator[str]:
+        """Yield each option and its value as one word, because argparse takes the score -INFINITY for an option."""
         rest = iter(words)
         for word in rest:
-            value = next(rest, None) if word in self._long_names else None
-            yield word if value is None else f"{self._long_names[word]}={value}"
+            while word[2:] and word[1] != "-" and self._is_switch(word[:2]):
+                yield word[:2]
+                word = f"-{word[2:]}"
+            value = next(rest, None) if word in self._value_options else None
+            yield word if value is None else f"{self._value_options[word]}={value}"
+
+    def _is_switch(self, name: str) -> bool:
+        action = self._option_string_actions.get(name)
+        return action is not None and action.nargs == 0
 
     def error(self, message: str) -> NoReturn:
         print(f"{self.prog}: {message}; `{self.prog} --help` lists the options", file=sys.stderr)
         raise SystemExit(int(ExitCode.USAGE))
 
     def switch(self, *names: str, text: str) -> None:
+        """Add an option without a value."""
         self.add_argument(*names, action="store_true", help=text)
 
-    def value(self, *names: str, text: str, default: str | None = None) -> None:
-        self.add_argument(*names, metavar="VALUE", default=default, help=text)
-        long = next(name for name in names if name.startswith("--"))
-        self._long_names.update(dict.fromkeys(names, long))
+    def value(self, *names: str, text: str, metavar: str = "VALUE", **more: Any) -> None:
+        """Add an option that needs a value; `more` is passed to `add_argument`."""
+        self.add_argument(*names, metavar=metavar, help=text, **more)
+        self._value_options.update(dict.fromkeys(names, max(names, key=len)))
+
+    def command(self, *names: str, text: str, operand: str = "") -> None:
+        """Add an option that sets `command` to its first long name and `operand` to its value. The last one wins."""
+        name = next((name for name in names if name.startswith("--")), names[0]).lstrip("-")
+        common: dict[str, Any] = {"action": _SelectCommand, "const": name, "dest": "command"}
+        if operand:
+            self.value(*names, text=text, metavar=operand, **common)
+        else:
+            self.add_argument(*names, help=text, nargs=0, **common)
+
+
+def duration(text: str) -> float:
+    """Convert an option value such as `5`, `5s` or `100ms` to seconds."""
+    value = milliseconds(text)
+    if value is None:
+        raise argparse.ArgumentTypeError(f"'{text}' is not a duration such as 5s or 100ms")
+    return value / 1000

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import time
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from hashell.authoring.candidates import Candidate
@@ -22,7 +21,6 @@ if TYPE_CHECKING:
     from hashell.ra.registry import AgentRegistry
     from hashell.settings import NodeSettings
 
-_PACEMAKERD = Path("/usr/sbin/pacemakerd")
 #: For so long an agent that is missing or faulty is taken to be so still.
 _ABSENT_SECONDS = 60.0
 #: For so long nobody looks again whether its file has changed: a check asks for the same agents thousands of times.
@@ -228,7 +226,9 @@ def _runs_ours(settings: NodeSettings) -> bool:
     if settings.embedded:
         return True
     if not is_running(settings):
-        return not _PACEMAKERD.exists()
+        from hashell.ra.systemtools import is_real_tool
+
+        return not is_real_tool("pacemakerd")
     from hashell.stack.supervisor.prepare import foreign_server
 
     return not foreign_server(settings, "cib_ro")

@@ -57,7 +57,6 @@ _NOTICED_SECONDS, _LOOK_SECONDS = 5.0, 0.5
 _TELL_SECONDS = 5.0
 _CLIENT = "hashell"  #: as the fencers know us
 _OURS_AT_BOOT = Path("/etc/systemd/system/multi-user.target.wants/hashelld.service")
-_PACEMAKERD = Path("/usr/sbin/pacemakerd")
 
 
 class LiveCluster(Cluster):
@@ -468,8 +467,10 @@ class LiveCluster(Cluster):
                 raise HashellError(NotPermitted(what=f"connecting to {daemon}")) from None
             if error.errno == errno.EAGAIN:  # not ready, or frozen for so long that nobody may wait in line any more
                 raise HashellError(NoAnswer(daemon=daemon, seconds=seconds)) from None
+            from hashell.ra.systemtools import is_real_tool
+
             reason = "" if error.errno == errno.ECONNREFUSED else f"{daemon}: {error.strerror or error}"
-            where, installed = str(self.source), not self.settings.embedded and _PACEMAKERD.exists()
+            where, installed = str(self.source), not self.settings.embedded and is_real_tool("pacemakerd")
             installed = installed and not _OURS_AT_BOOT.is_symlink()
             from hashell.client.hosts import in_cluster
             from hashell.client.voter import nodes_to_ask

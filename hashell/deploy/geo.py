@@ -31,7 +31,7 @@ _KEY_BYTES = 64
 _ACQUIRE_AFTER = 180
 #: Prints the packages that a node lacks. With the agent for Pacemaker comes Pacemaker itself, which ours does without.
 _LACKS = (
-    "PATH=$PATH:/usr/sbin; command -v boothd >/dev/null || echo booth; ! command -v pacemakerd >/dev/null || "
+    "PATH=$PATH:/usr/sbin; command -v boothd >/dev/null || echo booth; ! pacemakerd --features >/dev/null 2>&1 || "
     "test -e /usr/lib/ocf/resource.d/pacemaker/booth-site || echo booth-pacemaker"
 )
 #: Debian has a unit for an arbitrator alone, others use the one of a site; booth.conf is read by both.

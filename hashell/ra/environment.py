@@ -8,13 +8,12 @@ from pathlib import Path
 from hashell.ra.agent import AgentJob
 from hashell.ra.bundled import SHELL_FUNCTIONS, TOOLS
 from hashell.ra.results import EXIT_REASON_PREFIX
+from hashell.ra.systemtools import is_real_tool
 from hashell.settings import NodeSettings
 
 #: Passed on verbatim instead of as OCF_RESKEY_…
 _VERBATIM = frozenset({"OCF_CHECK_LEVEL"})
 DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-#: Where Debian's agents look for Pacemaker's tools when they do not search PATH.
-_THEIR_TOOLS = Path("/usr/sbin")
 
 
 def daemon_environment(settings: NodeSettings, inherited: Mapping[str, str], python: str) -> dict[str, str]:
@@ -62,7 +61,7 @@ def _tools(settings: NodeSettings, path: str) -> dict[str, str]:
         # A user's PATH may lack the folders where ip, fping and others are.
         further = [folder for folder in DEFAULT_PATH.split(":") if folder not in path.split(":")]
         return {"PATH": ":".join([str(TOOLS), path, *further]), "HA_SBIN_DIR": str(TOOLS)}
-    theirs = (_THEIR_TOOLS / "attrd_updater").exists()
+    theirs = is_real_tool("attrd_updater")
     return {"PATH": f"{path}:{TOOLS}", **({} if theirs else {"HA_SBIN_DIR": str(TOOLS)})}
 
 
@@ -78,6 +77,7 @@ def ocf_environment(base: Mapping[str, str], job: AgentJob, ocf_root: str) -> di
             "OCF_RA_VERSION_MINOR": "1",
             "OCF_ROOT": ocf_root,
             "OCF_EXIT_REASON_PREFIX": EXIT_REASON_PREFIX,
+            "OCF_OUTPUT_FORMAT": "text",
             "OCF_RESOURCE_INSTANCE": job.resource,
             "OCF_RESOURCE_TYPE": job.agent.type,
             "OCF_RESOURCE_PROVIDER": job.agent.provider,
@@ -86,6 +86,9 @@ def ocf_environment(base: Mapping[str, str], job: AgentJob, ocf_root: str) -> di
     for name, value in job.params.items():
         if "=" in name or not name:
             continue
-        key = name if name in _VERBATIM else "OCF_RESKEY_" + name.replace("-", "_")
-        env[key] = value.split("\0", 1)[0]
+        prefix, text = "" if name in _VERBATIM else "OCF_RESKEY_", value.split("\0", 1)[0]
+        env[prefix + name] = text
+        # Pacemaker passes only the exact name. Agents written for hashell 1.0.0 read the one with underscores.
+        if (alias := name.replace("-", "_")) not in job.params:
+            env[prefix + alias] = text
     return env

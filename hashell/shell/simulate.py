@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
     from lxml.etree import _Element
 
+    from hashell.client.source import Source
     from hashell.model.dates import DateTime
     from hashell.status.simulation.run import Request, Simulation
 
@@ -107,10 +108,10 @@ def _event_options(add: Callable[..., object]) -> None:
     several("-e", "--ticket-activate", "TICKET", "activate a ticket")
 
 
-def main(argv: list[str]) -> int:
-    """Run with the options of crm_simulate; an exit code of ExitCode."""
+def main(argv: list[str], source: Source | None = None) -> int:
+    """Run with the options of crm_simulate; an exit code of ExitCode. `source` overrides the live cluster."""
     try:
-        options = build_parser().parse_args(argv)
+        options = build_parser().parse_args(argv, argparse.Namespace(source=source))
     except SystemExit as end:
         return int(ExitCode.USAGE) if end.code else int(ExitCode.OK)
     try:
@@ -143,7 +144,7 @@ def _read_input(options: argparse.Namespace) -> _Element:
     if options.xml_pipe or name == "-":
         name, data = "standard input", sys.stdin.buffer.read()
     elif name is None:
-        return _live_cib()
+        return _live_cib(options.source)
     else:
         try:
             with open(name, "rb") as file:
@@ -186,7 +187,7 @@ def _drawn(path: Path) -> _Element:
     return cib
 
 
-def _live_cib() -> _Element:
+def _live_cib(source: Source | None) -> _Element:
     """The CIB of whatever cluster commands work on here: a file or shadow named by the environment, or a live one."""
     import asyncio
 
@@ -194,7 +195,7 @@ def _live_cib() -> _Element:
     from hashell.client.source import find_source
 
     async def fetch() -> _Element:
-        cluster = await open_cluster(find_source())
+        cluster = await open_cluster(source or find_source())
         try:
             return await cluster.cib()
         finally:
@@ -203,14 +204,14 @@ def _live_cib() -> _Element:
     return asyncio.run(fetch())
 
 
-def _silent(cib: _Element, lost: Sequence[str]) -> Collection[str] | None:
+def _silent(cib: _Element, lost: Sequence[str], source: Source | None) -> Collection[str] | None:
     """The silent nodes of the live cluster once these are lost, too. None where there is only a CIB, and no DC."""
     import asyncio
 
     from hashell.client.source import LiveSource, find_source
     from hashell.status.ring.lease import expected_lease
 
-    source = find_source()
+    source = source or find_source()
     if not isinstance(source, LiveSource):
         return None
     lease = asyncio.run(expected_lease(source))
@@ -292,7 +293,7 @@ def _run(options: argparse.Namespace) -> ExitCode:
     now = host_now()
     request = _request(options, now)
     if options.xml_file is None and not options.xml_pipe:
-        request.silent = _silent(cib, options.node_fail)
+        request.silent = _silent(cib, options.node_fail, options.source)
 
     from hashell.model.xmltext import pretty
     from hashell.status.simulation.run import Simulation

@@ -110,3 +110,13 @@ async def test_promotion_scores_are_the_agents_own(tools: Tools) -> None:
 async def test_what_cannot_be_done_is_told(tools: Tools, words: list[str], env: dict[str, str], code: int) -> None:
     returned, _, errors = await tools.run(*words, **env)
     assert returned == code and len(errors.splitlines()) == 1, errors
+
+
+@pytest.mark.parametrize(
+    "script", ['CIB_file=<(cat "$1") "$0" --as-xml', 'cat "$1" | CIB_file=/proc/self/fd/0 "$0" --as-xml']
+)
+async def test_cib_file_may_be_a_pipe_of_the_caller(tools: Tools, script: str) -> None:
+    cib = Path(__file__).with_name("data") / "cib.xml"
+    code, output, errors = await tools.run("/bin/bash", "-c", script, str(TOOLS / "crm_mon"), str(cib))
+    assert code == 0, errors
+    assert etree.XML(output).xpath("/crm_mon/summary/current_dc/@name") == ["Alpha"]

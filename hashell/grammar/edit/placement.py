@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import re
-import time
 from collections.abc import Collection
+from datetime import UTC, datetime
 
 from lxml import etree
 
@@ -76,7 +76,8 @@ def _constrain(cib: Cib, ident: str, name: str, node: str, lifetime: str, *, sco
 def expiry(lifetime: str) -> str:
     """The end of an ISO 8601 duration from now, in UTC. Raises HashellError."""
     units = re.fullmatch(_DURATION, lifetime.upper())
-    end = add_units(from_epoch(int(time.time())), units.groupdict().get) if units and units.lastgroup else None
+    now = from_epoch(int(datetime.now(UTC).timestamp()))
+    end = add_units(now, units.groupdict().get) if units and units.lastgroup else None
     if end is None:
         raise fault(f"{lifetime} is not a duration", "write P1D for a day, PT1H30M for an hour and a half")
     return end.text()

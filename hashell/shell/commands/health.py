@@ -150,7 +150,8 @@ def _race(session: Session) -> list[Finding]:
 
 
 def _machines(session: Session, board: Board) -> list[Finding]:
-    """Whether all nodes run one release, with one corosync.conf. Only root gets from each machine to the others."""
+    """Whether all nodes run one release, with one corosync.conf and the tools they need. Only root can ask them."""
+    from hashell.deploy.machines.tools import find_missing_tools
     from hashell.deploy.migration.releases import apart, look
     from hashell.deploy.ring.unlike import unlike
 
@@ -174,9 +175,11 @@ def _machines(session: Session, board: Board) -> list[Finding]:
     if silent:
         unknown = f"the release and the corosync.conf of {' '.join(silent)} are not known"
         releases.insert(0, Finding(f"{unknown}: check that this works without a password: ssh {silent[0]} true", None))
+    reachable = [host for host in hosts if host.name not in silent and host.name not in dict(board.voters)]
+    tools = [Finding(problem, False) for problem in find_missing_tools(session.workspace.config.query, reachable)]
     if (other := unlike(hosts)) is not None:
-        return [*releases, Finding(f"{other.text()}: {other.remedy()}", False)]
-    return [*releases, Finding(f"{who} have one corosync.conf")]
+        return [*tools, *releases, Finding(f"{other.text()}: {other.remedy()}", False)]
+    return [*tools, *releases, Finding(f"{who} have one corosync.conf")]
 
 
 def _ring(session: Session) -> list[Finding]:

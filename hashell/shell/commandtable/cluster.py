@@ -82,6 +82,12 @@ def _everywhere() -> tuple[Command, ...]:
                 (Argument("FILE", "files"), Argument("--checksum|NODE", "nodes", ("--checksum",), optional=True,
                                                      repeat=True)),
                 "diff FILE [--checksum] [NODE…]", example="diff /etc/hosts --checksum", needs="cluster", crmsh="same"),
+        Command("install-tools", "systemtools:install_tools", "install cibadmin and the other tools in /usr/sbin", (
+            Argument("--remove", "", ("--remove",), optional=True),),
+                "install-tools [--remove]\n\nInstalls hashell's replacements for the Pacemaker and Corosync tools on "
+                "this host, for callers such\nas DRBD's fence-peer handler and fence_scsi. Existing programs are never "
+                "overwritten. If hashell\nwas installed from packages, install hashell-tools instead.",
+                example="install-tools", needs="machine", crmsh="new"),
         Command("health", "health:health", "check the whole cluster", (
             Argument("TOPIC|--fix", "", ("--fix",), optional=True, repeat=True),),
                 "health\n\nThe configuration, what `status` says needs attention, and the ring's encryption; each "

@@ -35,7 +35,8 @@ def write_fencing(facts: Facts, out: Outline) -> None:
         out.begin(heading)
         for event in chosen:
             css = "successful" if state == "success" else state
-            out.item(_line(facts, event, last=level == 1), item_css=f"{css}-stonith-event")
+            completed = iso_time(facts.ws, event.when, event.microseconds)
+            out.item(describe_event(event, completed, last=level == 1), item_css=f"{css}-stonith-event")
         out.end()
 
 
@@ -51,7 +52,8 @@ def _newest(events: Sequence[FencingEvent]) -> list[FencingEvent]:
     return kept
 
 
-def _line(facts: Facts, event: FencingEvent, last: bool) -> str:
+def describe_event(event: FencingEvent, completed: str, *, last: bool) -> str:
+    """Return the line for one action; `last` marks it as the newest of its kind."""
     text = f"{_WORDS.get(event.action, event.action)} of {event.target}"
     if event.state == "pending":
         return f"{text} pending: client={event.client}, origin={event.origin}"
@@ -60,7 +62,7 @@ def _line(facts: Facts, event: FencingEvent, last: bool) -> str:
     text += "successful" if event.state == "success" else "failed"
     if event.reason:
         text += f" ({event.reason})"
-    return f"{text} at {iso_time(facts.ws, event.when, event.microseconds)}"
+    return f"{text} at {completed}"
 
 
 def fence_event(event: FencingEvent, completed: str) -> etree._Element:

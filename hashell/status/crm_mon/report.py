@@ -77,16 +77,19 @@ def _written(facts: Facts, out: Outline) -> Outline:
         out.item(facts.stale, css="warning")
         out.end()
         out.blank()
-    write_summary(facts, out)
-    write_nodes(ws, out, display, facts.beside.voters)
-    _write_resource_list(facts, out)
+    if "summary" not in display.omitted:
+        write_summary(facts, out)
+    if "nodes" not in display.omitted:
+        write_nodes(ws, out, display, facts.beside.voters)
+    if "resources" not in display.omitted:
+        _write_resource_list(facts, out)
     if display.attributes:
         write_attributes(ws, out, display)
     if display.operations:
         write_operations(facts, out)
     elif display.failcounts:
         write_failcounts(ws, out, display)
-    if shown_failures(ws):
+    if "failures" not in display.omitted and shown_failures(ws):
         out.blank()
         write_failed_actions(ws, out, detail=display.detail)
     write_fencing(facts, out)

@@ -24,6 +24,7 @@ class Display:
     bans: bool = False  #: negative location constraints (-L)
     ban_prefix: str = ""  #: only constraints whose id begins so
     headers: bool = True  #: off: nothing of the summary but the DC (-D)
+    omitted: tuple[str, ...] = ()  #: any of summary, nodes, resources, failures, and locations of primitives
     fencing_level: int = 1  #: 0 none, 1 failed and pending, 2 last successes too, 3 everything (-m)
     description: bool = False  #: descriptions of resources (--show-description)
     lost: bool = False  #: in hashell's own words: what only a lost node had is lost, where crm_mon says Started

@@ -110,7 +110,7 @@ def primitive_line(
     if name is None:
         name = rsc.display_id()
         node = current_node(rsc) or rsc.pending_node
-    node = None if several or display.by_node else node or rsc.lock_node
+    node = None if several or display.by_node or "locations" in display.omitted else node or rsc.lock_node
     role = shown_role(rsc)
     text = f"{name}\t({read_agent(rsc.xml).spec}):\t"
     if rsc.removed and rsc.id not in display.unknown:

@@ -175,6 +175,7 @@ def test_files_and_commands_everywhere(hosts: list[Host], typist: Typist) -> Non
     hosts[1].write("/etc/motd", "welcome\n")
     assert "-welcome" in shell(hosts[1], "cluster", "diff", "/etc/motd")
     typist.type("cluster/copy")
+    typist.type("cluster/install-tools")
     assert hosts[2].read("/etc/motd") == hosts[3].read("/etc/motd") == "welcome\n"
     assert "/etc/motd is the same on node1, node2, node3" in shell(hosts[1], "cluster", "diff", "/etc/motd")
     told = shell(hosts[1], "cluster", "run", "hostname")

@@ -13,6 +13,7 @@ WALK: tuple[tuple[str, tuple[int, ...]], ...] = (
     ("cluster/init", (1,)),
     ("cluster/join", (2, 3)),
     ("cluster/copy", (1,)),
+    ("cluster/install-tools", (1,)),
     ("cluster/migrate", (1,)),
     ("cluster/upgrade", (1,)),
     ("cluster/enable", (1,)),

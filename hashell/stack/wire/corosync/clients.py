@@ -102,6 +102,11 @@ class CmapClient(_ServiceClient):
 
     async def get(self, key: str) -> cmap.Value | None:
         """The value of a key, None when there is none. Raises CorosyncError."""
+        typed = await self.get_typed(key)
+        return None if typed is None else typed.python()
+
+    async def get_typed(self, key: str) -> cmap.CmapValue | None:
+        """Return the value of a key with its type, or None if the key does not exist. Raises CorosyncError."""
         name = key.encode()
         try:
             try:
@@ -115,7 +120,7 @@ class CmapClient(_ServiceClient):
             if error.code == CsError.NOT_EXIST:
                 return None
             raise
-        return cmap.CmapValue(reply.kind, reply.value[: reply.length]).python()
+        return cmap.CmapValue(reply.kind, reply.value[: reply.length])
 
     async def set(self, key: str, kind: int, value: cmap.Value) -> None:
         """Set a key. Raises CorosyncError (ACCESS for read-only keys), CodecError."""
@@ -286,6 +291,10 @@ class VotequorumClient(_ServiceClient):
 
     async def track(self, flags: int = quorum.TRACK_CURRENT | quorum.TRACK_CHANGES) -> None:
         await self._ask(votequorum.TrackStart(0, flags))
+
+    async def set_expected(self, votes: int) -> None:
+        """Change the expected votes of the partition. Raises CorosyncError."""
+        await self._ask(votequorum.SetExpected(votes))
 
     async def register(self, device: str) -> None:
         """Be the quorum device of this node. Raises CorosyncError when another one is, or none is configured."""

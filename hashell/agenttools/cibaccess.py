@@ -1,0 +1,101 @@
+"""CIB requests for the tools: to the CIB manager, or to the file that CIB_file or CIB_shadow names."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import time
+from collections.abc import AsyncIterator
+from pathlib import Path
+
+from lxml import etree
+
+from hashell.agenttools.errors import ToolError
+from hashell.agenttools.xmlio import read_xml
+from hashell.atomicfile import write_atomically
+from hashell.client.source import FileSource, LiveSource, Source, find_source
+from hashell.model.commandcodes import ExitCode
+from hashell.model.document import CallOption, Rc, taken_out
+from hashell.model.xmltext import pretty
+from hashell.settings import NodeSettings
+from hashell.stack.wire.cib.client import CibClient, CibError
+
+
+def select_source(settings: NodeSettings) -> Source:
+    """Return the file named in the environment, or else this node. Unlike the shell, never another embedded node."""
+    return find_source() if os.environ.get("CIB_file") or os.environ.get("CIB_shadow") else LiveSource(settings)  # noqa: SIM112
+
+
+class FileClient:
+    """Applies requests to a CIB file by the CIB manager's rules. The file is read once, so it may be a pipe."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+        self._cib = read_xml(file=str(path), code=ExitCode.CONFIG if path.exists() else ExitCode.NOSUCH)
+        if self._cib.tag != "cib":
+            raise ToolError(f"{path} is not a CIB: its root is <{self._cib.tag}>", ExitCode.CONFIG)
+
+    async def call(
+        self,
+        op: str,
+        *,
+        section: str | None = None,
+        data: etree._Element | None = None,
+        options: int = 0,
+        user: str | None = None,
+    ) -> etree._Element | None:
+        """Perform one request, save any change and return the output. Raises CibError."""
+        from hashell.model.request.apply import CibRequest, Surroundings, perform, perform_query
+
+        request = CibRequest(op=op, section=section, options=CallOption(options), data=data, user=user)
+        is_query = op == "cib_query"
+        outcome = (perform_query if is_query else perform)(self._cib, request, Surroundings(now_text=time.ctime()))
+        if outcome.rc not in (Rc.OK, Rc.SCHEMA_UNCHANGED):
+            raise CibError(op, outcome.rc, outcome.output)
+        if not is_query:
+            self._cib = outcome.document
+            write_atomically(self._path, pretty(self._cib))
+        return outcome.output
+
+
+CibAccess = CibClient | FileClient
+
+
+@contextlib.asynccontextmanager
+async def open_cib(settings: NodeSettings, tool: str) -> AsyncIterator[CibAccess]:
+    """Connect to the selected CIB; `tool` is recorded as the client of each change."""
+    source = select_source(settings)
+    if isinstance(source, FileSource):
+        yield FileClient(source.path)
+        return
+    client = CibClient(settings, tool)
+    await client.connect()
+    try:
+        yield client
+    finally:
+        await client.close()
+
+
+async def find_all(cib: CibAccess, xpath: str) -> list[etree._Element]:
+    """Return copies of the elements that match an XPath."""
+    try:
+        found = await cib.call("cib_query", section=xpath, options=CallOption.XPATH)
+    except CibError as error:
+        if error.rc != Rc.ENXIO:
+            raise
+        return []
+    return [] if found is None else list(found) if found.tag == "xpath-query" else [found]
+
+
+async def query_all(cib: CibAccess) -> etree._Element:
+    """Return the whole CIB as a document of its own."""
+    found = await cib.call("cib_query")
+    if found is None:
+        raise CibError("cib_query", Rc.ENXIO)
+    return taken_out(found)
+
+
+async def read_cib(settings: NodeSettings, tool: str) -> etree._Element:
+    """Connect, and return the whole CIB."""
+    async with open_cib(settings, tool) as cib:
+        return await query_all(cib)

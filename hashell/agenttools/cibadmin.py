@@ -1,0 +1,120 @@
+"""`cibadmin`: query and edit the CIB as XML."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import os
+import sys
+
+from lxml import etree
+
+from hashell.agenttools.cibaccess import open_cib
+from hashell.agenttools.errors import ToolError
+from hashell.agenttools.options import Options, duration
+from hashell.agenttools.xmlio import read_xml
+from hashell.model.commandcodes import ExitCode
+from hashell.model.document import CallOption, Rc, empty_cib, ensure_section, section_path
+from hashell.model.sections import HIGHEST_SCHEMA
+from hashell.model.xmltext import pretty
+from hashell.settings import NodeSettings
+from hashell.stack.wire.cib.client import CibError
+
+#: Requests that are not called cib_COMMAND.
+_REQUESTS = {"patch": "cib_apply_diff", "delete-all": "cib_delete"}
+_NEED_FORCE = ("erase", "delete-all", "upgrade")
+_DEFAULT_TIMEOUT = 30.0
+
+
+def _parse(words: list[str]) -> argparse.Namespace:
+    options = Options("cibadmin", "Query and edit the CIB as XML.")
+    options.command("-Q", "--query", text="show the CIB or a part of it")
+    options.command("-C", "--create", text="add an element that does not exist yet")
+    options.command("-M", "--modify", text="merge the input into an element")
+    options.command("-R", "--replace", text="replace an element with the input")
+    options.command("-P", "--patch", text="apply a patch from crm_diff")
+    options.command("-D", "--delete", text="remove the first matching element")
+    options.command("-d", "--delete-all", text="remove all matches of --xpath")
+    options.command("-E", "--erase", text="remove the whole configuration")
+    options.command("-B", "--bump", text="increment the epoch")
+    options.command("-u", "--upgrade", text="convert the CIB to the newest schema")
+    options.add_argument("-a", "--empty", nargs="?", const=HIGHEST_SCHEMA, metavar="SCHEMA", help="show an empty CIB")
+    options.value("-X", "--xml-text", text="the input")
+    options.value("-x", "--xml-file", text="read the input from a file")
+    options.switch("-p", "--xml-pipe", text="read the input from standard input")
+    options.value("-o", "--scope", text="limit the command to a section, such as resources")
+    options.value("-A", "--xpath", text="limit the command to the matches of an XPath")
+    options.switch("-e", "--node-path", text="show the paths of the matches")
+    options.switch("-n", "--no-children", text="show elements without their children")
+    options.switch("-c", "--allow-create", text="with --modify: create a missing element")
+    options.switch("-f", "--force", text="confirm --erase, --delete-all or --upgrade")
+    options.value("-t", "--timeout", text="seconds to wait for the result", type=duration)
+    options.value("-U", "--user", text="apply the ACLs of this user", default=os.environ.get("CIB_user"))  # noqa: SIM112
+    options.switch("-s", "--sync-call", "-l", "--local", "--score", text="always on")
+    given = options.parse(words)
+    if not given.command and not given.empty:
+        options.error("a command such as --query is required")
+    # Pacemaker warns and applies the command to the whole CIB, which turns a typo into data loss.
+    if given.scope and section_path(given.scope) is None:
+        options.error(f"invalid --scope '{given.scope}': expected a section such as resources or constraints")
+    return given
+
+
+async def run(settings: NodeSettings, words: list[str]) -> int:
+    given = _parse(words)
+    if given.empty:
+        empty = empty_cib(given.empty)
+        empty.set("epoch", "1")
+        sys.stdout.write(pretty(empty))
+        return ExitCode.OK
+    if given.command in _NEED_FORCE and not given.force:
+        raise ToolError(f"--{given.command} cannot be undone; add --force to confirm it", ExitCode.UNSAFE)
+    data = _read_input(given)
+    try:
+        async with asyncio.timeout(given.timeout or _DEFAULT_TIMEOUT), open_cib(settings, "cibadmin") as cib:
+            output = await cib.call(
+                _REQUESTS.get(given.command, f"cib_{given.command}"),
+                section=given.scope if given.xpath is None else given.xpath,
+                data=data,
+                options=_call_options(given),
+                user=given.user,
+            )
+    except CibError as error:
+        if error.rc == Rc.SCHEMA_UNCHANGED:
+            print("Upgrade unnecessary: Schema is already the latest available")
+            return ExitCode.OK
+        if error.rc == Rc.EEXIST and error.output is not None:
+            sys.stdout.write(pretty(error.output))
+        raise
+    if output is not None and given.command == "query":
+        _print_matches(output, paths=given.node_path)
+    return ExitCode.OK
+
+
+def _read_input(given: argparse.Namespace) -> etree._Element | None:
+    if given.xml_text is None and given.xml_file is None and not given.xml_pipe:
+        return None
+    data = read_xml(file=given.xml_file, text=given.xml_text, code=ExitCode.CONFIG)
+    if given.command == "replace" and data.tag == "cib":
+        ensure_section(data, "status")
+    return data
+
+
+def _call_options(given: argparse.Namespace) -> int:
+    wanted = {
+        CallOption.XPATH: given.xpath is not None,
+        CallOption.XPATH_ADDRESS: given.node_path,
+        CallOption.NO_CHILDREN: given.no_children,
+        CallOption.CAN_CREATE: given.allow_create,
+        CallOption.MULTIPLE: given.command == "delete-all",
+        CallOption.SCORE_UPDATE: given.command == "modify",
+    }
+    return sum(option for option, is_on in wanted.items() if is_on)
+
+
+def _print_matches(output: etree._Element, *, paths: bool) -> None:
+    if paths:
+        for match in output.iter("xpath-query-path"):
+            print(match.get("id"))
+    else:
+        sys.stdout.write(pretty(output))

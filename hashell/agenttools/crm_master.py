@@ -1,0 +1,13 @@
+"""`crm_master`: the older command for promotion scores. Unlike `crm_attribute --promotion`, it defaults to forever."""
+
+from __future__ import annotations
+
+from hashell.agenttools import crm_attribute
+from hashell.settings import NodeSettings
+
+
+async def run(settings: NodeSettings, words: list[str]) -> int:
+    options = crm_attribute.build_parser("crm_master")
+    options.value("-r", "--resource", text="the resource, by default the agent's own", dest="promotion")
+    options.set_defaults(promotion="", type="forever")
+    return await crm_attribute.execute(settings, options.parse(words), words)

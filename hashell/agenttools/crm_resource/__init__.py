@@ -1,0 +1,88 @@
+"""`crm_resource`: query, configure, move and clean up resources."""
+
+from __future__ import annotations
+
+import argparse
+
+from hashell.agenttools.cibaccess import read_cib, select_source
+from hashell.agenttools.crm_resource.changes import perform_change
+from hashell.agenttools.crm_resource.queries import QUERIES
+from hashell.agenttools.errors import ToolError
+from hashell.agenttools.nodes import require_node
+from hashell.agenttools.options import Options, duration
+from hashell.client.connect import open_cluster
+from hashell.grammar.cib import Cib
+from hashell.grammar.tree import RESOURCES
+from hashell.model.commandcodes import ExitCode
+from hashell.model.ids import base_name
+from hashell.settings import NodeSettings
+
+_RESOURCE_OPTIONAL = ("list", "list-raw", "list-operations", "list-all-operations", "cleanup", "refresh", "wait")
+
+
+def _parse(words: list[str]) -> argparse.Namespace:
+    options = Options("crm_resource", "Query, configure, move and clean up resources.")
+    options.command("-L", "--list", text="list the resources with their states (default)")
+    options.command("-l", "--list-raw", text="list the ids of all primitives")
+    options.command("-O", "--list-operations", text="list the operations of active resources")
+    options.command("-o", "--list-all-operations", text="list all recorded operations")
+    options.command("-W", "--locate", text="show where the resource is active")
+    options.command("-g", "--get-parameter", operand="NAME", text="show a parameter")
+    options.command("-p", "--set-parameter", operand="NAME", text="set a parameter to --parameter-value")
+    options.command("-d", "--delete-parameter", operand="NAME", text="remove a parameter")
+    options.command("-M", "--move", text="add a constraint that moves the resource")
+    options.command("-B", "--ban", text="add a constraint that keeps the resource off a node")
+    options.command("-U", "--clear", text="remove the constraints of --move and --ban")
+    options.command("-C", "--cleanup", text="forget failures")
+    options.command("-R", "--refresh", text="forget the history, and probe again")
+    options.command("-F", "--fail", text="report the resource as failed")
+    options.command("--restart", text="stop and start the resource")
+    options.command("--wait", text="wait until the cluster is idle")
+    options.value("-r", "--resource", text="id of the resource", default="")
+    options.value("-N", "--node", "-H", "--host-uname", text="name of the node")
+    options.value("-v", "--parameter-value", text="the value for --set-parameter")
+    for short, long, tag in (("-m", "--meta", "meta_attributes"), ("-z", "--utilization", "utilization")):
+        options.add_argument(short, long, action="store_const", dest="tag", const=tag, help=f"use the {tag} sets")
+    options.value("-u", "--lifetime", text="ISO 8601 duration of --move or --ban", default="")
+    options.switch("--promoted", "--master", text="limit --move or --ban to the promoted role")
+    options.value("-n", "--operation", text="limit --cleanup to this operation", default="")
+    options.value("-I", "--interval", text="limit --cleanup to this interval of --operation", default="")
+    options.value("-T", "--timeout", text="time limit for --wait", type=duration)
+    options.switch("-f", "--force", text="act on exactly this resource; with --move, also ban the current node")
+    options.switch("-Q", "--quiet", text="show only the requested values")
+    options.set_defaults(command="list", tag="instance_attributes")
+    given = options.parse(words)
+    if not given.resource and given.command not in _RESOURCE_OPTIONAL:
+        options.error(f"--{given.command} needs --resource")
+    if given.command == "set-parameter" and not given.parameter_value:
+        options.error("--set-parameter needs --parameter-value")
+    if given.command == "restart" and (given.node is not None or given.timeout):
+        options.error("hashell's crm_resource does not support --node or --timeout with --restart")
+    return given
+
+
+async def run(settings: NodeSettings, words: list[str]) -> int:
+    given = _parse(words)
+    cib = Cib(await read_cib(settings, "crm_resource"))
+    _check_resource(cib, given)
+    given.node = "" if given.node is None else require_node(cib.root, given.node).name
+    if given.command in QUERIES:
+        QUERIES[given.command](cib, given)
+        return ExitCode.OK
+    cluster = await open_cluster(select_source(settings))
+    cluster.purpose = f"crm_resource --{given.command} {given.resource}"
+    try:
+        report = await perform_change(cluster, cib, given)
+    finally:
+        await cluster.close()
+    if report and not given.quiet:
+        print(*report, sep="\n")
+    return ExitCode.OK
+
+
+def _check_resource(cib: Cib, given: argparse.Namespace) -> None:
+    """Raise ToolError for an unknown resource. One that is only left in the history can still be cleaned up."""
+    tags = (*RESOURCES, "lrm_resource") if given.command in _RESOURCE_OPTIONAL else RESOURCES
+    known = {base_name(element.get("id", "")) for element in cib.root.iter(*tags)}
+    if given.resource and base_name(given.resource) not in known:
+        raise ToolError(f"Resource '{given.resource}' not found", ExitCode.NOSUCH)

@@ -1,0 +1,132 @@
+"""The read-only commands of `crm_resource`."""
+
+from __future__ import annotations
+
+import argparse
+import sys
+import time
+from collections.abc import Iterator
+
+from lxml import etree
+
+from hashell.agenttools.errors import ToolError
+from hashell.grammar.cib import Cib
+from hashell.model.agentcodes import ExecStatus, attempt_words
+from hashell.model.commandcodes import ExitCode
+from hashell.model.ids import base_name
+from hashell.model.values import integer_of
+from hashell.stack.pengine.state import Resource
+from hashell.stack.pengine.workingset import WorkingSet
+from hashell.status.board.build import build_board, read_status
+from hashell.status.listing.display import Display
+from hashell.status.listing.outline import Outline
+from hashell.status.listing.resourceline import primitive_line
+from hashell.status.listing.resourcelist import write_resources
+
+
+def locate(cib: Cib, resource: str) -> dict[str, bool]:
+    """Return the nodes where a resource is active, and whether it is promoted there."""
+    return build_board(cib.root).places(resource)
+
+
+def _print_location(cib: Cib, given: argparse.Namespace) -> None:
+    places = locate(cib, given.resource)
+    for node, promoted in reversed(places.items()):
+        print(node if given.quiet else f"resource {given.resource} is running on: {node}{' Promoted' * promoted}")
+    if not places and not given.quiet:
+        print(f"resource {given.resource} is NOT running", file=sys.stderr)
+
+
+def _print_parameter(cib: Cib, given: argparse.Namespace) -> None:
+    resource = cib.resource(base_name(given.resource))
+    if given.tag == "meta_attributes":
+        values = cib.query.meta(resource)
+    elif given.tag == "utilization":
+        values = cib.query.attributes(resource, given.tag)
+    else:
+        places = list(locate(cib, given.resource))
+        node = read_status(cib.root, time.time()).find_node(places[0]) if len(places) == 1 else None
+        values = cib.query.parameters(resource, node.attrs if node else None)
+    if given.operand in values:
+        print(values[given.operand])
+    else:  # not an error in Pacemaker either
+        print(f"Attribute '{given.operand}' not found for '{given.resource}'", file=sys.stderr)
+
+
+def _print_resources(cib: Cib, given: argparse.Namespace) -> None:
+    status = read_status(cib.root, time.time())
+    if not status.resources:
+        raise ToolError("no resources are configured", ExitCode.NOSUCH)
+    if given.command == "list-raw":
+        print(*(resource.id for resource in _iter_primitives(status.resources)), sep="\n")
+        return
+    out = Outline()
+    out.begin("Full List of Resources")
+    write_resources(status, out, Display(pending=True, omitted=("locations",)))
+    out.end()
+    sys.stdout.write(str(out))
+
+
+def _iter_primitives(resources: list[Resource]) -> Iterator[Resource]:
+    for resource in resources:
+        yield from _iter_primitives(resource.children) if resource.children else [resource]
+
+
+def _print_operations(cib: Cib, given: argparse.Namespace) -> None:
+    status = read_status(cib.root, time.time())
+    for state in cib.root.iterfind("status/node_state"):
+        node = status.find_node(state.get("uname"))
+        if node is None or given.node not in ("", node.name) or not (node.online or status.fencing_enabled):
+            continue
+        for history in state.iter("lrm_resource"):
+            if given.resource not in ("", history.get("id")):
+                continue
+            operations = sorted(history.iter("lrm_rsc_op"), key=_call_order)
+            heading = _describe_resource(status, history.get("id", ""))
+            for operation in _since_start(operations) if given.command == "list-operations" else operations:
+                print(f"{heading}: {_describe_operation(operation, node.name)}")
+
+
+def _call_order(operation: etree._Element) -> tuple[bool, int]:
+    """Sort by call id, with pending operations, which have none yet, at the end."""
+    call = integer_of(operation, "call-id")
+    return call < 0, call
+
+
+def _since_start(operations: list[etree._Element]) -> list[etree._Element]:
+    """Return the operations since the resource last started or changed its role; none if it has stopped since."""
+    current: list[etree._Element] = []
+    for operation in operations:
+        name = operation.get("operation")
+        if name == "stop" and integer_of(operation, "op-status") == ExecStatus.DONE:
+            current = []
+        elif name in ("start", "migrate_from", "promote", "demote"):
+            current = [operation]
+        else:
+            current.append(operation)
+    return current
+
+
+def _describe_resource(status: WorkingSet, name: str) -> str:
+    for resource in _iter_primitives(status.resources):
+        if name in (resource.id, resource.history_id):
+            return primitive_line(status, resource, display=Display(pending=True, omitted=("locations",)))
+    return f"Unknown resource {name}"
+
+
+def _describe_operation(operation: etree._Element, node: str) -> str:
+    details = f"node={node}, call={operation.get('call-id')}, rc={operation.get('rc-code')}"
+    if changed := integer_of(operation, "last-rc-change"):
+        details += f", last-rc-change='{time.ctime(changed)}', exec={operation.get('exec-time')}ms"
+    key = operation.get("operation_key") or operation.get("id")
+    return f"{key} ({details}): {attempt_words(integer_of(operation, 'op-status'))}"
+
+
+QUERIES = {
+    "list": _print_resources,
+    "list-raw": _print_resources,
+    "list-operations": _print_operations,
+    "list-all-operations": _print_operations,
+    "locate": _print_location,
+    "get-parameter": _print_parameter,
+}

@@ -1,0 +1,14 @@
+"""`crm_simulate`: `hashell simulate`, bound to the node that the tool runs on."""
+
+from __future__ import annotations
+
+from hashell.agenttools.cibaccess import select_source
+from hashell.agenttools.options import Options
+from hashell.settings import NodeSettings
+from hashell.shell import simulate
+
+
+def run(settings: NodeSettings, words: list[str]) -> int:
+    if words in (["--version"], ["-$"]):
+        Options("crm_simulate", "").parse(words)
+    return simulate.main(words, select_source(settings))

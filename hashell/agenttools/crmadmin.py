@@ -1,0 +1,55 @@
+"""`crmadmin`: query the controllers, and list the nodes."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+
+from lxml import etree
+
+from hashell.agenttools.cibaccess import read_cib
+from hashell.agenttools.nodes import list_nodes
+from hashell.agenttools.options import Options, duration
+from hashell.model.commandcodes import ExitCode
+from hashell.model.nodekinds import remote_nodes
+from hashell.settings import NodeSettings
+from hashell.stack.wire.crmd.client import CrmdClient
+from hashell.status.ring.services import connected
+
+_DEFAULT_TIMEOUT = 30.0
+
+
+async def run(settings: NodeSettings, words: list[str]) -> int:
+    options = Options("crmadmin", "Query the controllers, and list the nodes.")
+    options.command("-S", "--status", operand="NODE", text="show the state of a node's controller")
+    options.command("-D", "--dc_lookup", text="show the name of the DC")
+    kinds = ("all", "cluster", "guest", "remote")
+    options.add_argument("-N", "--nodes", nargs="?", const="all", choices=kinds, help="list the nodes")
+    options.switch("-B", "--bash-export", text="with --nodes: as shell variables")
+    options.value("-t", "--timeout", text="time to wait for the reply, such as 5s or 100ms", type=duration)
+    options.switch("-q", "--quiet", text="show only the state or name")
+    given = options.parse(words)
+    if given.nodes:
+        _print_nodes(await read_cib(settings, "crmadmin"), given)
+        return ExitCode.OK
+    if not given.command or given.operand == "":
+        options.error("one of --status NODE, --dc_lookup and --nodes is required")
+    seconds = given.timeout or _DEFAULT_TIMEOUT
+    async with asyncio.timeout(seconds), connected(CrmdClient(settings, name="crmadmin")) as controller:
+        if given.command == "status":
+            names = {name.lower(): name for name in await controller.members()}
+            reply = await controller.ping(names.get(given.operand.lower(), given.operand), seconds)
+            print(reply.state if given.quiet else f"Controller on {reply.node} in state {reply.state}: ok")
+        else:
+            reply = await controller.ping_dc(seconds)
+            print(reply.node if given.quiet else f"Designated Controller is: {reply.node}")
+    return ExitCode.OK
+
+
+def _print_nodes(cib: etree._Element, given: argparse.Namespace) -> None:
+    kinds = {node.name: node.kind.value for part in cib.iterfind("configuration") for node in remote_nodes(part)}
+    for node in list_nodes(cib):
+        kind = kinds.get(node.name, "remote" if node.remote else "cluster")
+        if kind != "bundle" and given.nodes in ("all", kind):
+            line = f"export {node.name}={node.id}" if given.bash_export else f"{kind} node: {node.name} ({node.id})"
+            print(node.name if given.quiet else line)

@@ -1,0 +1,68 @@
+"""Look-up of the node that a command line names. Node names are case-insensitive."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from lxml import etree
+
+from hashell.agenttools.cibaccess import CibAccess, find_all, query_all
+from hashell.agenttools.errors import ToolError
+from hashell.model.commandcodes import ExitCode
+from hashell.model.nodekinds import remote_nodes
+
+
+class Node(NamedTuple):
+    name: str
+    id: str
+    remote: bool
+
+
+def agent_meta(name: str) -> str:
+    """Return a meta attribute of the calling agent's action, or ""."""
+    return os.environ.get(f"OCF_RESKEY_CRM_meta_{name}", "")
+
+
+def attribute_target(name: str | None) -> str | None:
+    """Return the node whose attributes a `--node` value selects, or None for the local node.
+
+    An agent in a bundle with `container-attribute-target=host` keeps its attributes on the container's host.
+    """
+    if name is not None and name.lower() not in ("auto", "localhost"):
+        return None if name and name.lower() == agent_meta("on_node").lower() else name
+    on_host = agent_meta("container_attribute_target").lower() == "host"
+    return (agent_meta("physical_host") or None) if on_host else None
+
+
+def list_nodes(cib: etree._Element) -> list[Node]:
+    """Return all nodes of a CIB, including remote and guest nodes without a `<node>` entry."""
+    listed = [_read_entry(entry) for entry in cib.iterfind("configuration/nodes/node")]
+    implied = [
+        Node(node.name, node.name, True) for part in cib.iterfind("configuration") for node in remote_nodes(part)
+    ]
+    return list(dict.fromkeys(listed + implied))
+
+
+def match_node(nodes: Iterable[Node], name: str) -> Node | None:
+    """Return the node with this name in any letter case."""
+    return next((node for node in nodes if node.name.lower() == name.lower()), None)
+
+
+def require_node(cib: etree._Element, name: str) -> Node:
+    """Return the node with this name. Raises ToolError."""
+    node = match_node(list_nodes(cib), name)
+    if node is None:
+        raise ToolError(f"node '{name}' not found; `crmadmin --nodes` lists the nodes", ExitCode.NOSUCH)
+    return node
+
+
+async def query_node(cib: CibAccess, name: str) -> Node:
+    """Return the node with this name, reading the whole CIB only if it has no entry. Raises ToolError."""
+    entries = await find_all(cib, "/cib/configuration/nodes/node")
+    return match_node(map(_read_entry, entries), name) or require_node(await query_all(cib), name)
+
+
+def _read_entry(entry: etree._Element) -> Node:
+    return Node(entry.get("uname", ""), entry.get("id", ""), entry.get("type") == "remote")

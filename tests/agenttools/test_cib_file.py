@@ -1,0 +1,104 @@
+"""The tools on a CIB file. `data/session.txt` is a recording of Pacemaker 3.0.0 (`record_session.sh`)."""
+
+from __future__ import annotations
+
+import shlex
+import shutil
+from collections.abc import Callable
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+import pytest
+from lxml import etree
+
+from hashell.agenttools.__main__ import main
+
+DATA = Path(__file__).with_name("data")
+Run = Callable[[str], tuple[int, str, str]]
+
+
+@pytest.fixture
+def run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Run:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("CIB_file", str(shutil.copy(DATA / "cib.xml", tmp_path)))
+
+    def run(call: str) -> tuple[int, str, str]:
+        try:
+            code = main(shlex.split(call))
+        except SystemExit as end:
+            code = int(end.code or 0)
+        return int(code), *capsys.readouterr()
+
+    return run
+
+
+def test_session_matches_pacemaker(run: Run) -> None:
+    recorded, replayed = (DATA / "session.txt").read_text(), ""
+    for line in recorded.splitlines():
+        if line.startswith("$ "):
+            code, output, _ = run(line[2:])
+            replayed += f"{line}\n{output}" + (f"exit {code}\n" if code else "")
+    assert replayed == recorded
+
+
+def test_patch_applies_only_to_the_version_it_was_made_from(run: Run) -> None:
+    run("crm_attribute -n owner -v Alpha")
+    code, patch, _ = run(f"crm_diff -o {DATA}/cib.xml -n cib.xml")
+    assert code == 1
+    Path("patch").write_text(patch)
+    shutil.copy(DATA / "cib.xml", ".")
+    assert run("cibadmin --patch -x patch")[0] == 0
+    assert run("crm_attribute -n owner -q")[1] == "Alpha\n"
+    shutil.copy(DATA / "cib.xml", ".")
+    run("crm_attribute -n owner -v beta")
+    assert run("cibadmin --patch -x patch")[0] == 103
+    assert run("crm_attribute -n owner -q")[1] == "beta\n"
+
+
+def test_quotes_in_a_name_stay_text(run: Run) -> None:
+    name = shlex.quote("""x' or "1"="1""")
+    assert run(f"crm_attribute -n {name}")[0] == 105
+    assert run(f"crm_attribute -n {name} -v 1")[0] == 0
+    assert run(f"crm_attribute -n {name} -q")[1] == "1\n"
+
+
+def test_agent_in_a_bundle_can_keep_attributes_on_its_host(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+    for name, value in (("on_node", "far"), ("physical_host", "beta"), ("container_attribute_target", "host")):
+        monkeypatch.setenv(f"OCF_RESKEY_CRM_meta_{name}", value)
+    run("crm_attribute -p db -v 9")
+    assert run("crm_attribute -p db -N beta -q")[1] == "9\n"
+    assert run("crm_attribute -p db -N far -q")[0] == 105
+
+
+@pytest.mark.parametrize(("lifetime", "hours"), [("PT2H", 2), ("P1D", 24), ("P1W", 168), ("P2DT1H", 49)])
+def test_ban_lasts_for_its_lifetime(run: Run, lifetime: str, hours: int) -> None:
+    assert run(f"crm_resource --ban -r ip --lifetime {lifetime}")[0] == 0
+    end = datetime.fromisoformat(next(etree.parse("cib.xml").iter("date_expression")).get("end", ""))
+    assert abs(end - datetime.now(UTC) - timedelta(hours=hours)) < timedelta(minutes=5)
+
+
+@pytest.mark.parametrize(
+    ("call", "code"),
+    [
+        ("cibadmin -R -o resorces -X '<resources/>'", 64),
+        ("cibadmin -C -o resources -x missing.xml", 78),
+        ("cibadmin -C -o resources -X '<primitive id=\"x\"/>'", 78),
+        ("crm_attribute -P '(' -D", 64),
+        ("crm_attribute -n a -v '\x01'", 64),
+        ("crm_attribute -N '' -n a -v 1", 105),
+        ("crm_resource -r ip --delete fake", 64),
+        ("crm_resource -r ip --force-start", 64),
+        ("crm_resource -r ip --ban --lifetime soon", 1),
+        ("crm_mon -1 --node beta", 64),
+        ("crm_mon -1 --include nonsense", 64),
+        ("stonith_admin --register x", 64),
+        ("corosync-cmapctl -s a str b", 64),
+        ("corosync-quorumtool -e 0", 64),
+        ("pacemakerd", 64),
+        ("pacemakerd --features", 64),
+    ],
+)
+def test_invalid_or_unsupported_call_fails_and_changes_nothing(run: Run, call: str, code: int) -> None:
+    returned, output, errors = run(call)
+    assert (returned, output) == (code, "") and errors.startswith(call.split()[0])
+    assert Path("cib.xml").read_text() == (DATA / "cib.xml").read_text()

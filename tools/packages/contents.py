@@ -20,6 +20,7 @@ class Package:
     programs: Mapping[str, str]  #: and the folder of each
     files: Mapping[str, str]  #: from the source tree to the system
     relations: Mapping[str, Sequence[str]]  #: to other packages, by the words of packages.toml
+    launchers: bool = False  #: whether it holds the launchers of `hashell.ra.systemtools`
 
     def related(self, kind: str, version: str) -> list[str]:
         """Other packages that it has this relation to."""
@@ -50,7 +51,8 @@ def packages(source: Path) -> list[Package]:
 
 def _package(name: str, facts: Mapping[str, Any]) -> Package:
     relations = {key: value for key, value in facts.items() if isinstance(value, list)}
-    return Package(name, facts["summary"], facts["description"].strip(), facts["programs"], facts["files"], relations)
+    description, launchers = facts["description"].strip(), facts.get("launchers", False)
+    return Package(name, facts["summary"], description, facts["programs"], facts["files"], relations, launchers)
 
 
 def releases(source: Path) -> dict[str, Release]:

@@ -75,6 +75,7 @@ def _fields(package: Package, full: str, machine: str, needed: Sequence[str], ro
         "Recommends": ", ".join(package.related("deb-recommends", full)),
         "Suggests": ", ".join(package.related("deb-suggests", full)),
         "Conflicts": ", ".join(package.related("conflicts", full)),
+        "Provides": ", ".join(package.related("deb-provides", full)),
         "Section": "doc" if package.name.endswith("-doc") else "admin",
         "Priority": "optional",
         "Description": f"{package.summary}\n{textwrap.indent(package.description, ' ')}",

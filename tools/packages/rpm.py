@@ -44,6 +44,7 @@ def build(source: Path, release: Release, package: Package, version: str, root: 
         needed.append(f"python(abi) = {release.python}")
     relations = [f"Requires: {one}" for one in needed]
     relations += [f"Conflicts: {one}" for one in package.related("conflicts", version)]
+    relations += [f"Provides: {one}" for one in package.related("rpm-provides", version)]
     hooks = scripts(source, package.name, debian=False)
     spec = _SPEC.format(
         name=package.name,

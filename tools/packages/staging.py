@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from email.parser import HeaderParser
 from pathlib import Path
 
+from hashell.ra import systemtools
 from tools.packages.contents import Package, Release, project
 from tools.packages.libraries import Libraries, install
 
@@ -52,6 +53,8 @@ def stage(source: Path, release: Release, packages: Sequence[Package], libraries
         for program, folder in package.programs.items():
             module, _, function = scripts[program].partition(":")
             write(root / folder[1:] / program, _PROGRAM.format(home=HOME, module=module, function=function), 0o755)
+        if package.launchers:
+            _write_launchers(release, root)
         for origin, place in package.files.items():
             _lay(source / origin, root / place[1:], packages)
         for page in _pages(source, package, packages):
@@ -75,6 +78,13 @@ def _lay_code(source: Path, release: Release, libraries: Libraries, root: Path) 
     python = root / HOME / "bin/python3"
     python.parent.mkdir()
     python.symlink_to(f"../../../bin/python{release.python}")
+
+
+def _write_launchers(release: Release, root: Path) -> None:
+    code = Path(f"/{HOME}/lib/python{release.python}/site-packages/hashell")
+    for name in systemtools.NAMES:
+        script = systemtools.build_launcher(name, f"/{HOME}/bin/python3", code, packaged=True)
+        write(root / systemtools.SBIN.relative_to("/") / name, script, 0o755)
 
 
 def _lay(origin: Path, target: Path, packages: Sequence[Package]) -> None:

@@ -83,9 +83,10 @@ def test_packages_for_debian(tree: Path, monkeypatch: pytest.MonkeyPatch, tmp_pa
     target = build(tree, "debian13", monkeypatch)
     version = contents.version(tree)
     assert sorted(path.name for path in target.glob("*.deb")) == [
-        f"{name}_{version}-1~deb13_all.deb" for name in ("hashell-doc", "hashell-remoted", "hashell", "hashelld")
+        f"{name}_{version}-1~deb13_all.deb"
+        for name in ("hashell-doc", "hashell-remoted", "hashell-tools", "hashell", "hashelld")
     ]
-    for name in ("hashell", "hashelld"):
+    for name in ("hashell", "hashelld", "hashell-tools"):
         said("dpkg-deb", "-R", next(target.glob(f"{name}_*")), tmp_path / name)
     shell, node = tmp_path / "hashell", tmp_path / "hashelld"
     needed = (shell / "DEBIAN/control").read_text()
@@ -98,8 +99,15 @@ def test_packages_for_debian(tree: Path, monkeypatch: pytest.MonkeyPatch, tmp_pa
     assert (node / "DEBIAN/conffiles").read_text() == "/etc/default/hashell\n/etc/logrotate.d/hashell\n"
     unit = (node / "usr/lib/systemd/system/hashelld.service").read_text()
     assert "ExecStart=/usr/sbin/hashelld --foreground" in unit and "/usr/local" not in unit
+    tools = tmp_path / "hashell-tools"
+    fields = dict(line.partition(": ")[::2] for line in (tools / "DEBIAN/control").read_text().splitlines())
+    assert "pacemaker-cli-utils (= " in fields["Provides"] and "Replaces" not in fields
+    assert {"corosync", "pacemaker", "pacemaker-cli-utils"} <= set(fields["Conflicts"].split(", "))
+    assert (
+        f"/{site.relative_to(shell)}/hashell/agenttools/call.py cibadmin" in (tools / "usr/sbin/cibadmin").read_text()
+    )
     index = (target / "apt/dists/trixie/main/binary-amd64/Packages").read_text()
-    assert index.count("\n\nPackage: ") == 3 and "Filename: pool/trixie/hashell_" in index
+    assert index.count("\n\nPackage: ") == 4 and "Filename: pool/trixie/hashell_" in index
     assert not (target / "apt/dists/trixie/InRelease").exists()
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import sys
 from collections.abc import Mapping, Sequence
@@ -14,6 +15,7 @@ from hashell.model.agentcodes import ExecStatus, OcfCode
 from hashell.model.agentmeta import AgentMetadata, BadAgentMetadata, parse_metadata
 from hashell.model.diagnostics import HashellError
 from hashell.model.operation import OperationResult
+from hashell.model.secrets import PLACEHOLDER
 from hashell.ra.agent import AgentId, AgentJob
 from hashell.ra.classes import AgentClass
 from hashell.ra.diagnostics import MetadataFailed, UnknownAgentClass
@@ -150,6 +152,15 @@ class AgentRegistry:
                     for one in error.diagnostics
                 )
             ) from None
+
+    def read_secrets(self, job: AgentJob) -> list[str]:
+        """Return the values that replace the job's `lrm://` parameters, as far as this node has them."""
+        values: list[str] = []
+        for name, value in job.params.items():
+            if value == PLACEHOLDER and self._secrets is not None:
+                with contextlib.suppress(SecretMissing):
+                    values += resolve({name: value}, job.resource, self._secrets).values()
+        return values
 
     async def run(self, job: AgentJob) -> OperationResult:
         """Carry out one action; an unsupported class is `not installed`, never an exception."""

@@ -254,3 +254,13 @@ def test_the_rc_file_is_run(hashell: Hashell, tmp_path: Path, capsys: pytest.Cap
 )
 def test_events_are_what_happened_and_not_what_is_always_said(text: str, told: bool) -> None:
     assert is_event(text) is told
+
+
+def test_agent_output_belongs_to_its_resource_and_is_no_cluster_event(hashell: Hashell, stored: str) -> None:
+    prefix = "2026-03-01 10:00:05,000 node1 lrmd[8] INFO: agent output of"
+    output = f"{prefix} p_start_0: journal replayed\n{prefix} pp_monitor_10000: quorum lost\n"
+    Path(stored, "node1/hashell.log").write_text(LOG + output)
+    shown = look(hashell, stored, "resource p")[1]
+    assert "journal replayed" in shown and "quorum" not in shown
+    assert "quorum lost" in look(hashell, stored, "log")[1]
+    assert "quorum" not in look(hashell, stored, "events")[1]

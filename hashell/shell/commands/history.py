@@ -154,7 +154,7 @@ def info(session: Session, words: list[str]) -> None:
     by_node = {node: [i.name.removeprefix("pe-") for i in inputs if i.node == node] for node in found.nodes()}
     made = [f"Transitions of {node}: {' '.join(names)}" for node, names in by_node.items() if names]
     session.out("\n".join(made) or "Transitions: none")
-    session.out(f"Log lines: {len(found.lines())}")
+    session.out(f"Log lines: {len(found.lines(agents=True))}")
 
 
 def exclude(session: Session, words: list[str]) -> None:
@@ -194,7 +194,7 @@ def _nodes(found: Records, words: list[str]) -> list[str]:
 
 def log(session: Session, words: list[str]) -> None:
     found = records(session)
-    _print(session, found.shown(found.lines(_nodes(found, words))))
+    _print(session, found.shown(found.lines(_nodes(found, words), agents=True)))
 
 
 def events(session: Session, words: list[str]) -> None:
@@ -246,7 +246,7 @@ def resource(session: Session, words: list[str]) -> None:
     cib = read_input(inputs[-1].path) if inputs else None
     names = {name for word in words for name in _members(cib, word)}
     wanted = [_pattern(rf"(?:^|[^\w.-])(?:{name})(?:[_:\s]|$)") for name in sorted(names)]
-    _print(session, [line for line in found.events() if any(p.search(line.text) for p in wanted)])
+    _print(session, [line for line in found.events(agents=True) if any(p.search(line.text) for p in wanted)])
 
 
 def _members(cib: etree._Element | None, word: str) -> list[str]:

@@ -5,17 +5,22 @@ from __future__ import annotations
 import asyncio
 import logging
 import os
+import time
 from collections.abc import Callable, Coroutine
 from typing import Any
 
+from hashell.lightclass import replace
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.operation import OperationResult
+from hashell.ra.agent import AgentJob
 from hashell.ra.process import RunningProcess
+from hashell.ra.redaction import redact_assignments, redact_values
 from hashell.ra.registry import AgentRegistry, agent_folder
-from hashell.ra.results import process_outcome
+from hashell.ra.results import exit_reason, process_outcome
 from hashell.settings import NodeSettings
 from hashell.stack.effects import KillRun, RunAgent
 from hashell.stack.faults import tell_failure
+from hashell.stack.lrmd.agentlog import AgentLog
 from hashell.stack.lrmd.effects import RunAlert
 
 log = logging.getLogger(__name__)
@@ -30,6 +35,7 @@ class AgentRuns:
         self._settings = settings
         self._registry = registry
         self._on_end = on_end
+        self._agent_log = AgentLog()
         self._tasks: dict[int, asyncio.Task[None]] = {}
 
     def start(self, asked: RunAgent) -> None:
@@ -69,11 +75,14 @@ class AgentRuns:
 
     async def _operation(self, asked: RunAgent) -> None:
         job = asked.job
+        secrets = self._registry.read_secrets(job)  # now, because they may change while the agent runs
         try:
             result = await self._registry.run(job)
         except Exception as error:
             log.exception("%s of %s failed inside the executor", job.action, job.resource)
             result = OperationResult(1, ExecStatus.ERROR, f"Internal error of the executor: {error}")
+        if job.action != "meta-data":
+            result = self._log_output(job, result, secrets)
         if result.status != ExecStatus.DONE or result.rc not in (0, 8) or (result.rc and not job.interval):
             log.info(
                 "%s of %s: rc %d, status %s%s",
@@ -84,6 +93,16 @@ class AgentRuns:
                 f" ({result.reason})" if result.reason else "",
             )
         self._finish(asked.run, result)
+
+    def _log_output(self, job: AgentJob, result: OperationResult, secrets: list[str]) -> OperationResult:
+        """Log what the agent printed, and return the result with its exit reason redacted for the log and the CIB."""
+        output = result.output and redact_values(result.output, job.params, secrets)
+        for level, text in self._agent_log.select(job, replace(result, output=output), time.monotonic()):
+            log.log(level, "%s", text)
+        if result.reason and result.reason == exit_reason(result.output):
+            # Extracted again, because its length limit may have cut a secret in two.
+            return replace(result, reason=redact_assignments(exit_reason(output)))
+        return result
 
     async def _alert(self, asked: RunAlert) -> None:
         given = {k: v.replace("\0", "") for k, v in asked.env.items() if "=" not in k and "\0" not in k}

@@ -27,6 +27,7 @@ _NAME = re.compile(r"pe-(input|warn|error)-(\d+)(\.bz2)?\Z")
 _PROMPT = 2.0  #: seconds within which an input is saved after it was made
 #: Idle talk of the originals, which their journal is spared; ours is in capitals.
 _IDLE = re.compile(r"\S+\s*\[\d+\]:?\s+(?:\(\S+\)\s+)?(?:info|debug|trace)\b")
+_AGENT_OUTPUT = re.compile(r"\S+ [A-Z]+: agent output of ")
 _OTHERS = re.compile(r"(?:systemd|sshd|dbus|cron)\b")
 #: What the originals say at every start, election, transition or look at a resource, however it went.
 _ROUTINE = re.compile(
@@ -150,8 +151,11 @@ class Records:
             raise failed(f"there are no transitions {word} in {self.source}", "`history peinputs` lists them")
         return found
 
-    def lines(self, nodes: list[str] | None = None) -> list[LogLine]:
-        """Log lines of the nodes (all by default) in order of time, excluded ones left out."""
+    def lines(self, nodes: list[str] | None = None, *, agents: bool = False) -> list[LogLine]:
+        """Log lines of the nodes (all by default) in order of time, excluded ones left out.
+
+        Agent output is included only with `agents`: a database's "quorum lost" must not be parsed as the cluster's.
+        """
         found: list[LogLine] = []
         unwanted = [patterns.general(p) for p in self.exclude]
         for node, _, logs in self.places:
@@ -160,6 +164,7 @@ class Records:
                     line
                     for line in self._lines_of(node, logs)
                     if self.start <= line.when <= self.end and not any(p.search(line.text) for p in unwanted)
+                    if agents or not _AGENT_OUTPUT.match(line.text)
                 ]
         return sorted(found, key=lambda line: line.when)
 
@@ -177,9 +182,10 @@ class Records:
             known = self._read[node] = (stamps, _read_logs(sorted(stamps, key=_rank), node))
         return known[1]
 
-    def events(self, nodes: list[str] | None = None) -> list[LogLine]:
-        """Lines that tell what happened, rather than how."""
-        return [line for line in self.lines(nodes) if self.detail or is_event(line.text)]
+    def events(self, nodes: list[str] | None = None, *, agents: bool = False) -> list[LogLine]:
+        """Lines that tell what happened, rather than how; with `agents` also all agent output."""
+        lines = self.lines(nodes, agents=agents)
+        return [line for line in lines if self.detail or is_event(line.text) or _AGENT_OUTPUT.match(line.text)]
 
     def shown(self, lines: list[LogLine]) -> list[LogLine]:
         """What of a log is shown at the level of detail that is set."""

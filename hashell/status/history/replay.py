@@ -37,7 +37,8 @@ class Replay:
 
     def log_lines(self, words: tuple[str, ...], when: float) -> list[str]:
         """Lines that have one of the words, the newest, or those nearest to a moment (epoch seconds)."""
-        found = [line for line in self.records.shown(self.records.lines()) if any(word in line.text for word in words)]
+        lines = self.records.shown(self.records.lines(agents=True))
+        found = [line for line in lines if any(word in line.text for word in words)]
         if when:
             found = nearest([line for line in found if abs(line.when - when) <= AROUND], when, LOG_LINES)
         return [str(line) for line in found[-LOG_LINES:]]

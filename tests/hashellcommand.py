@@ -48,6 +48,7 @@ def cib_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     for name, value in {
         "CIB_file": str(path),
         "CIB_shadow_dir": str(tmp_path),
+        "HA_VARRUN": str(tmp_path),  # agents check that it is writable, which /run is only for root
         "HOME": str(tmp_path),
         "NO_COLOR": "1",
         "TERM": "dumb",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import AsyncIterator
 from pathlib import Path
 
@@ -103,10 +104,14 @@ async def test_who_sees_a_part_only_is_served_by_commands_at_once(manager) -> No
 @pytest.mark.parametrize("verb", ["cleanup", "refresh"])
 async def test_a_cleanup_that_would_be_refused_clears_no_failure(manager, verb, monkeypatch) -> None:
     """It is tried at the CIB manager first: nobody serves attributes here, and nobody is asked to clear any."""
-    monkeypatch.setattr(live.os, "geteuid", lambda: 54321)
+    # The client trusts only servers of root and of its own user, so only root can pose as another user.
+    uid = os.geteuid() or 54321
+    monkeypatch.setattr(live.os, "geteuid", lambda: uid)
     manager.cib = cluster(db_failed=True)
     live_cluster = await open_cluster(LiveSource(manager.settings))
-    with pytest.raises(HashellError, match="forgetting what db did on .*ACLs.*let user 54321") as refused:
+    with pytest.raises(
+        HashellError, match=f"forgetting what db did on .*ACLs.*let user {live.user_name(uid)}"
+    ) as refused:
         await getattr(live_cluster, verb)("db")
     assert refused.value.exit_code == ExitCode.INSUFFICIENT_PRIV and manager.asked == ["cib_delete?"]
     await live_cluster.close()

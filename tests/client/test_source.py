@@ -16,7 +16,7 @@ from hashell.stack.wire.ipc.frame import abstract_address
 
 
 def embedded(base: Path, name: str) -> NodeSettings:
-    settings = NodeSettings(name=name, ipc_prefix=f"ht-{base.name[-12:]}-{name}-", embedded=True)
+    settings = NodeSettings(name=name, ipc_prefix=f"ht-{base.name[-12:]}-{name}-", user="", embedded=True)
     folder = base / name
     folder.mkdir(parents=True)
     (folder / "settings.json").write_text(settings.to_json())

@@ -107,7 +107,7 @@ def test_who_is_silent_is_named_and_the_others_are_there(
     assert said in silent.problem and silent.hint and not any(a.problem for a in others)
 
 
-def test_what_a_user_may_not_read_is_named(tmp_path: Path, ssh: Path) -> None:
+def test_what_a_user_may_not_read_is_named(tmp_path: Path, ssh: Path, request: pytest.FixtureRequest) -> None:
     host = node(tmp_path, "one")
     if os.geteuid() == 0:
         # Nothing is closed to root but a link that goes round.
@@ -116,6 +116,7 @@ def test_what_a_user_may_not_read_is_named(tmp_path: Path, ssh: Path) -> None:
         wanted = [str(host.settings.corosync_conf)]
     else:
         host.settings.pengine_dir.chmod(0)
+        request.addfinalizer(lambda: host.settings.pengine_dir.chmod(0o700))  # so that pytest can delete it
         wanted = [str(host.settings.pengine_dir)]
     (answer,) = ask(tmp_path, host)
     assert [path for path, _ in answer.unreadable] == wanted and answer.user

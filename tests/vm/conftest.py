@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.prerequisites import require
+from tests.prerequisites import describe_missing
 from tests.vm.cluster import Cluster
 from tests.vm.images import ensure_image, export_source
 from tests.vm.lab import REPO, open_lab
@@ -57,7 +57,11 @@ class ClusterCache:
 
 @pytest.fixture(scope="session", autouse=True)
 def prerequisites() -> None:
-    require(_PROGRAMS)
+    # xdist reports pytest.exit() in a worker as an internal error, without the message.
+    if message := describe_missing(_PROGRAMS):
+        pytest.fail(message, pytrace=False)
+    if not Path("/dev/net/tun").exists():
+        pytest.fail("/dev/net/tun is missing; load its driver with: modprobe tun", pytrace=False)
 
 
 @pytest.fixture(scope="session")

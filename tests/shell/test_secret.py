@@ -246,6 +246,14 @@ def test_a_skipped_node_is_banned_until_it_returns(monkeypatch: pytest.MonkeyPat
     assert stored("late") == {"new"}
 
 
+def test_a_starting_node_fetches_a_missing_secret_without_a_ban() -> None:
+    create("lost", "value")
+    succeed("-y cluster stop node2")
+    shutil.rmtree(directory("node2") / "lost")
+    succeed("cluster start node2")
+    wait_until(lambda: read("node2", "lost") == "value")
+
+
 def test_nodes_added_to_an_embedded_cluster_get_the_secrets() -> None:
     create("grown", "value")
     succeed("-y cluster stop --all")

@@ -79,7 +79,8 @@ class CibQuery:
 
     def agent(self, resource: _Element) -> Agent:
         """Return the agent of a primitive or template; all its parts are empty for other resources."""
-        return read_agent(self._definitions(resource)[0])
+        template = self.template(resource)
+        return read_agent(resource if template is None else template)
 
     def is_fence_device(self, element: _Element) -> bool:
         """Return whether the element is a primitive with a fence agent."""
@@ -103,7 +104,7 @@ class CibQuery:
         """
         reader = SetReader(self._references, "instance_attributes", self._now, node=node)
         settings = reader.read(self._definitions(resource), {})
-        for parent in resource.iterancestors(*_PARENTS):
+        for parent in _find_parents(resource):
             reader.read([parent], settings)
         return Attributes(settings)
 
@@ -115,7 +116,7 @@ class CibQuery:
         definitions = self._definitions(resource)
         reader = SetReader(self._references, "meta_attributes", self._now, agent=read_agent(definitions[0]))
         settings = reader.read(definitions, _read_xml_attributes(definitions[0]))
-        parents = list(resource.iterancestors(*_PARENTS))
+        parents = _find_parents(resource)
         inherited: Settings = {}
         for parent in parents:
             _inherit(reader.read([parent], inherited), _read_xml_attributes(parent))
@@ -202,6 +203,12 @@ class CibQuery:
             return [self.root]
         parents = self.root.iterchildren("configuration") if self.root.tag == "cib" else [self.root]
         return [section for parent in parents for section in parent.iterchildren(name)]
+
+
+def _find_parents(resource: _Element) -> list[_Element]:
+    """Return the enclosing resources, innermost first. This is faster than `iterancestors` with tags."""
+    parent = resource.getparent()
+    return [parent, *_find_parents(parent)] if parent is not None and parent.tag in _PARENTS else []
 
 
 def _read_xml_attributes(element: _Element) -> Settings:

@@ -21,7 +21,7 @@ from hashell.lightclass import replace
 from hashell.model.fenceoptions import FENCE_OPTIONS
 from hashell.model.query import Agent, CibQuery
 from hashell.model.resourceoptions import GUEST_OPTIONS
-from hashell.model.secrets import is_secret, without_login
+from hashell.model.secrets import HIDDEN, is_secret, without_login
 
 Element = etree._Element
 
@@ -178,7 +178,7 @@ def _field(parameter: Parameter, inherited: str, first: bool, exempt: bool) -> F
         text=parameter.text,
         kind=kind,
         required=parameter.required and not inherited and not exempt,
-        default=inherited or parameter.default,
+        default=(HIDDEN if inherited and kind == "secret" else without_login(inherited)) or parameter.default,
         choices=choices,
         first=first,
     )

@@ -130,3 +130,10 @@ def test_a_group_may_have_no_order() -> None:
 def test_a_long_chain_is_no_trouble() -> None:
     ids = [str(number) for number in range(5000)]
     assert in_start_order(ids, {str(number): [str(number + 1)] for number in range(5000)}) == ids[::-1]
+
+
+def test_members_of_an_uncollocated_group_need_not_share_a_node() -> None:
+    meta = UNORDERED.replace("ordered", "collocated")
+    group = f'<group id="g">{meta}<primitive id="a"/><primitive id="b"/></group>'
+    found = Sequences.of(etree.fromstring(f"<cib><configuration><resources>{group}</resources></configuration></cib>"))
+    assert (found.below, found.grounds) == ({"b": {"a"}}, {})

@@ -1,12 +1,12 @@
-"""What `node fence` says where nothing can fence."""
+"""Whether a configuration has any way to fence."""
 
 from __future__ import annotations
 
 import pytest
 from lxml import etree
 
-from hashell.grammar.cib import Cib
-from hashell.shell.commands.node import _can_fence
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import has_fencing_method
 
 DEVICE = '<group id="g"><primitive id="f" class="stonith" type="fence_x"/></group>'
 
@@ -18,4 +18,4 @@ def test_a_node_is_fenced_by_a_device_or_a_watchdog(resource: str, wait: str, ca
     option = f'<nvpair id="o1" name="stonith-watchdog-timeout" value="{wait}"/>'
     options = f'<crm_config><cluster_property_set id="o">{option}</cluster_property_set></crm_config>'
     text = f"<cib><configuration>{options}<resources>{resource}</resources></configuration></cib>"
-    assert _can_fence(Cib(etree.fromstring(text))) is can
+    assert has_fencing_method(CibQuery(etree.fromstring(text))) is can

@@ -11,7 +11,8 @@ from collections.abc import Callable
 from lxml import etree
 
 from hashell.model.document import CallOption, Rc
-from hashell.model.selffencing import OPTIONS, waiting_ms
+from hashell.model.query import CibQuery
+from hashell.model.selffencing import waiting_ms
 from hashell.model.timing import WATCHDOG_CHECK_SHARE, compute_watchdog_timeout
 from hashell.model.values import integer_of
 from hashell.settings import NodeSettings
@@ -28,7 +29,7 @@ from hashell.stack.wire.ipc.client import IpcError
 log = logging.getLogger("watchdog")
 
 _CLIENT = "watchdog"
-_OPTION = " | ".join(f"//crm_config//nvpair[@name='{name}']" for name in OPTIONS)
+_OPTION = "/cib/configuration/crm_config"
 _OTHERS = "//status/node_state"
 _OPTION_SECONDS = 4.0  #: less than the fencer bears it that there is no watchdog
 _ANSWER_SECONDS = 10.0
@@ -115,7 +116,7 @@ class WatchdogKeeping:
 
     async def _read_option(self) -> int:
         found = await self._ask_cib(_OPTION)
-        return 0 if found is None else waiting_ms(found.iter("nvpair"))
+        return 0 if found is None else waiting_ms(CibQuery(found).options().sources())
 
     async def _ask_cib(self, path: str) -> etree._Element | None:
         client = CibClient(self._settings, _CLIENT, rw=False)

@@ -44,7 +44,9 @@ class Surroundings:
         if self.waiting == "0":
             self.asked.set()
         return etree.fromstring(
-            f'<xpath-query><nvpair name="stonith-watchdog-timeout" value="{self.waiting}"/></xpath-query>'
+            '<crm_config><cluster_property_set id="overridden"><nvpair name="stonith-watchdog-timeout" value="60s"/>'
+            '</cluster_property_set><cluster_property_set id="cib-bootstrap-options">'
+            f'<nvpair name="stonith-watchdog-timeout" value="{self.waiting}"/></cluster_property_set></crm_config>'
         )
 
 

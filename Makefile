@@ -110,7 +110,7 @@ lab-smoke: setup
 
 # Virtual machines with their own kernels, for watchdogs and shared file systems.
 lab-vm: setup
-	$(PYTEST) -v tests/vm
+	$(PYTEST) -v -n $${HASHELL_JOBS:-2} --dist loadgroup tests/vm
 
 lab-vm-smoke: setup
 	$(PYTEST) -v -m smoke tests/vm

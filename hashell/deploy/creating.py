@@ -27,6 +27,7 @@ from hashell.deploy.ring.check import checked
 from hashell.deploy.ring.quorumdevice import certification
 from hashell.deploy.running import Running, cluster_property
 from hashell.deploy.sbd import applying
+from hashell.deploy.sbd.machine import disable_if_unconfigured
 from hashell.deploy.sbd.setup import Setup
 from hashell.deploy.snapshot import keep, set_state_aside
 from hashell.model.commandcodes import ExitCode
@@ -183,6 +184,7 @@ def plan(running: Running, options: Options, text: CorosyncText, hosts: Sequence
         preparations=[
             *([_exchange(hosts)] if hosts and sshkeys.need_exchange(hosts[0], hosts) else []),
             *(_preparation(host, options) for host in everybody),
+            *(Step("", partial(disable_if_unconfigured, host=host)) for host in everybody),
         ],
         steps=[
             *([certification(everybody, options.device, text.cluster)] if options.device else []),

@@ -33,6 +33,7 @@ from hashell.deploy.ring.check import checked
 from hashell.deploy.running import Running
 from hashell.deploy.sbd import applying
 from hashell.deploy.sbd import machine as sbdmachine
+from hashell.deploy.sbd.machine import disable_if_unconfigured
 from hashell.deploy.sbd.setup import Setup, of_joining
 from hashell.deploy.secrets.provisioning import fetch_cib, plan_provisioning
 from hashell.deploy.snapshot import keep, set_state_aside
@@ -229,6 +230,7 @@ def plan(running: Running, options: Options, joining: Joining) -> Plan:
         [
             *([Step(ways, lambda tell: _open_ways(tell, joining))] if joining.apart else []),
             Step("", lambda tell: prepare(tell, here)),
+            Step("", lambda tell: disable_if_unconfigured(tell, here)),
         ],
         new=[] if ran else [here],
     )

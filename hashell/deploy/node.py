@@ -99,6 +99,11 @@ def start(tell: Tell) -> None:
     result = subprocess.run(words, capture_output=True, text=True)
     if result.returncode:
         said = _of_journal(began) if unit else result.stderr
+        if unit and not said and subprocess.run(["systemctl", "is-failed", "--quiet", "sbd.service"]).returncode == 0:
+            raise failed(
+                "cannot start the node: it requires sbd.service, which failed",
+                "journalctl -u sbd shows why; if this cluster does not use sbd: systemctl disable sbd",
+            )
         reason = (said.strip().splitlines() or ["no reason was given"])[-1]
         hint = (
             f"journalctl -u {UNIT} tells more"

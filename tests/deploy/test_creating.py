@@ -47,7 +47,7 @@ def test_the_reason_of_a_start_is_not_that_of_an_earlier_one(tmp_path: Path, mon
     monkeypatch.setattr(node, "has_unit", lambda: True)
     with pytest.raises(HashellError, match="no reason was given"):
         node.start(lambda _: None)
-    assert [words[0] for words in asked] == ["systemctl", "journalctl"]
+    assert [words[0] for words in asked[:2]] == ["systemctl", "journalctl"]
 
 
 def test_heuristics_are_commands_with_names_of_their_own() -> None:

@@ -10,12 +10,14 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
+from hashell.deploy.events import Tell, note
 from hashell.deploy.machines.unit import UNIT
 from hashell.deploy.sbd.settings import Header, Timeouts, read_dump, unit_seconds
 from hashell.lightclass import dataclass
 from hashell.stack.envfiles import find_settings
 from hashell.stack.supervisor.prepare import WITH_SBD
 from hashell.stack.watchdog.sbd import read_variables
+from hashell.stack.watchdog.variables import Variables
 
 _SBD_PART = Path("/etc/systemd/system/sbd.service.d/hashelld.conf")
 _MODULE = Path("/etc/modules-load.d/hashell-watchdog.conf")
@@ -221,6 +223,19 @@ def install(host: Host, settings: str, delay: int) -> None:
     result = host.run("systemctl daemon-reload && systemctl enable sbd.service")
     if result.returncode:
         raise failed(f"{host.name}: systemctl enable sbd: {last_line(result.stderr)}", "see there: journalctl")
+
+
+def disable_if_unconfigured(tell: Tell, host: Host) -> None:
+    """Disable an sbd that has neither a disk nor a watchdog, before a node starts for the first time.
+
+    Debian enables sbd when it is installed. The node then requires it, and would fail to start with it.
+    """
+    if host.run("systemctl is-enabled --quiet sbd.service").returncode:
+        return
+    variables = Variables((read_settings(host) or b"").decode("utf-8", "replace"))
+    watchdog = shlex.quote(variables.get("SBD_WATCHDOG_DEV") or WATCHDOG)
+    if not variables.devices and not host.run(f"test ! -e {watchdog} && systemctl disable sbd.service").returncode:
+        note(tell, f"{host.name}: disabled sbd, which has no disk and no watchdog; `cluster init sbd` sets it up")
 
 
 def sbd_delay() -> int:

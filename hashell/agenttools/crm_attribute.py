@@ -16,6 +16,7 @@ from hashell.agenttools.ownnode import own_name
 from hashell.agenttools.xmlio import print_result
 from hashell.client.source import LiveSource
 from hashell.model import patterns
+from hashell.model.clusteroptions import PROPERTIES
 from hashell.model.commandcodes import ExitCode
 from hashell.model.document import CallOption
 from hashell.settings import NodeSettings
@@ -54,7 +55,19 @@ def build_parser(tool: str) -> Options:
 
 
 async def run(settings: NodeSettings, words: list[str]) -> int:
-    return await execute(settings, build_parser(_TOOL).parse(words), words)
+    options = build_parser(_TOOL)
+    options.command("-L", "--list-options", operand="cluster", text="list the cluster options")
+    options.switch("-a", "--all", text="with --list-options: include advanced options (always on)")
+    given = options.parse(words)
+    if given.command != "list-options":
+        return await execute(settings, given, words)
+    if given.operand != "cluster" or given.output_as != "text":
+        options.error("--list-options supports only the value 'cluster', and only text output")
+    for option in PROPERTIES.values():
+        default = "no default" if option.default is None else f'default: "{option.default}"'
+        print(f"  * {option.name}: {option.text}")
+        print(f"    * Possible values: {', '.join(option.choices) or option.kind} ({default})\n")
+    return ExitCode.OK
 
 
 async def execute(settings: NodeSettings, given: argparse.Namespace, words: list[str]) -> int:

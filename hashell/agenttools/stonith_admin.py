@@ -21,6 +21,7 @@ from hashell.model.agentcodes import ExecStatus
 from hashell.model.commandcodes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.stonithd.client import FenceOutcome, FencerClient
+from hashell.stack.wire.stonithd.messages import CallOption
 from hashell.status.board.build import build_board
 from hashell.status.crm_mon.fencing import describe_event, fence_event
 from hashell.status.ring.services import connected
@@ -71,7 +72,8 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
         elif given.command == "query":
             _check(await fencer.execute(target, "monitor", given.timeout), given)
         elif given.command.startswith("list"):
-            _print_list([one.id for one in await fencer.devices(target, timeout=given.timeout)], "fence device")
+            devices = await fencer.devices(target, timeout=given.timeout, options=CallOption.ALLOW_SELF)
+            _print_list([device.id for device in devices], "fence device")
         elif given.command == "history" and given.cleanup:
             _check(await fencer.cleanup_history(target.strip("*")), given)
             if not given.quiet:

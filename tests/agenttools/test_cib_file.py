@@ -102,3 +102,9 @@ def test_invalid_or_unsupported_call_fails_and_changes_nothing(run: Run, call: s
     returned, output, errors = run(call)
     assert (returned, output) == (code, "") and errors.startswith(call.split()[0])
     assert Path("cib.xml").read_text() == (DATA / "cib.xml").read_text()
+
+
+def test_cluster_options_are_listed_with_their_defaults(run: Run) -> None:
+    entries = run("crm_attribute --list-options=cluster")[1].split("\n\n")
+    policy = next(entry for entry in entries if entry.startswith("  * no-quorum-policy:"))
+    assert "freeze" in policy and 'default: "stop"' in policy

@@ -26,6 +26,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
     options.command("-l", "--list-raw", text="list the ids of all primitives")
     options.command("-O", "--list-operations", text="list the operations of active resources")
     options.command("-o", "--list-all-operations", text="list all recorded operations")
+    options.command("-q", "--query-xml", "-w", "--query-xml-raw", text="show the state and the XML as configured")
     options.command("-W", "--locate", text="show where the resource is active")
     options.command("-g", "--get-parameter", operand="NAME", text="show a parameter")
     options.command("-p", "--set-parameter", operand="NAME", text="set a parameter to --parameter-value")

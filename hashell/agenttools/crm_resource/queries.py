@@ -15,18 +15,24 @@ from hashell.model.agentcodes import ExecStatus, attempt_words
 from hashell.model.commandcodes import ExitCode
 from hashell.model.ids import base_name
 from hashell.model.values import integer_of
+from hashell.model.xmltext import pretty
 from hashell.stack.pengine.state import Resource
+from hashell.stack.pengine.unpack.resources.lookup import find_resource
 from hashell.stack.pengine.workingset import WorkingSet
 from hashell.status.board.build import build_board, read_status
 from hashell.status.listing.display import Display
 from hashell.status.listing.outline import Outline
 from hashell.status.listing.resourceline import primitive_line
-from hashell.status.listing.resourcelist import write_resources
+from hashell.status.listing.resourcelist import write_resource, write_resources
 
 
 def locate(cib: Cib, resource: str) -> dict[str, bool]:
     """Return the nodes where a resource is active, and whether it is promoted there."""
-    return build_board(cib.root).places(resource)
+    if resource == base_name(resource):
+        return build_board(cib.root).places(resource)
+    instance = find_resource(read_status(cib.root, time.time()), resource)
+    places = locate(cib, base_name(resource))
+    return {node.name: places.get(node.name, False) for node in instance.active_nodes} if instance else {}
 
 
 def _print_location(cib: Cib, given: argparse.Namespace) -> None:
@@ -65,6 +71,13 @@ def _print_resources(cib: Cib, given: argparse.Namespace) -> None:
     write_resources(status, out, Display(pending=True, omitted=("locations",)))
     out.end()
     sys.stdout.write(str(out))
+
+
+def _print_xml(cib: Cib, given: argparse.Namespace) -> None:
+    status, out = read_status(cib.root, time.time()), Outline(fancy=False)
+    if resource := find_resource(status, given.resource):
+        write_resource(status, resource, out, Display(pending=True, inactive=False))
+    sys.stdout.write(f"{out}Resource XML:\n{pretty(cib.resource(base_name(given.resource)))}")
 
 
 def _iter_primitives(resources: list[Resource]) -> Iterator[Resource]:
@@ -127,6 +140,7 @@ QUERIES = {
     "list-raw": _print_resources,
     "list-operations": _print_operations,
     "list-all-operations": _print_operations,
+    "query-xml": _print_xml,
     "locate": _print_location,
     "get-parameter": _print_parameter,
 }

@@ -205,13 +205,15 @@ class FencerClient:
         data = etree.Element("st_device_id", {"st_origin": "hashell", "id": ident})
         return _outcome(await self._call("st_device_remove", data))
 
-    async def devices(self, target: str = "", action: str = "off", timeout: float = 120) -> list[FenceDevice]:
+    async def devices(
+        self, target: str = "", action: str = "off", timeout: float = 120, *, options: int = 0
+    ) -> list[FenceDevice]:
         """Devices registered on this node, or those of the whole answer that can fence `target`."""
         data = etree.Element("st_device_id", st_origin="hashell")
         if target:
             data.set("st_target", target)
         data.set("st_device_action", action)
-        answer = await self._call("st_query", data, timeout=timeout)
+        answer = await self._call("st_query", data, timeout=timeout, options=options)
         return [
             FenceDevice(
                 id=found.get("id") or "",

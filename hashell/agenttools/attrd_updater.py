@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 import sys
 
-from hashell.agenttools.nodes import attribute_target
+from hashell.agenttools.nodes import LOCAL_NAMES, attribute_target
 from hashell.agenttools.options import Options
 from hashell.agenttools.ownnode import own_name
 from hashell.model.commandcodes import ExitCode
@@ -40,7 +40,8 @@ def _parse(words: list[str]) -> argparse.Namespace:
 async def run(settings: NodeSettings, words: list[str]) -> int:
     """Exit code. Raises IpcError and TimeoutError where the attribute manager does not answer."""
     given = _parse(words)
-    given.node = attribute_target(given.node)
+    if given.node is None or given.node.lower() in LOCAL_NAMES:
+        given.node = attribute_target(None)
     name = given.name or given.pattern
     if not name and not given.refresh:
         print("attrd_updater: Command requires --name or --pattern argument", file=sys.stderr)
@@ -96,5 +97,5 @@ async def _show(settings: NodeSettings, client: AttrdClient, name: str, given: a
         print(f"attrd_updater: Could not query value of {name}: attribute does not exist", file=sys.stderr)
         return ExitCode.CONFIG
     for host, value in values.items():
-        print(f'name="{name}" host="{host}" value="{value or ""}"')
+        print(f'name="{name}" host="{host if given.all else given.node or host}" value="{value or ""}"')
     return ExitCode.OK

@@ -9,7 +9,7 @@ from hashell.agenttools.options import Options
 from hashell.model.commandcodes import ExitCode
 from hashell.settings import NodeSettings
 from hashell.stack.wire.corosync import votequorum
-from hashell.stack.wire.corosync.clients import VotequorumClient
+from hashell.stack.wire.corosync.clients import CfgClient, VotequorumClient
 from hashell.stack.wire.corosync.votequorum import InfoReply, NodelistEvent
 from hashell.status.ring.services import connected, node_list
 
@@ -49,7 +49,8 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
         await client.track()
         while not isinstance(membership := await events.get(), NodelistEvent):
             pass
-        own = await client.info(0)
+        async with connected(CfgClient(settings)) as cfg:
+            own = await client.info(await cfg.local_nodeid())
         members = [await client.info(node) for node in sorted(membership.nodes)]
         nodes = await node_list(settings)
     if given.command != "list":

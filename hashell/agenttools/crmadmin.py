@@ -8,6 +8,7 @@ import asyncio
 from lxml import etree
 
 from hashell.agenttools.cibaccess import read_cib
+from hashell.agenttools.errors import ToolError
 from hashell.agenttools.nodes import list_nodes
 from hashell.agenttools.options import Options, duration
 from hashell.model.commandcodes import ExitCode
@@ -34,6 +35,14 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
         return ExitCode.OK
     if not given.command or given.operand == "":
         options.error("one of --status NODE, --dc_lookup and --nodes is required")
+    try:
+        await _print_controller(settings, given)
+    except TimeoutError:
+        raise ToolError(f"no reply from {given.operand or 'a DC'} in time", ExitCode.UNSATISFIED) from None
+    return ExitCode.OK
+
+
+async def _print_controller(settings: NodeSettings, given: argparse.Namespace) -> None:
     seconds = given.timeout or _DEFAULT_TIMEOUT
     async with asyncio.timeout(seconds), connected(CrmdClient(settings, name="crmadmin")) as controller:
         if given.command == "status":
@@ -43,7 +52,6 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
         else:
             reply = await controller.ping_dc(seconds)
             print(reply.node if given.quiet else f"Designated Controller is: {reply.node}")
-    return ExitCode.OK
 
 
 def _print_nodes(cib: etree._Element, given: argparse.Namespace) -> None:

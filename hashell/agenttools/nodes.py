@@ -13,6 +13,8 @@ from hashell.agenttools.errors import ToolError
 from hashell.model.commandcodes import ExitCode
 from hashell.model.nodekinds import remote_nodes
 
+LOCAL_NAMES = ("auto", "localhost")
+
 
 class Node(NamedTuple):
     name: str
@@ -30,7 +32,7 @@ def attribute_target(name: str | None) -> str | None:
 
     An agent in a bundle with `container-attribute-target=host` keeps its attributes on the container's host.
     """
-    if name is not None and name.lower() not in ("auto", "localhost"):
+    if name is not None and name.lower() not in LOCAL_NAMES:
         return None if name and name.lower() == agent_meta("on_node").lower() else name
     on_host = agent_meta("container_attribute_target").lower() == "host"
     return (agent_meta("physical_host") or None) if on_host else None

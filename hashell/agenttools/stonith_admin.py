@@ -113,7 +113,7 @@ def _print_history(events: list[FencingEvent], given: argparse.Namespace, words:
         when = max((event.when for event in succeeded if event.action != "on"), default=0)
         print(f"Node {given.operand}", f"last fenced at: {time.ctime(when)}" if when else "has never been fenced")
     elif given.output_as == "xml":
-        history = etree.Element("history")
+        history = etree.Element("list", name="fencing history", count=str(len(events)))
         history.extend(fence_event(event, "" if event.state == "pending" else _format_time(event)) for event in events)
         for pending in history.iterfind("*[@status='pending']"):
             pending.set("extended-status", "pending")  # Pacemaker's controld agent searches for this

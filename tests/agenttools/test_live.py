@@ -51,7 +51,7 @@ def test_node_names_are_case_insensitive() -> None:
 def test_tools_read_the_cluster_of_their_node() -> None:
     assert run("crm_node -l -p -VVV") == "node1 node2 node3\n"
     assert run("corosync-cmapctl totem.cluster_name") == "totem.cluster_name (str) = embedded\n"
-    assert "Total votes:      3" in run("corosync-quorumtool -s")
+    assert "1 node1 (local)\n" in run("corosync-quorumtool -s")
     assert "Online: [ node1 node2 node3 ]" in run("crm_simulate -LS")
     assert run("stonith_admin -l node1") == "fencing\n1 fence device found\n"
 
@@ -67,4 +67,4 @@ def test_fenced_node_is_in_the_history_and_does_not_reply() -> None:
     assert history.xpath("//fence_event[@target='node3'][@action='off'][contains(@client, 'drbd')]/@status") == [
         "success"
     ]
-    assert run("crmadmin -t 500ms -S node3", 124) == ""
+    assert run("crmadmin -t 500ms -S node3", 113) == ""

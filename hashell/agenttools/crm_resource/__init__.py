@@ -1,4 +1,4 @@
-"""`crm_resource`: query, configure, move and clean up resources."""
+"""The tool `crm_resource`, which queries, configures, moves and cleans up resources."""
 
 from __future__ import annotations
 

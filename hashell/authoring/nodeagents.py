@@ -11,6 +11,8 @@ from hashell.client.hosts import Host, all_hosts
 from hashell.lightclass import dataclass, replace
 from hashell.model.agentmeta import AgentMetadata, parse_metadata
 from hashell.model.diagnostics import HashellError
+from hashell.model.query.agents import is_fence_agent
+from hashell.ra.fence import candidate_paths
 
 #: How long a node may take to answer.
 _SECONDS = 15.0
@@ -72,6 +74,8 @@ class NodeAgents:
 
     def _command(self, standard: str, provider: str, agent: str) -> str:
         """Fails where the agent is not there; prints its metadata where that has any."""
+        if is_fence_agent(standard) and not agent.startswith("fence_"):  # a cluster-glue plugin
+            return " || ".join(f"test -e {shlex.quote(str(path))}" for path in candidate_paths(agent, ""))
         name = shlex.quote(agent)
         file = shlex.quote(str(self._root / "resource.d" / provider / agent))
         has_fence = f"PATH=$PATH:/usr/sbin; command -v {name} >/dev/null || exit 1"

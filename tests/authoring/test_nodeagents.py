@@ -7,10 +7,12 @@ from pathlib import Path
 
 import pytest
 
+from hashell.authoring import nodeagents
 from hashell.authoring.nodeagents import NodeAgents
 from hashell.client.diagnostics import CommandFailed
 from hashell.client.hosts import Host
 from hashell.model.diagnostics import HashellError
+from hashell.ra import fence
 from hashell.settings import NodeSettings
 
 SAYS = '<resource-agent name="billing"><parameters><parameter name="year"/></parameters><actions/></resource-agent>'
@@ -59,3 +61,16 @@ def test_one_that_says_nothing_is_there_all_the_same() -> None:
 def test_their_agents_are_listed_once() -> None:
     names = NodeAgents({}, Path("/nodes")).names()
     assert [name for name in names if name.startswith("ocf:")] == ["ocf:ours:billing", "ocf:ours:mute"]
+
+
+def test_a_cluster_glue_plugin_is_found(tmp_path, monkeypatch):
+    def ask_others(environ, command):
+        return [nodeagents.Answer("node2", None if subprocess.run(["sh", "-c", command]).returncode else "")]
+
+    (tmp_path / "external").mkdir()
+    (tmp_path / "external/ipmi").touch()
+    monkeypatch.setattr(fence, "PLUGINS", tmp_path)
+    monkeypatch.setattr(nodeagents, "ask_others", ask_others)
+    agents = nodeagents.NodeAgents({}, tmp_path)
+    assert agents.holders("stonith", "", "external/ipmi") == ["node2"]
+    assert agents.holders("stonith", "", "external/missing") == []

@@ -20,9 +20,8 @@ from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.operation import OperationResult
-from hashell.stack.effects import CancelTimer, Effect, ReplyClient, RunAgent, SendEvent, SetTimer
+from hashell.stack.effects import CancelTimer, Effect, KillRun, ReplyClient, RunAgent, SendEvent, SetTimer
 from hashell.stack.lrmd.core import Executor
-from hashell.stack.lrmd.effects import KillRun
 from hashell.stack.wire.remote.credentials import Credentials
 from hashell.stack.wire.remote.gnutls import Tls
 from hashell.stack.wire.remote.messages import NOTIFY, PROXY, REPLY, marked, number_of

@@ -44,7 +44,10 @@ async def check_timing(node: NodeSettings, settings: TimingSettings) -> TimingRe
         if not paths:
             unreadable.append(f"the sbd disks of {device.id}")
         disks[device.id] = tuple([disk for path in paths if (disk := await _read_disk(path, unreadable))])
-    watchdog = sbd.resets_in() / 1000 if sbd.process() else None
+    state = sbd.read_state() if sbd.process() else None
+    if state and state.problem and settings.watchdog_option:
+        unreadable.append(f"the reset time of sbd: {state.problem}")
+    watchdog = state.resets_in / 1000 if state else None
     tickets = _read_booth(unreadable) if settings.tickets else {}
     return TimingReport(find_hazards(settings, NodeTiming(ring, two_node, watchdog, disks, tickets)), unreadable)
 

@@ -13,6 +13,7 @@ from hashell.deploy.sbd.settings import MAX_DEVICES, SLOW_VOTES, TIMEOUTS, Timeo
 from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.watchdog.sbd import SCHEMAS
 from hashell.stack.watchdog.variables import Variables
 
 WATCHDOG_DEVICE, CRASHDUMP = "watchdog-device", "crashdump-watchdog-timeout"
@@ -41,6 +42,12 @@ def new(
     A disk that other nodes use for sbd keeps its header, and with it its timeouts.
     """
     machine.check_programs(hosts)
+    if lacking := [host.name for host in hosts if host.run(f"ls {SCHEMAS}/*.rng").returncode]:
+        warn(
+            tell,
+            f"sbd cannot read the CIB on {', '.join(lacking)}, so it resets even a quorate node that loses its disks",
+            "install the CIB schemas there: apt-get install pacemaker-common",
+        )
     variables = Variables(machine.former_settings(hosts[0]))
     variables.set("SBD_DEVICE", ";".join(devices))
     variables.set("SBD_PACEMAKER", "yes")

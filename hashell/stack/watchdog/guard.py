@@ -18,11 +18,12 @@ _DEVICE_VARIABLE, _USUAL_DEVICE = "HASHELL_WATCHDOG", "/dev/watchdog"
 
 @dataclass(frozen=True)
 class Guard:
-    """`there`: sbd runs, or hashelld keeps a watchdog. `resets_in`: the milliseconds after which the machine is reset
+    """`there`: sbd works, or hashelld keeps a watchdog. `resets_in`: the milliseconds after which the machine is reset
     that hangs or has lost the majority, 0 for never: with a disk sbd leaves it alone as long as it can read that."""
 
     there: bool = False
     resets_in: int = 0
+    problem: str = ""  #: why a running sbd does not count
 
 
 def own_file(settings: NodeSettings) -> Path:
@@ -35,7 +36,8 @@ def look(settings: NodeSettings) -> Guard:
     if settings.embedded:
         return Guard()
     if sbd.process():
-        return Guard(True, sbd.resets_in())
+        state = sbd.read_state()
+        return Guard(not state.problem, state.resets_in, state.problem)
     path = own_file(settings)
     try:
         kept = int(path.read_text().split()[1]) if sbd.process(path, "hashelld") else 0
@@ -60,6 +62,8 @@ def own_device() -> Path | None:
 def obstacle(settings: NodeSettings) -> str:
     """Why this node must not have the cluster rely on watchdogs, '' if it may."""
     found = look(settings)
+    if found.problem:
+        return f"stonith-watchdog-timeout cannot rely on this node's sbd: {found.problem}"
     if not found.there and own_device() is None:
         return "stonith-watchdog-timeout needs sbd or a watchdog on every node, and this one has none"
     with_disk = found.there and not found.resets_in

@@ -6,6 +6,7 @@ import contextlib
 import os
 import shlex
 import signal
+import time
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -16,6 +17,9 @@ from hashell.stack.watchdog.variables import Variables
 
 PID_FILE = Path("/run/sbd.pid")
 PROGRAM = Path("/usr/sbin/sbd")
+#: sbd's Pacemaker watcher aborts without the CIB schemas, and Debian's sbd package does not depend on them.
+SCHEMAS = Path("/usr/share/pacemaker")
+_STABLE_SECONDS = 2.0  #: a younger watcher may be in a crash loop
 _PROC = Path("/proc")
 _TITLE, _WATCHER = "sbd: ", "sbd: watcher: "
 
@@ -75,13 +79,15 @@ def _observe(pid: int, variables: dict[str, str]) -> SbdState:
     """
     options, watchers = parse_options(variables, os.uname().machine), _list_watchers(pid)
     is_current = bool(variables) and _settings_predate_start()
-    if watchers - {"Pacemaker", "Cluster"} or (options.has_disk and is_current):
+    if watchers.keys() - {"Pacemaker", "Cluster"} or (options.has_disk and is_current):
         return SbdState(has_disk=True)
     if options.has_disk:  # either added since, or its watcher is being restarted
         return SbdState(problem="it does not watch the disk that its settings name")
     if options.problem:
         return SbdState(problem=options.problem)
-    if "Pacemaker" not in watchers:
+    if not any(SCHEMAS.glob("*.rng")):
+        return SbdState(problem=f"it ignores quorum: {SCHEMAS} has no CIB schemas (install pacemaker-common)")
+    if "Pacemaker" not in watchers or _read_age(watchers["Pacemaker"]) < _STABLE_SECONDS:
         return SbdState(problem="it ignores quorum: no Pacemaker watcher runs")
     device = _find_open_watchdog(pid, options)
     if device is None:
@@ -109,15 +115,21 @@ def _read_strings(pid: int | str, name: str) -> list[str]:
         return []
 
 
-def _list_watchers(pid: int) -> set[str]:
-    """Return what sbd's child processes watch: "Pacemaker", "Cluster" and each disk."""
+def _read_age(pid: str) -> float:
+    """Return the seconds since a process started; 0 if it is gone."""
+    started = "".join(_read_strings(pid, "stat")).rpartition(")")[2].split()[19:20]
+    return time.clock_gettime(time.CLOCK_BOOTTIME) - int(started[0]) / os.sysconf("SC_CLK_TCK") if started else 0.0
+
+
+def _list_watchers(pid: int) -> dict[str, str]:
+    """Return the ids of sbd's child processes by what they watch: "Pacemaker", "Cluster" and each disk."""
     try:
         children = (_PROC / f"{pid}/task/{pid}/children").read_text().split()
     except OSError:  # a kernel without CONFIG_PROC_CHILDREN
         stats = {name: "".join(_read_strings(name, "stat")) for name in os.listdir(_PROC) if name.isdigit()}
         children = [name for name, text in stats.items() if text.rpartition(")")[2].split()[1:2] == [str(pid)]]
-    titles = (title for child in children for title in _read_strings(child, "cmdline")[:1])
-    return {title.removeprefix(_WATCHER).strip() for title in titles if title.startswith(_WATCHER)}
+    titles = ((title, child) for child in children for title in _read_strings(child, "cmdline")[:1])
+    return {title.removeprefix(_WATCHER).strip(): child for title, child in titles if title.startswith(_WATCHER)}
 
 
 def _find_open_watchdog(pid: int, options: SbdOptions) -> Path | None:

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import os
+import time
 from pathlib import Path
 
 import pytest
 
+from hashell.settings import NodeSettings
 from hashell.stack import envfiles
-from hashell.stack.watchdog import device, sbd
+from hashell.stack.watchdog import device, guard, sbd
 
 PID = 70
 WATCHDOG = "/dev/zero"  #: a character device that the test's sysfs declares a watchdog
@@ -31,7 +33,7 @@ class Node:
         self.write(f"proc/{PID}/cmdline", "sbd: inquisitor\0\0\0")
         for child, name in enumerate(watchers.split(), PID + 1):
             self.write(f"proc/{child}/cmdline", f"sbd: watcher: {name}\0\0")
-            self.write(f"proc/{child}/stat", f"{child} (sbd) S {PID} 1")
+            self.write(f"proc/{child}/stat", f"{child} (sbd) S {PID}" + " 1" * 18)
         (self.root / f"proc/{PID}/fd").mkdir()
         (self.root / f"proc/{PID}/fd/4").symlink_to(opened)
         self.write("sbd.pid", f"{PID:>10}\n")
@@ -43,6 +45,8 @@ def node(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Node:
     monkeypatch.setattr(sbd, "PID_FILE", tmp_path / "sbd.pid")
     monkeypatch.setattr(sbd, "_PROC", tmp_path / "proc")
     monkeypatch.setattr(device, "_SYSFS", tmp_path / "sys")
+    monkeypatch.setattr(sbd, "SCHEMAS", tmp_path)
+    (tmp_path / "pacemaker.rng").touch()
     return Node(tmp_path)
 
 
@@ -112,3 +116,16 @@ def test_only_diskless_sbd_ends_with_the_node_even_without_settings(
     monkeypatch.setattr(os, "kill", lambda pid, _signal: signalled.append(pid))
     sbd.end_without_disk()
     assert signalled == ended
+
+
+@pytest.mark.parametrize("cause", ["no schemas", "just restarted"])
+def test_a_crashing_pacemaker_watcher_guards_nothing(node, monkeypatch, cause):
+    node.start_sbd(DISKLESS)
+    settings = NodeSettings(corosync_conf=node.root / "corosync.conf")
+    assert guard.look(settings).there and not guard.obstacle(settings)
+    if cause == "no schemas":
+        (node.root / "pacemaker.rng").unlink()
+    else:
+        monkeypatch.setattr(time, "clock_gettime", lambda clock: 0.1)
+    found = guard.look(settings)
+    assert not found.there and not found.resets_in and found.problem in guard.obstacle(settings)

@@ -14,6 +14,8 @@ from hashell.model.xmltext import representable
 
 #: The release whose tools these replace. Agents choose options by the first line of `--version`.
 PACEMAKER_VERSION = "3.0.0"
+#: These were released with abbreviated options. In the others, an unsupported option could be the prefix of another.
+_ABBREVIATING = ("attrd_updater", "crm_attribute", "crm_master", "crm_mon", "crm_node", "crm_ticket")
 
 
 class _SelectCommand(argparse.Action):
@@ -29,7 +31,7 @@ class Options(argparse.ArgumentParser):
             prog=tool,
             description=description,
             conflict_handler="resolve",
-            allow_abbrev=False,  # an unsupported option must not be taken for the prefix of another
+            allow_abbrev=tool in _ABBREVIATING,
             formatter_class=argparse.RawDescriptionHelpFormatter,
         )
         self._value_options: dict[str, str] = {}  #: maps each name of an option that needs a value to its longest

@@ -13,7 +13,7 @@ class FencingMethod:
     packages: tuple[str, ...] = ()
 
 
-_SBD_PACKAGES = ("sbd", "fence-agents-sbd")
+_SBD_PACKAGES = ("sbd", "fence-agents-sbd", "pacemaker-common")
 _LOAD_SOFTDOG = "modprobe softdog; echo softdog >/etc/modules-load.d/watchdog.conf"
 _ENABLE_WATCHDOG = "hashell configure property stonith-enabled=true stonith-watchdog-timeout=20s"
 

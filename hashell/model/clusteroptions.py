@@ -118,6 +118,8 @@ NEWER_NAMES: Mapping[str, str] = {
     "fencing-action": "stonith-action",
     "fencing-timeout": "stonith-timeout",
     "fencing-watchdog-timeout": "stonith-watchdog-timeout",
+    "fencing-reaction": "fence-reaction",
+    "fencing-max-attempts": "stonith-max-attempts",
     "stop-removed-resources": "stop-orphan-resources",
     "cancel-removed-actions": "stop-orphan-actions",
 }

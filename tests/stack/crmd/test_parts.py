@@ -217,6 +217,16 @@ def test_durations(text: str | None, expected: float) -> None:
     assert seconds(text, 7) == expected
 
 
+def test_renamed_options_override_their_older_names() -> None:
+    config = etree.fromstring(
+        '<crm_config><cluster_property_set id="a"><nvpair name="stonith-max-attempts" value="5"/>'
+        '<nvpair name="fencing-max-attempts" value="3"/><nvpair name="fencing-reaction" value="panic"/>'
+        "</cluster_property_set></crm_config>"
+    )
+    options = Options.read(config)
+    assert (options.stonith_max_attempts, options.fence_reaction) == (3, "panic")
+
+
 def test_options_and_scores() -> None:
     config = etree.fromstring(
         '<crm_config><cluster_property_set id="a" score="1"><nvpair name="dc-deadtime" value="3s"/>'

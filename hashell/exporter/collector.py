@@ -5,13 +5,16 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Callable, Coroutine, Iterable, Iterator
+from functools import partial
 from typing import Any
 
 from prometheus_client.core import GaugeMetricFamily
 
 from hashell.client.connect import open_cluster
 from hashell.client.source import LiveSource, Source
+from hashell.exporter import drbd, sbd
 from hashell.exporter.families import PREFIX, corosync_families, pacemaker_families
+from hashell.exporter.programs import find_program
 from hashell.model.diagnostics import HashellError
 from hashell.status.crm_mon.facts import gather
 from hashell.status.listing.display import Display
@@ -20,6 +23,8 @@ from hashell.status.ring.collect import read_ring
 #: Seconds that one part has; a scrape is answered after this time in any case.
 PATIENCE = 5.0
 _DISPLAY = Display(bans=True)
+
+_Reader = Callable[[], Coroutine[Any, Any, Iterable[GaugeMetricFamily]]]
 
 
 class ClusterCollector:
@@ -31,7 +36,10 @@ class ClusterCollector:
     def collect(self) -> Iterator[GaugeMetricFamily]:
         success = GaugeMetricFamily(PREFIX + "scrape_success", "Whether a part could be read", labels=["collector"])
         duration = GaugeMetricFamily(PREFIX + "scrape_duration_seconds", "How long that took", labels=["collector"])
-        for name, read in (("pacemaker", self._pacemaker), ("corosync", self._corosync)):
+        readers = self._find_readers()
+        if "drbd" in readers:
+            yield drbd.collect_split_brains()
+        for name, read in readers.items():
             began = time.monotonic()
             families = _attempt(read)
             yield from families
@@ -39,6 +47,16 @@ class ClusterCollector:
             duration.add_metric([name], time.monotonic() - began)
         yield success
         yield duration
+
+    def _find_readers(self) -> dict[str, _Reader]:
+        """Return the collectors by name. Those for storage apply to a real node that has the tool installed."""
+        readers: dict[str, _Reader] = {"pacemaker": self._pacemaker, "corosync": self._corosync}
+        if isinstance(self._source, LiveSource) and not self._source.settings.embedded:
+            if program := find_program("sbd"):
+                readers["sbd"] = partial(sbd.collect, program)
+            if program := find_program("drbdsetup"):
+                readers["drbd"] = partial(drbd.collect, program)
+        return readers
 
     async def _pacemaker(self) -> Iterable[GaugeMetricFamily]:
         cluster = await open_cluster(self._source)
@@ -55,7 +73,7 @@ class ClusterCollector:
         return [] if ring is None else list(corosync_families(ring))
 
 
-def _attempt(read: Callable[[], Coroutine[Any, Any, Iterable[GaugeMetricFamily]]]) -> list[GaugeMetricFamily]:
+def _attempt(read: _Reader) -> list[GaugeMetricFamily]:
     async def limited() -> list[GaugeMetricFamily]:
         async with asyncio.timeout(PATIENCE):
             return list(await read())

@@ -1,4 +1,4 @@
-"""Metric families from what is known of a cluster: names, labels and values are those of ha_cluster_exporter 1.3."""
+"""Metric families from what is known of a cluster: names, labels and values are those of ha_cluster_exporter 1.4."""
 
 from __future__ import annotations
 
@@ -32,6 +32,11 @@ def pacemaker_families(facts: Facts) -> Iterator[GaugeMetricFamily]:
     yield _attributes(found)
     yield _resources(found)
     yield _plain("pacemaker_stonith_enabled", "Whether fencing is enabled", float(found.fencing_enabled))
+    yield _plain(
+        "pacemaker_maintenance_mode_enabled",
+        "Whether the cluster is in maintenance mode",
+        float(facts.ws.in_maintenance),
+    )
     yield from _fail_counts(found)
     yield _constraints(facts.cib)
     changed = facts.cib.get("cib-last-written") or ""

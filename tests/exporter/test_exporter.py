@@ -14,6 +14,8 @@ from prometheus_client.parser import text_string_to_metric_families
 from hashell.client.source import FileSource
 from hashell.exporter.collector import ClusterCollector
 from hashell.exporter.main import main, serve
+from hashell.grammar.cib import Cib
+from hashell.grammar.edit.values import set_option
 from hashell.model.xmltext import pretty
 from tests.status.clusters import cluster
 
@@ -79,6 +81,14 @@ def test_metrics_of_a_cluster(tmp_path: Path) -> None:
         "pacemaker_location_constraints", constraint="cli-prefer-db", node="node2", resource="db", role="started"
     ) == float("inf")
     assert value("pacemaker_node_attributes", node="node1", name="master-disk", value="100") == 1
+
+
+@pytest.mark.parametrize(("text", "expected"), [("yes", 1), ("false", 0)])
+def test_maintenance_mode(tmp_path: Path, text: str, expected: int) -> None:
+    cib, path = cluster(), tmp_path / "cib.xml"
+    set_option(Cib(cib), "maintenance-mode", text)
+    path.write_text(pretty(cib))
+    assert scrape(path)["ha_cluster_pacemaker_maintenance_mode_enabled", frozenset()] == expected
 
 
 def test_a_cluster_that_is_gone_is_an_answer_too(tmp_path: Path) -> None:

@@ -6,6 +6,7 @@ import tempfile
 from pathlib import Path
 
 from hashell.client.source import FileSource
+from hashell.exporter import drbd, sbd
 from hashell.exporter.collector import PATIENCE, ClusterCollector
 from hashell.exporter.families import corosync_families
 from hashell.exporter.main import PORT
@@ -17,11 +18,15 @@ _HEAD = f"""# Metrics
 {GENERATED}
 
 `hashell exporter` (pip extra `exporter`) serves Prometheus gauges at `:{PORT}/metrics`, using the names of
-ha_cluster_exporter, with [some gaps](limitations.md#monitoring-and-diagnosis). `--once` prints them instead. No systemd
+ha_cluster_exporter 1.4. `--once` prints them instead. No systemd
 unit is included; `systemd-run --unit hashell-exporter hashell exporter` runs it until the next reboot.
 
 If a collector fails or takes more than {PATIENCE:.0f} seconds, its metrics are omitted and its
 `ha_cluster_scrape_success` is 0.
+
+The SBD and DRBD metrics appear on nodes that have `sbd` or `drbdsetup` installed. Reading SBD disks needs root, and
+`drbdsetup` must support `status --json`. `ha_cluster_drbd_split_brain` needs a DRBD `split-brain` handler that creates
+`{drbd.SPLIT_BRAIN_DIRECTORY}/drbd-split-brain-detected-RESOURCE-VOLUME`.
 """
 #: Labels are read from samples, so this cluster must produce at least one sample of every metric.
 _CIB = """\
@@ -56,6 +61,14 @@ _RING = RingView(
     links=(LinkView(node=2, number=0, local="192.0.2.1", remote="192.0.2.2", connected=True),),
     votes=Votes(expected=2, total=2, quorum=2, of={1: 1, 2: 1}),
 )
+_DRBD = {
+    "name": "data",
+    "role": "Primary",
+    "devices": [{"volume": 0, "disk-state": "UpToDate"}],
+    "connections": [
+        {"peer-node-id": 1, "peer-role": "Secondary", "peer_devices": [{"volume": 0, "peer-disk-state": "UpToDate"}]}
+    ],
+}
 
 
 def page() -> str:
@@ -64,6 +77,8 @@ def page() -> str:
         cib = Path(directory) / "cib.xml"
         cib.write_text(_CIB, encoding="utf-8")
         families = [*ClusterCollector(FileSource(cib)).collect(), *corosync_families(_RING)]
+    families += sbd.build_families({"/dev/sdb": "Timeout (watchdog) : 5"})
+    families += [*drbd.build_families([_DRBD]), drbd.build_split_brain_family(["drbd-split-brain-detected-data-0"])]
     rows = [
         (f"`{family.name}`", code_list(sorted(family.samples[0].labels)), family.documentation) for family in families
     ]

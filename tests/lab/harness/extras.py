@@ -26,12 +26,13 @@ _RECIPE_PACKAGES = ("postgresql", "rsync", "kmod", "e2fsprogs", "nginx", "curl",
 _CLUSTER_PACKAGES = ("corosync", "crmsh", "pcs", "pacemaker*")
 _INSTALL = """
 set -e
-image=$1 layer=$2 packages=$3 removed=$4
+image=$1 layer=$2 packages=$3 removed=$4 suite=$5
 mkdir -p "$layer/upper" "$layer/work" "$layer/root"
 mount -t overlay overlay -o "lowerdir=$image,upperdir=$layer/upper,workdir=$layer/work" "$layer/root"
 mount -t proc proc "$layer/root/proc"
 mount --rbind /dev "$layer/root/dev"
 cp /etc/resolv.conf "$layer/root/etc/resolv.conf"
+[ -z "$suite" ] || sed -i -E "s/^(deb [^ ]+) [^ ]+/\\1 $suite/" "$layer/root/etc/apt/sources.list"
 chroot "$layer/root" apt-get update -q
 export DEBIAN_FRONTEND=noninteractive
 chroot "$layer/root" apt-get install -y --no-install-recommends $packages
@@ -81,6 +82,16 @@ def sbd_layer() -> Path:
 def remote_layer() -> Path:
     """What makes the lab's image a remote node: its daemon replaces the cluster's."""
     return _layer("remote", ("pacemaker-remote",))
+
+
+def pacemaker_layer(suite: str) -> Path:
+    """Return a layer that upgrades Pacemaker to the release in another Debian suite."""
+    return _layer(f"pacemaker-{suite}", ("pacemaker", "pacemaker-cli-utils"), suite=suite)
+
+
+def exporter_layer() -> Path:
+    """Return a layer with ha_cluster_exporter."""
+    return _layer("ha-cluster-exporter", ("prometheus-hacluster-exporter",))
 
 
 def keepalived_layer() -> Path:
@@ -168,7 +179,7 @@ def wheels() -> Path:
 
 
 @cache
-def _layer(name: str, packages: tuple[str, ...], removed: tuple[str, ...] = ()) -> Path:
+def _layer(name: str, packages: tuple[str, ...], removed: tuple[str, ...] = (), suite: str = "") -> Path:
     layer = HOME / name
     if not (layer / ".ready").exists():
         words = [
@@ -184,6 +195,7 @@ def _layer(name: str, packages: tuple[str, ...], removed: tuple[str, ...] = ()) 
             str(layer),
             " ".join(packages),
             " ".join(removed),
+            suite,
         ]
         done = subprocess.run(words, capture_output=True, text=True, check=False, timeout=600)
         if done.returncode:

@@ -11,7 +11,7 @@ import os
 import socket
 import termios
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from hashell.stack.wire.ipc import frame as qbframe
 from hashell.stack.wire.ipc import services
@@ -128,6 +128,7 @@ class IpcClient:
         self.connected = False
         self.max_message = max_message
         self.server = Credentials(0, 0, 0)
+        self.server_is_hashell = False
         self._on_event = on_event or (lambda _message: None)
         self._on_lost = on_lost
         self._fc_max = flow_control_max
@@ -142,6 +143,7 @@ class IpcClient:
         self._waiter: asyncio.Future[bytes] | None = None
         self._accept: Callable[[bytes], bool] = lambda _message: True
         self._stale = 0
+        self._discarding: asyncio.TimerHandle | None = None
 
     @property
     def largest(self) -> int:
@@ -209,6 +211,7 @@ class IpcClient:
             raise
         self._setup = setup
         self.max_message = handshake.max_message
+        self.server_is_hashell = handshake.is_from_hashell
         self.connected = True
         self._stale = 0
         loop.add_reader(setup, self._setup_readable)
@@ -236,6 +239,7 @@ class IpcClient:
         self.connected = False
         loop = asyncio.get_running_loop()
         self._stop_waiting()
+        self._stop_discarding()
         loop.remove_reader(self._setup)
         if isinstance(self._transport, _ShmTransport):
             self._transport.wake.close()
@@ -270,17 +274,21 @@ class IpcClient:
         if len(self._queue) == 1:
             self._flush()
 
-    async def request(self, message: bytes, timeout: float, accept: Callable[[bytes], bool] | None = None) -> bytes:
+    async def request(
+        self, message: bytes | Sequence[bytes], timeout: float, accept: Callable[[bytes], bool] | None = None
+    ) -> bytes:
         """Send and wait for the message on the response channel; requests of one client are served in turn.
 
-        `accept` tells the answer from a late one; without it answers are counted. Raises IpcError, TimeoutError.
+        A sequence is sent as the parts of one request. `accept` sees each response and returns True for the one that
+        ends the wait; without it responses are counted. Raises IpcError, TimeoutError.
         """
         async with self._lock:
             self._waiter = asyncio.get_running_loop().create_future()
             self._accept = accept or self._count
             self._drain_responses()
             try:
-                self.send(message)
+                for part in [message] if isinstance(message, bytes) else message:
+                    self.send(part)
                 # Not wait_for: before Python 3.12 it loses a cancellation that meets the answer.
                 async with asyncio.timeout(timeout):
                     if isinstance(self._transport, _ShmTransport):
@@ -288,6 +296,7 @@ class IpcClient:
                     return await self._waiter
             except (TimeoutError, asyncio.CancelledError):
                 self._stale += 1
+                self._schedule_discarding()
                 raise
             finally:
                 self._waiter = None
@@ -355,22 +364,46 @@ class IpcClient:
         # The response ring has a semaphore and no file descriptor, so there is nothing to wait on but time.
         pause = _FIRST_POLL_SECONDS
         while not waiter.done():
-            self._drain_responses()
+            if self._drain_responses():
+                pause = _FIRST_POLL_SECONDS
             if waiter.done():
                 break
             await asyncio.sleep(pause)
             pause = min(pause * 1.5, _LAST_POLL_SECONDS)
+        self._stop_discarding()
         return waiter.result()
 
-    def _drain_responses(self) -> None:
+    def _schedule_discarding(self) -> None:
+        """Keep the response ring empty after an abandoned request, until a later request is answered.
+
+        Pacemaker 3.0.1 serves no other client while the next part of a response does not fit into the ring.
+        """
+        self._stop_discarding()
+        if isinstance(self._transport, _ShmTransport):
+            self._discarding = asyncio.get_running_loop().call_later(_LAST_POLL_SECONDS, self._discard_late_responses)
+
+    def _discard_late_responses(self) -> None:
+        self._drain_responses()
+        self._schedule_discarding()
+
+    def _stop_discarding(self) -> None:
+        if self._discarding:
+            self._discarding.cancel()
+            self._discarding = None
+
+    def _drain_responses(self) -> bool:
+        """Process the messages in the response ring, and return whether there were any."""
         if not isinstance(self._transport, _ShmTransport):
-            return
+            return False
+        received = False
         try:
             while (message := self._transport.responses.read()) is not None:
+                received = True
                 self._response(message)
         except OSError as error:
             log.error("%s: %s", self.name, error)
             self._lose()
+        return received
 
     def _response(self, message: bytes) -> None:
         waiter = self._waiter

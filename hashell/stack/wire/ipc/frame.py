@@ -31,6 +31,8 @@ _SUN_PATH = 108
 #: At the end of a connection request is padding, which foreign servers do not read: the kind our client wishes for.
 _PADDING = 20
 _WISH = 0x68615100
+#: Above any file descriptor of a daemon and below any heap address.
+_DESCRIPTOR_LIMIT = 1 << 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +55,11 @@ class Handshake:
     request: str = ""
     response: str = ""
     event: str = ""
+
+    @property
+    def is_from_hashell(self) -> bool:
+        """Return whether hashell sent this handshake: its handle is a file descriptor, whereas libqb's is a pointer."""
+        return 0 < self.handle < _DESCRIPTOR_LIMIT
 
 
 def abstract_address(name: str) -> bytes:

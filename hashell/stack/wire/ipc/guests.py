@@ -24,7 +24,7 @@ class Allowance:
     connections: int | None
     greetings: int  #: connections that have not said yet what they want
     buffers: int | None  #: bytes of the message buffers of all connections
-    waiting: int  #: bytes of messages that his clients have not taken yet
+    waiting: int  #: bytes of messages that the clients have not yet read, or have sent only in part
     share: float  #: part of the daemon's time that his requests may take in the long run
     credit: float  #: seconds that they may take at once
     patient: bool  #: his next request waits while a long job is done for him
@@ -79,7 +79,7 @@ class Account:
             self._waiting.pop(queue, None)
         if size > 0 and self._total > self.allowance.waiting:
             largest = max(self._waiting, key=lambda one: self._waiting[one])
-            largest.give_up(f"{self._total} bytes wait for its user, most of them for it, and it does not read them")
+            largest.give_up(f"{self._total} bytes are buffered for its user, and this client holds the largest share")
 
     # -- the daemon's time --------------------------------------------------------------------------------
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import errno
 import itertools
 import logging
@@ -14,7 +15,11 @@ from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.client import IpcClient, IpcError
 from hashell.stack.wire.ipc.services import trusted_servers
 from hashell.stack.wire.pacemaker import frame as pcmkframe
-from hashell.stack.wire.pacemaker.frame import text_of
+from hashell.stack.wire.pacemaker.detection import detect_format
+from hashell.stack.wire.pacemaker.frame import Format, text_of
+from hashell.stack.wire.pacemaker.multipart import Reassembler, split
+
+_REQUEST_SECONDS = 30.0
 
 log = logging.getLogger(__name__)
 
@@ -42,54 +47,109 @@ class PacemakerClient:
     ) -> None:
         self.service = service
         self._on_event = on_event
+        self._on_lost = on_lost
+        self._settings = settings
+        self._format: Format | None = None  #: None until `connect` has succeeded
+        self._events = Reassembler()
         self._ids = itertools.count(1)
         self._ipc = IpcClient(
             settings.ipc_name(service),
             on_event=self._event,
-            on_lost=on_lost,
+            on_lost=self._report_loss,
             max_message=pcmkframe.CLIENT_BUFFERS.get(service, pcmkframe.DEFAULT_BUFFER),
             servers=trusted_servers(settings, service),
         )
 
     @property
     def connected(self) -> bool:
-        return self._ipc.connected
+        return self._ipc.connected and self._format is not None
 
     async def connect(self, wait: float = 0.0, patience: float | None = None) -> None:
         """Connect, trying again for `wait` seconds while nobody serves the name. Raises IpcError.
 
         TimeoutError when a server does not accept us in `patience` seconds.
         """
+        self._format = None
+        self._events.clear()
         await self._ipc.connect(wait, patience)
+        if self._ipc.server_is_hashell:
+            self._format = Format.LEGACY  # every release of hashell accepts it
+            return
+        try:
+            async with asyncio.timeout(_REQUEST_SECONDS if patience is None else patience):
+                self._format = await detect_format(self._settings, self.service)
+        except BaseException:
+            await self._ipc.close()
+            raise
+        if not self._ipc.connected:
+            raise IpcError(errno.ENOTCONN, f"{self.service}: the server closed the connection")
 
-    async def request(self, element: etree._Element | str, timeout: float = 30.0) -> etree._Element:
+    async def request(self, element: etree._Element | str, timeout: float = _REQUEST_SECONDS) -> etree._Element:
         """Send and return what comes on the response channel. Raises IpcError, TimeoutError (seconds)."""
         ident = next(self._ids)
-        message = self._encode(ident, pcmkframe.CLIENT_RESPONSE, element)
-        answer = await self._ipc.request(message, timeout, lambda data: _ident(data) == ident)
+        response = _Response(ident)
+        await self._ipc.request(self._encode(ident, pcmkframe.CLIENT_RESPONSE, element), timeout, response.feed)
         try:
-            return parse(pcmkframe.decode(answer).text)
+            return response.parse()
         except (pcmkframe.FrameError, etree.XMLSyntaxError) as error:
             raise IpcError(errno.EPROTO, f"{self.service} answered something unreadable: {error}") from None
 
     def send(self, element: etree._Element | str) -> None:
         """Send without waiting for an answer; whatever comes is an event. Raises IpcError."""
-        self._ipc.send(self._encode(next(self._ids), 0, element))
+        for part in self._encode(next(self._ids), 0, element):
+            self._ipc.send(part)
 
     async def close(self) -> None:
         await self._ipc.close()
 
-    def _encode(self, ident: int, flags: int, element: etree._Element | str) -> bytes:
-        return pcmkframe.encode(ident, flags, text_of(element), self._ipc.largest)
+    def _encode(self, ident: int, flags: int, element: etree._Element | str) -> list[bytes]:
+        if self._format is None:
+            raise IpcError(errno.ENOTCONN, f"{self._ipc.name}: not connected")
+        if self._format is Format.MULTIPART:
+            return split(ident, flags, text_of(element))
+        return [pcmkframe.encode(ident, flags, text_of(element), self._ipc.largest)]
+
+    def _report_loss(self) -> None:
+        # During format detection, `connect` reports the loss by raising.
+        if self._on_lost and self._format is not None:
+            self._on_lost()
 
     def _event(self, message: bytes) -> None:
         try:
-            element = parse(pcmkframe.decode(message).text)
+            frame = self._events.feed(message)
+            if frame is None:
+                return
+            element = parse(frame.text)
         except (pcmkframe.FrameError, etree.XMLSyntaxError) as error:
             log.warning("%s sent an unreadable event: %s", self.service, error)
             return
         if self._on_event:
             self._on_event(element)
+
+
+class _Response:
+    """Collects the response to one request and ignores late responses to earlier ones."""
+
+    def __init__(self, ident: int) -> None:
+        self._ident = ident
+        self._parts = Reassembler()
+        self._result: pcmkframe.Frame | pcmkframe.FrameError | None = None
+
+    def feed(self, message: bytes) -> bool:
+        """Take a message from the response channel; return True once the response is complete or invalid."""
+        if _ident(message) == self._ident:
+            try:
+                self._result = self._parts.feed(message)
+            except pcmkframe.FrameError as error:
+                self._result = error
+        return self._result is not None
+
+    def parse(self) -> etree._Element:
+        """Return the XML of the complete response. Raises FrameError, XMLSyntaxError."""
+        assert self._result is not None
+        if isinstance(self._result, pcmkframe.FrameError):
+            raise self._result
+        return parse(self._result.text)
 
 
 def _ident(message: bytes) -> int:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import bz2
+import enum
 import struct
 import threading
 from dataclasses import dataclass
@@ -13,7 +14,10 @@ from hashell.model.foreigntext import FROM_OURS, TextLimits, check_unpacked
 from hashell.model.xmltext import compact
 
 HEADER = struct.Struct("=i4xi4xi4xIIIB3x")
+MULTIPART_HEADER = struct.Struct("=i4xi4xi4xIIBxH4x")
 VERSION = 1
+_LEGACY_VERSION_OFFSET = 36
+_MULTIPART_VERSION_OFFSET = 32
 
 COMPRESSED = 0x1
 PROXIED = 0x100
@@ -21,6 +25,8 @@ CLIENT_RESPONSE = 0x200
 SERVER_EVENT = 0x10000
 SERVER_FREE = 0x20000
 PROXIED_RELAY_RESPONSE = 0x40000
+MULTIPART = 0x80000
+MULTIPART_END = 0x100000
 
 DEFAULT_BUFFER = 131072
 #: Buffers that clients of a service ask for, in bytes (section 2.3); the rest ask for DEFAULT_BUFFER.
@@ -28,6 +34,20 @@ CLIENT_BUFFERS = {"cib_ro": 524288, "cib_rw": 524288, "cib_shm": 524288, "pengin
 
 #: The fastest. A CIB of 900 kB takes 0.1 s, half as long as with the best, and nobody keeps the result.
 _BZ2_LEVEL = 1
+
+
+class Format(enum.Enum):
+    """The two incompatible header layouts. Both have 40 bytes and version number 1."""
+
+    LEGACY = enum.auto()  #: up to Pacemaker 3.0.0: HEADER, and long messages are compressed
+    MULTIPART = enum.auto()  #: since Pacemaker 3.0.1: MULTIPART_HEADER, and long messages are split
+
+
+def identify_format(message: bytes) -> Format:
+    """Return the format of a message, judged by the position of its version number."""
+    if len(message) >= HEADER.size and message[_MULTIPART_VERSION_OFFSET] and not message[_LEGACY_VERSION_OFFSET]:
+        return Format.MULTIPART
+    return Format.LEGACY
 
 
 class FrameError(ValueError):
@@ -46,10 +66,11 @@ class Frame:
     ident: int
     flags: int
     text: bytes  #: UTF-8 XML without the final NUL
+    part: int | None = None  #: index within a multipart message; None for a complete message
 
 
 def encode(ident: int, flags: int, text: bytes, limit: int = DEFAULT_BUFFER) -> bytes:
-    """A whole message; compressed when header and text with its NUL reach `limit` bytes."""
+    """Encode a message in the legacy format, compressed when header and text with its NUL reach `limit` bytes."""
     return LongText(text, limit).frame(ident, flags)
 
 
@@ -75,11 +96,17 @@ class LongText:
 
 
 def decode(message: bytes, limits: TextLimits = FROM_OURS) -> Frame:
-    """Inverse of encode. Raises FrameError."""
+    """Decode a message of either format, or one part of a multipart message. Raises FrameError."""
     if len(message) < HEADER.size:
         ident = struct.unpack_from("=i", message)[0] if len(message) >= 4 else 0
         raise FrameError(f"a message of {len(message)} bytes is shorter than the header", ident)
-    ident, size, _error, plain_size, packed_size, flags, version = HEADER.unpack_from(message)
+    part, packed_size = None, 0
+    if identify_format(message) is Format.LEGACY:
+        ident, size, _error, plain_size, packed_size, flags, version = HEADER.unpack_from(message)
+    else:
+        ident, size, _error, plain_size, flags, version, number = MULTIPART_HEADER.unpack_from(message)
+        if flags & (MULTIPART | MULTIPART_END):
+            part = number
     if version > VERSION:
         raise FrameError(f"header version {version} is newer than {VERSION}", ident, flags)
     if size != len(message):
@@ -96,7 +123,7 @@ def decode(message: bytes, limits: TextLimits = FROM_OURS) -> Frame:
         raise FrameError(f"{len(body)} bytes of text instead of {plain_size}", ident, flags)
     if body[-1] != 0:
         raise FrameError("the text does not end with NUL", ident, flags)
-    return Frame(ident, flags, body[:-1])
+    return Frame(ident, flags, body[:-1], part)
 
 
 def unpack(packed: bytes, plain_size: int, limits: TextLimits = FROM_OURS) -> bytes:

@@ -10,13 +10,13 @@ import itertools
 import logging
 import os
 import uuid
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 
 from lxml import etree
 
 from hashell.model.commandcodes import ExitCode
-from hashell.model.foreigntext import FROM_GUESTS, FROM_OURS, ForeignTextError, parse_foreign
+from hashell.model.foreigntext import FROM_GUESTS, FROM_OURS, ForeignTextError, TextLimits, parse_foreign
 from hashell.model.readable import MESSAGE_LEVELS, too_deep
 from hashell.settings import NodeSettings
 from hashell.stack.faults import SENDER, internal_error, is_guest_refused, is_refused
@@ -28,7 +28,8 @@ from hashell.stack.wire.ipc.places import offered_kind, own_place
 from hashell.stack.wire.ipc.sendqueue import Unmade
 from hashell.stack.wire.ipc.server import Connection, IpcServer
 from hashell.stack.wire.pacemaker import frame as pcmkframe
-from hashell.stack.wire.pacemaker.frame import text_of
+from hashell.stack.wire.pacemaker.frame import Format, text_of
+from hashell.stack.wire.pacemaker.multipart import Reassembler, split
 from hashell.stack.wire.pacemaker.users import cluster_guests, cluster_ids, groups_of, user_name
 
 #: Text of requests that costs a user a second of his part of our time, beside what it takes here: changes are made on
@@ -57,6 +58,37 @@ class Request:
         return bool(self.flags & pcmkframe.CLIENT_RESPONSE)
 
 
+class _RequestBuffer:
+    """Reassembles one client's requests, and charges incomplete ones to the memory allowance of its user."""
+
+    def __init__(self, connection: Connection, limits: TextLimits) -> None:
+        self._connection = connection
+        self._parts = Reassembler(limits)
+        self._charged = 0
+
+    def feed(self, message: bytes) -> pcmkframe.Frame | None:
+        """Return the request that `message` completes, if any. Raises FrameError."""
+        try:
+            return self._parts.feed(message)
+        finally:
+            self._update_account()
+
+    def release(self) -> None:
+        """Discard the incomplete request of a client that has disconnected."""
+        self._parts.clear()
+        self._update_account()
+
+    def give_up(self, reason: str) -> None:
+        """Disconnect the client because its user has exceeded the allowance."""
+        self._connection.warn(f"disconnected during a multipart request: {reason}")
+        self._connection.close()
+
+    def _update_account(self) -> None:
+        change, self._charged = self._parts.buffered - self._charged, self._parts.buffered
+        if change:
+            self._connection.account.waits(self, change)
+
+
 class Client:
     """One client of a PacemakerServer. `data` is free for the daemon."""
 
@@ -70,6 +102,9 @@ class Client:
         self.data: object = None
         self._server = server
         self._connection = connection
+        self._limits = FROM_OURS if self.privileged else FROM_GUESTS
+        self._requests = _RequestBuffer(connection, self._limits)
+        self._format = Format.LEGACY  #: that of the client's latest request
         self._proxied = False
         self._answered: int | None = None
         self._held: list[asyncio.Task[None]] = []  #: requests that access rules are asked about, and those behind them
@@ -96,7 +131,8 @@ class Client:
         if self._proxied:
             self._event(element, flags | pcmkframe.SERVER_EVENT | pcmkframe.PROXIED_RELAY_RESPONSE)
         else:
-            self._connection.respond(self._server.frame(request.id, flags, text_of(element)))
+            for part in self._encode(request.id, flags, element):
+                self._connection.respond(part)
 
     def event(self, element: etree._Element | str, *, notification: bool = False) -> None:
         """Send on the event channel; `notification` marks a broadcast of the CIB manager (section 2.2)."""
@@ -128,7 +164,13 @@ class Client:
         self._connection.let_go()
 
     def _event(self, element: etree._Element | str, flags: int) -> None:
-        self._connection.event(self._server.frame(self._server.next_event_id(), flags, text_of(element)))
+        for part in self._encode(self._server.next_event_id(), flags, element):
+            self._connection.event(part)
+
+    def _encode(self, ident: int, flags: int, element: etree._Element | str) -> Sequence[bytes | Unmade]:
+        if self._format is Format.MULTIPART:
+            return split(ident, flags, text_of(element))
+        return [self._server.frame(ident, flags, text_of(element))]
 
 
 class PacemakerServer:
@@ -224,6 +266,7 @@ class PacemakerServer:
         client = connection.data
         if not isinstance(client, Client):
             return
+        client._requests.release()
         self.clients.pop(client.id, None)
         if self._on_close:
             self._on_close(client)
@@ -231,23 +274,31 @@ class PacemakerServer:
     def _message(self, connection: Connection, message: bytes) -> None:
         client = connection.data
         assert isinstance(client, Client)
+        client._format = pcmkframe.identify_format(message)
         try:
-            limits = FROM_OURS if client.privileged else FROM_GUESTS
-            frame = pcmkframe.decode(message, limits)
-            if frame.flags & pcmkframe.PROXIED:
-                client._proxied = True
-            request = Request(frame.ident, frame.flags, parse_foreign(frame.text, limits))
-        except (pcmkframe.FrameError, ForeignTextError, etree.XMLSyntaxError) as error:
-            self._refuse(client, connection, message, error)
+            frame = client._requests.feed(message)
+        except pcmkframe.FrameError as error:
+            self._refuse(client, error.ident, error.flags, str(error))
+            return
+        if frame is not None:
+            self._dispatch(client, frame)
+
+    def _dispatch(self, client: Client, frame: pcmkframe.Frame) -> None:
+        if frame.flags & pcmkframe.PROXIED:
+            client._proxied = True
+        try:
+            request = Request(frame.ident, frame.flags, parse_foreign(frame.text, client._limits))
+        except (ForeignTextError, etree.XMLSyntaxError) as error:
+            self._refuse(client, frame.ident, frame.flags, str(error))
             return
         if not client.privileged:
             request.element.set(SENDER, client.user)
         if is_refused(self._settings, request.element) or is_guest_refused(self._settings, client.user):
-            self._refuse(client, connection, message, ValueError("the daemon has ended of it before"))
+            self._refuse(client, frame.ident, frame.flags, "the daemon has ended of it before")
             return
         # The CIB manager says itself what is wrong with a configuration, and how deep it is.
         if not self.service.startswith("cib_") and too_deep(request.element, MESSAGE_LEVELS):
-            self._refuse(client, connection, message, ValueError(f"it has more than {MESSAGE_LEVELS} levels"))
+            self._refuse(client, frame.ident, frame.flags, f"it has more than {MESSAGE_LEVELS} levels")
             return
         client._answered = None
         client.account.worked(len(frame.text) / _BYTES_A_SECOND, asyncio.get_running_loop().time())
@@ -307,12 +358,8 @@ class PacemakerServer:
         task.add_done_callback(self._tasks.discard)
         return task
 
-    def _refuse(self, client: Client, connection: Connection, message: bytes, error: Exception) -> None:
-        connection.warn(f"unreadable request: {error}")
-        if isinstance(error, pcmkframe.FrameError):
-            ident, flags = error.ident, error.flags
-        else:
-            ident, _size, _error, _plain, _packed, flags, _version = pcmkframe.HEADER.unpack_from(message)
+    def _refuse(self, client: Client, ident: int, flags: int, reason: str) -> None:
+        client._connection.warn(f"unreadable request: {reason}")
         client._answered = None
         tag = "nack" if self.service.startswith("cib_") or self.service == "stonith-ng" else "ack"
         client.ack(Request(ident, flags, etree.Element("unreadable")), ExitCode.PROTOCOL, tag=tag)

@@ -1,0 +1,60 @@
+"""Detection of the message format that the local Pacemaker daemons use (docs/reference/ipc.md 2.1).
+
+The handshake does not reveal the format, and a daemon misreads the flags of the other one. However, a short request
+without flags means the same in both. The probe is such a request, and the header of the reply shows the format.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import errno
+
+from hashell.settings import NodeSettings
+from hashell.stack.wire.ipc.client import IpcClient, IpcError
+from hashell.stack.wire.ipc.services import trusted_servers
+from hashell.stack.wire.pacemaker.frame import Format, encode, identify_format
+
+_QUERY = (
+    b'<cib_command t="cib" cib_op="cib_query" cib_section="crm_config" cib_callid="1" cib_callopt="0"'
+    b' cib_clientname="hashell"/>'
+)
+_PING = (
+    b'<message t="crmd" subt="request" reference="format-probe" crm_task="ping" crm_sys_to="pacemakerd"'
+    b' crm_sys_from="hashell"/>'
+)
+#: Requests that change nothing, need no privileges and are answered with an event.
+_PROBES = {"cib_ro": _QUERY, "cib_rw": _QUERY, "cib_shm": _QUERY, "pacemakerd": _PING}
+
+
+async def detect_format(settings: NodeSettings, service: str) -> Format:
+    """Return the format of the Pacemaker daemon behind `service`. Raises IpcError; the caller sets the timeout."""
+    if service in _PROBES:
+        return await _probe(settings, service)
+    try:
+        # Not every daemon answers a request without flags, but all daemons of a node come from one release.
+        return await _probe(settings, "cib_ro")
+    except IpcError as error:
+        if error.errno != errno.ECONNREFUSED:
+            raise
+        # A stand-alone daemon, such as an executor under test, has no CIB manager to probe.
+        return Format.LEGACY
+
+
+async def _probe(settings: NodeSettings, service: str) -> Format:
+    """Send the probe on a separate connection, because a daemon names a client after its first request."""
+    replies: asyncio.Queue[bytes | None] = asyncio.Queue()
+    client = IpcClient(
+        settings.ipc_name(service),
+        on_event=replies.put_nowait,
+        on_lost=lambda: replies.put_nowait(None),
+        servers=trusted_servers(settings, service),
+    )
+    await client.connect()
+    try:
+        client.send(encode(1, 0, _PROBES[service]))
+        reply = await replies.get()
+    finally:
+        await client.close()
+    if reply is None:
+        raise IpcError(errno.ENOTCONN, f"{service}: the server closed the connection")
+    return identify_format(reply)

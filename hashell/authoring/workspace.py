@@ -15,9 +15,9 @@ from hashell.authoring.agents import ClusterAgents
 from hashell.authoring.diagnostics import NotCommitted
 from hashell.authoring.yielding import without_changes_of
 from hashell.client.diagnostics import Conflict, Note
-from hashell.grammar.cib import object_id
+from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.diagnostics import CheckError, CheckWarning, OneNodeOnly, UnknownNode, UnusableValue
+from hashell.grammar.diagnostics import CheckError, CheckWarning, OneNodeOnly, OrderCycle, UnknownNode, UnusableValue
 from hashell.grammar.parser import CrmParser
 from hashell.lightclass import dataclass
 from hashell.model.advice import commands_in
@@ -30,7 +30,6 @@ if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
     from hashell.client.connection import Connection
     from hashell.grammar.apply import Mode
-    from hashell.grammar.cib import Cib
     from hashell.grammar.tree import Statement
 
 Element = etree._Element
@@ -325,6 +324,7 @@ class Workspace:
         found = self._with_old_ones_allowed(check(self.config, elements))
         if not everything:
             found = self._with_strange_nodes_refused([*found, *self._new_beside(found)])
+            found = self._downgrade_cycles(found)
         found += absent_files(self.config, elements, self.agents.has_file)
         found += absent_cards(self.config, elements, self.agents.has_file)
         found += [*taken_addresses(self.original, self.config), *lost_fencing(self.original, self.config)]
@@ -353,6 +353,34 @@ class Workspace:
         old = [f for element in objects for f in unusable_values(self.original, element)]
         old += doubled(self.original, objects)
         return [_as_warning(f) if f in old else f for f in found]
+
+    def _downgrade_cycles(self, found: list[Diagnostic]) -> list[Diagnostic]:
+        """Turn the ordering cycles that must not block a commit into warnings.
+
+        A cycle that the cluster already has would block other repairs. A CIB file without node states also accepts
+        cycles that the user wrote out, as in crmsh.
+        """
+        from hashell.grammar.checkorders import list_order_cycles
+
+        cycles = [f for f in found if isinstance(f, OrderCycle)]
+        allowed = list_order_cycles(self.original) if cycles else []
+        if self._base.find("status/node_state") is None:
+            allowed += [cycle for cycle in cycles if not cycle.fatal and self._is_explicit(cycle)]
+        return [
+            CheckWarning(owner=f.owner, message=f.message, hint=f.hint)
+            if isinstance(f, OrderCycle) and f in allowed
+            else f
+            for f in found
+        ]
+
+    def _is_explicit(self, cycle: OrderCycle) -> bool:
+        """Return whether the cycle has existed since its constraints were defined, rather than since a later edit."""
+        from hashell.grammar.checkorders import list_order_cycles
+
+        for cib in (self.original, *(Cib(step.root) for step in self._earlier)):
+            if all(cib.find(name) is not None for name in cycle.constraints):
+                return any(each.constraints == cycle.constraints for each in list_order_cycles(cib))
+        return True
 
     def _with_strange_nodes_refused(self, found: list[Diagnostic]) -> list[Diagnostic]:
         """The findings, with a node that does not exist as an error where it is first named, by hand."""

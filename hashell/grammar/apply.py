@@ -16,7 +16,7 @@ from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import BrokenReference, CheckWarning, DuplicateObject, UnusableMember
 from hashell.grammar.edit.operations import add_monitor
-from hashell.grammar.edit.references import refer_to, refers_to_itself
+from hashell.grammar.edit.references import merge_references, refer_to
 from hashell.grammar.ids import assign
 from hashell.grammar.omitted import add_clone_defaults, complete, name_parameters, statement_fault
 from hashell.grammar.tree import (
@@ -340,11 +340,12 @@ class _Applier:
         for constraint in list(self.config.section("constraints")):
             if not isinstance(constraint.tag, str):
                 continue
-            for member in members:
-                if refer_to(constraint, member, name):
-                    what = f"{keyword_of(constraint)}:{constraint.get('id')}"
-                    self.config.note(f"modified {what} from {member} to {name}")
-            if refers_to_itself(constraint):
+            what = f"{keyword_of(constraint)}:{constraint.get('id')}"
+            redirected = [member for member in members if refer_to(constraint, member, name)]
+            for member in redirected:
+                self.config.note(f"modified {what} from {member} to {name}")
+            if redirected and not merge_references(constraint, name):
+                self.config.note(f"deleted {what}, which refers only to members of {name}")
                 self.store.discard_tree(constraint)
                 detach(constraint)
 

@@ -24,6 +24,7 @@ from hashell.grammar.checkfencing import (
     without_fencing,
 )
 from hashell.grammar.checkolder import unwritable
+from hashell.grammar.checkorders import find_order_cycles
 from hashell.grammar.checkproviders import late_providers
 from hashell.grammar.checkreferences import find_ignored_references
 from hashell.grammar.checkremotes import clashes
@@ -99,6 +100,7 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
     found += find_ignored_references(config, elements)
     found += doubled(config, elements)
     found += contradictions(config, elements)
+    found += find_order_cycles(config, elements)
     found += without_effect(config, elements)
     return found
 

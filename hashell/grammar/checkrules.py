@@ -21,7 +21,7 @@ def contradictions(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
     """Pairs of rules of which one is among the elements, and that leave no place to a resource."""
     checked = {element.get("id") for element in elements}
     rules = [rule for rule in cib.section("constraints") if isinstance(rule.tag, str)]
-    for rule, others in (*_torn_apart(cib, rules), *_waiting_for_each_other(rules)):
+    for rule, others in _torn_apart(cib, rules):
         if checked & {rule.get("id"), *(other.get("id") for other in others)}:
             against = " and ".join(f'"{sentence(other)}" ({other.get("id")})' for other in others)
             yield CheckWarning(
@@ -93,26 +93,10 @@ def _torn_apart(cib: Cib, rules: list[Element]) -> Iterator[tuple[Element, list[
             yield rule, way
 
 
-def _waiting_for_each_other(rules: list[Element]) -> Iterator[tuple[Element, list[Element]]]:
-    """Resources of which each has to start after the other."""
-    later: dict[str, list[tuple[str, Element]]] = {}
-    for rule in rules:
-        if (
-            rule.tag == "rsc_order"
-            and _is_plain(rule, "first", "then")
-            and rule.get("kind", "Mandatory") == "Mandatory"
-        ):
-            first, then = rule.get("first") or "", rule.get("then") or ""
-            if way := _way(later, then, first):
-                yield rule, way
-            later.setdefault(first, []).append((then, rule))
-
-
 def _is_plain(rule: Element, *ends: str) -> bool:
-    """Whether it is about two resources as such: not about a role, another action, or nodes that are as one."""
+    """Whether it is about two resources as such: not about a role or nodes that are as one."""
     special = ("rsc-role", "with-rsc-role", "node-attribute", "rsc-instance", "with-rsc-instance")
-    actions = {rule.get("first-action", "start"), rule.get("then-action", rule.get("first-action", "start"))}
-    return all(rule.get(end) for end in ends) and not any(rule.get(name) for name in special) and actions == {"start"}
+    return all(rule.get(end) for end in ends) and not any(rule.get(name) for name in special)
 
 
 def _way(links: Mapping[str, list[tuple[str, Element]]], start: str, end: str) -> list[Element]:

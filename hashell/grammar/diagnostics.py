@@ -183,6 +183,13 @@ class OneNodeOnly(CheckError):
     code: ClassVar[str] = "H229"
 
 
+class OrderCycle(CheckError):
+    """Order constraints and groups make actions wait for each other. An existing cycle does not block a commit."""
+
+    code: ClassVar[str] = "H231"
+    constraints: tuple[str, ...] = ()
+
+
 class CheckWarning(CheckError):
     """A finding of the semantic check that does not keep a commit from being made."""
 

@@ -35,10 +35,6 @@ def test_both_rules_are_named_in_words() -> None:
         ("colocation x inf: a b\ncolocation z -100: a b\n", []),
         ("colocation x 100: a b\ncolocation z -inf: a b\n", []),
         ("colocation x inf: a d-clone\ncolocation y inf: b d-clone\ncolocation z -inf: a b\n", []),
-        ("order x a b\norder y b a\n", ["y"]),
-        ("order x a b\norder y Optional: b a\n", []),
-        ("order x a b\norder y a:stop b:stop\n", []),
-        ("order x a b\norder y b g\norder z g a\n", ["z"]),
     ],
 )
 def test_what_cannot_hold(rules: str, owners: list[str]) -> None:

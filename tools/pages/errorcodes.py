@@ -56,6 +56,7 @@ _MEANINGS = {
     "H228": "No node has a file that the resource needs",
     "H229": "A cloned resource is unsafe on more than one node",
     "H230": "A related object was also changed",
+    "H231": "Order constraints and groups form a cycle",
     "H401": "Syntax error in corosync.conf",
     "H402": "Invalid value in corosync.conf",
     "H403": "Conflicting or missing settings in corosync.conf",

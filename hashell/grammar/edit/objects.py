@@ -7,8 +7,8 @@ import re
 from lxml import etree
 
 from hashell.grammar.cib import Cib, fault, object_id
-from hashell.grammar.edit.references import refer_to, refers_to_itself
-from hashell.grammar.tree import CONSTRAINTS, CONTAINERS, REFERENCES, detach, keyword_of
+from hashell.grammar.edit.references import merge_references, refer_to, remove_references
+from hashell.grammar.tree import CONSTRAINTS, CONTAINERS, detach, keyword_of
 
 Element = etree._Element
 
@@ -111,40 +111,8 @@ def _drop_from_constraints(cib: Cib, name: str, heir: str) -> None:
 def _drop_from_constraint(constraint: Element, name: str, heir: str) -> bool:
     """Take `name` out of a constraint, or put its heir there; False if nothing useful is left of it."""
     if heir:
-        refer_to(constraint, name, heir)
-    gone = [ref for ref in constraint.iter("resource_ref") if ref.get("id") == name]
-    for ref in gone:
-        holder = ref.getparent()
-        detach(ref)
-        if holder is not None and not len(holder):
-            constraint.remove(holder)
-    if any(constraint.get(attribute) == name for attribute in REFERENCES) or refers_to_itself(constraint):
-        return False
-    if gone:
-        refs = list(constraint.iter("resource_ref"))
-        if len(refs) < (1 if constraint.tag in ("rsc_location", "rsc_ticket") else 2):
-            return False
-        if len(refs) == 2 and constraint.tag in ("rsc_colocation", "rsc_order"):
-            _simplify(constraint, refs)
-    return True
-
-
-def _simplify(constraint: Element, refs: list[Element]) -> None:
-    """Two members left become a simple constraint, unless they are in one set that is not sequential."""
-    sets = constraint.findall("resource_set")
-    if any(len(s) > 1 and (s.get("sequential") == "false" or s.get("require-all") == "false") for s in sets):
-        return
-    names = ("rsc", "with-rsc") if constraint.tag == "rsc_colocation" else ("first", "then")
-    suffix = "role" if constraint.tag == "rsc_colocation" else "action"
-    if constraint.tag == "rsc_colocation" and len(sets) == 1:
-        refs = refs[::-1]
-    found = [(r.get("id", ""), s.get(suffix)) for r in refs for s in sets if r in s]
-    for one in sets:
-        constraint.remove(one)
-    for name, (ident, qualifier) in zip(names, found):
-        constraint.set(name, ident)
-        if qualifier:
-            constraint.set(f"{name}-{suffix}", qualifier)
+        return not refer_to(constraint, name, heir) or merge_references(constraint, heir)
+    return remove_references(constraint, name)
 
 
 # -- rename ------------------------------------------------------------------------------------------------------

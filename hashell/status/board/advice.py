@@ -27,6 +27,7 @@ def warnings_of(cib: etree._Element) -> Warnings:
     if cib.find("configuration/resources//nvpair") is None:
         return ()
     from hashell.grammar.checkaddresses import unbrought, unconnected  # they take longer to load than many a status
+    from hashell.grammar.checkorders import find_order_cycles
     from hashell.grammar.checkrules import contradictions
     from hashell.grammar.cib import Cib
 
@@ -34,5 +35,5 @@ def warnings_of(cib: etree._Element) -> Warnings:
     root.extend(deepcopy(each) for each in cib.iterfind("configuration"))  # looking at one adds missing sections
     config = Cib(root)
     elements = config.objects()
-    found = [check(config, elements) for check in (unconnected, unbrought, contradictions)]
+    found = [check(config, elements) for check in (unconnected, unbrought, contradictions, find_order_cycles)]
     return tuple((each.owner, each.message, each.hint) for warnings in found for each in warnings)

@@ -126,7 +126,7 @@ def _apply(session: Session, statements: list[Statement], method: str, *, in_ord
             objects.erase(space.config)
         apply_statements(space.config, statements, Mode.UPDATE, previous=before)
         if method == "push":
-            _delete_unnamed(Cib(space.config.root), statements)
+            _delete_unnamed(Cib(space.config.root), statements, space.present())
         if method != "update":
             refuse_interruption(session, before, fencing=False)
             if not in_order:
@@ -134,10 +134,17 @@ def _apply(session: Session, statements: list[Statement], method: str, *, in_ord
     space.loaded.update(statement.id for statement in statements)
 
 
-def _delete_unnamed(cib: Cib, statements: list[Statement]) -> None:
-    """Delete every object that no statement defines."""
-    named = {(s.keyword == "node", s.id) for s in statements if s.id}
+def _delete_unnamed(cib: Cib, statements: list[Statement], present: etree._Element) -> None:
+    """Delete every object that no statement defines, except nodes with a state in `present`.
+
+    Node entries hold runtime data such as standby and promotion scores, whose loss would move resources. A file
+    without any `node` statement leaves all of them alone.
+    """
+    named = {(s.is_node, s.id) for s in statements if s.id}
+    named |= {(True, state.get("uname", "")) for state in present.iterfind("status/node_state")}
     kinds = {s.keyword for s in statements if not s.id}
+    if not any(s.is_node for s in statements):
+        kinds.add("node")
     for name, is_node in [(object_id(e), e.tag == "node") for e in cib.objects() if keyword_of(e) not in kinds]:
         if (is_node, name) in named:
             continue

@@ -235,7 +235,8 @@ def _commands() -> tuple[Command, ...]:
                  Argument("FILE", "files")),
                 "load [xml] update|replace|push FILE|URL|-\n\nupdate adds and changes. replace starts from nothing "
                 "but the nodes. push also deletes everything\nthat is not in the file. Neither deletes a resource that "
-                "runs: `configure delete --force` does. An empty text\nreplaces nothing.",
+                "runs: `configure delete --force` does. An empty text\nreplaces nothing. push keeps the nodes that the "
+                "cluster knows, and all nodes if the file names none.",
                 example="load update web.crm",
                 crmsh="better: an empty file is an error. If a resource that runs is not in the file, `replace` "
                 "changes nothing; with -F it adds what is in the file, as crmsh always does"),

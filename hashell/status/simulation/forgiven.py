@@ -7,7 +7,9 @@ from collections.abc import Collection
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
+from hashell.model.coverage.nodes import is_member
 from hashell.model.operation.history import is_failure
+from hashell.model.values import is_true
 from hashell.status.simulation.plans import Plan, decision_of, plan_from
 
 if TYPE_CHECKING:
@@ -46,8 +48,26 @@ def members(cib: _Element, name: str) -> set[str]:
     return {name}
 
 
+def _restore_member_entries(cib: _Element) -> _Element:
+    """Return the CIB with an empty node entry for each member that has none, as the DC recreates deleted entries."""
+    known = {node.get(key) for node in cib.iterfind("configuration/nodes/node") for key in ("id", "uname")}
+    missing = [
+        {key: state.get(key, "") for key in ("id", "uname")}
+        for state in cib.iterfind("status/node_state[@uname]")
+        if is_member(state)
+        and not is_true(state.get("remote_node"))
+        and not known & {state.get("id"), state.get("uname")}
+    ]
+    if missing:
+        cib = deepcopy(cib)
+        for section in cib.iterfind("configuration/nodes"):
+            section.extend(section.makeelement("node", attributes) for attributes in missing)
+    return cib
+
+
 def decided_in_the_end(cib: _Element, silent: Collection[int]) -> WorkingSet:
     """What is decided in the end: failures that a change makes void are forgotten, and then it is decided anew."""
+    cib = _restore_member_entries(cib)
     working_set = decision_of(cib, silent).working_set
     void = {
         (a.rsc.id.partition(":")[0], a.node.name)

@@ -36,6 +36,7 @@ class Cluster(ABC):
         self.source = source
         self.purpose = ""  #: the command that makes the next changes, in short
         self.takes_back: tuple[str, ...] = ()  #: the recorded changes that the next one puts back
+        self.change_count = 0  #: requests through this connection that changed the configuration or state
         self._record: Record | None = None
         self._is_recording = True
         #: By node and resource, the operation that failed last while this connection was followed, and when in epoch
@@ -79,8 +80,16 @@ class Cluster(ABC):
 
         then = old if not self.live or self.is_newest(old) else await self.newest()  # what runs is another thing by now
         await self._commit(old, new)
+        self._count_commit(old, new)
         if self._is_recording:
             self.record.note(old, new, self.purpose, self.takes_back, failing(old, new, then))
+
+    def _count_commit(self, old: etree._Element, new: etree._Element) -> None:
+        from hashell.model.threeway import same
+
+        has_same_schema = old.get("validate-with") == new.get("validate-with")
+        if not has_same_schema or not same(old.find("configuration"), new.find("configuration")):
+            self.change_count += 1
 
     @abstractmethod
     async def _commit(self, old: etree._Element, new: etree._Element) -> None:
@@ -124,6 +133,7 @@ class Cluster(ABC):
         """Make `new` the whole CIB whatever was there before."""
         old = await self.newest()
         await self._replace(new)
+        self._count_commit(old, new)
         self.record.note(old, new, self.purpose, self.takes_back)
 
     @abstractmethod

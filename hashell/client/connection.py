@@ -39,6 +39,16 @@ class Connection:
         self.opened: Cluster | None = None
         self._tell = tell
         self._loop: LoopThread | None = None
+        self._change_count = 0
+
+    @property
+    def change_count(self) -> int:
+        """The number of requests so far that changed the cluster's configuration or state."""
+        return self._change_count + (self.opened.change_count if self.opened is not None else 0)
+
+    def count_change(self) -> None:
+        """Count a change that was made to the cluster by other means than this connection."""
+        self._change_count += 1
 
     def place(self) -> Source:
         """Where the cluster is."""
@@ -109,6 +119,7 @@ class Connection:
 
     def end(self) -> None:
         """End the connection; the next use opens another."""
+        self._change_count = self.change_count
         cluster, self.opened = self.opened, None
         if cluster is not None and cluster.live:
             try:

@@ -80,6 +80,7 @@ class CibFile(Cluster):
         root = self.read()
         put_ticket(root, ticket, values)
         self._write(_bumped(self.read(), root))
+        self.change_count += 1
 
     def _write(self, root: etree._Element) -> None:
         from hashell.atomicfile import write_atomically

@@ -217,6 +217,7 @@ class LiveCluster(Cluster):
                     await self._cib.modify("status", status)
         except CibError as error:
             raise _refused(f"ticket {ticket}", error.rc) from None
+        self.change_count += 1
 
     def on_change(self, callback: Callable[[], None]) -> None:
         self._callbacks.append(callback)
@@ -276,6 +277,7 @@ class LiveCluster(Cluster):
                 ok, reason = event.state == "success", event.reason
         if not ok:
             raise HashellError(Refused(what=f"fencing {node}", reason=reason or rc_text(-201)))
+        self.change_count += 1
 
     async def confirm_fenced(self, node: str, state: Callable[[], Awaitable[str]]) -> None:
         """Somebody who has just switched a node off may confirm it before the ring has noticed."""
@@ -284,6 +286,7 @@ class LiveCluster(Cluster):
             if time.monotonic() > deadline:
                 raise HashellError(Refused(what=f"confirming {node}", reason=reason))
             await asyncio.sleep(_LOOK_SECONDS)
+        self.change_count += 1
 
     async def _confirm(self, node: str, state: str) -> str:
         """Why it was refused, or nothing."""
@@ -297,9 +300,14 @@ class LiveCluster(Cluster):
     # -- attributes ------------------------------------------------------------------------------------------
 
     async def set_attribute(self, node: str, name: str, value: str | None, *, dampen: str = "") -> None:
-        remote = bool(node) and is_remote(await self.cib(), node)
+        from hashell.grammar.edit.nodes import transient
+
+        cib = await self.cib()
+        remote = bool(node) and is_remote(cib, node)
         async with self._attrd() as attrd:
             await attrd.update(name, value, node=node or None, dampen=dampen or None, remote=remote)
+        if value != next((pair.get("value") for pair in transient(cib, node, name)), None):
+            self.change_count += 1
 
     async def attributes(self, name: str) -> dict[str, str]:
         async with self._attrd() as attrd:
@@ -318,6 +326,8 @@ class LiveCluster(Cluster):
             for name in dict.fromkeys(place.agent.id for place in failed) or ([resource] if resource else []):
                 await attrd.clear_failures(name, operation or None, interval or None, node or None, remote=remote)
         await self._forget(failed)
+        if failed:
+            self.change_count += 1
 
     async def refresh(self, resource: str = "", node: str = "") -> None:
         cib = await self.cib()
@@ -325,6 +335,7 @@ class LiveCluster(Cluster):
         await self._try_forgetting(places)
         async with self._attrd() as attrd:
             await attrd.clear_failures(resource or None, None, None, node or None, remote=is_remote(cib, node))
+        self.change_count += 1
         if resource:
             await self._forget(places)
             return
@@ -335,6 +346,7 @@ class LiveCluster(Cluster):
         for place in places_of(await self.cib(), resource, node):
             async with self._controller() as controller:
                 await controller.fail_resource(place.agent, place.node, place.router)
+            self.change_count += 1
             return
         raise HashellError(Refused(what=f"failing {resource}", reason=f"it was never active on {node}"))
 
@@ -376,6 +388,7 @@ class LiveCluster(Cluster):
         remote = is_remote(await self.cib(), node)
         async with self._controller() as controller:
             await controller.forget_node(node)
+        self.change_count += 1
         with contextlib.suppress(HashellError):  # else what failed there would need attention for ever
             async with self._fencer() as fencer:
                 await fencer.cleanup_history(node)

@@ -10,7 +10,7 @@ from hashell.client.diagnostics import UnreadableFile
 from hashell.grammar.lines import LogicalLine, logical_lines, words_as_line
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
-from hashell.shell.execute import guarded, leave, run_line
+from hashell.shell.execute import guarded, leave_all, run_line
 from hashell.shell.session import Session
 
 
@@ -54,9 +54,4 @@ def run_arguments(session: Session, words: list[str]) -> tuple[ExitCode, bool]:
 
 def finish(session: Session) -> ExitCode:
     """Leave all levels, committing what is pending."""
-
-    def work() -> ExitCode:
-        leave(session, 1)
-        return ExitCode.OK
-
-    return guarded(session, work)
+    return guarded(session, lambda: leave_all(session))

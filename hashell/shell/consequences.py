@@ -17,9 +17,16 @@ if TYPE_CHECKING:
 
 def show_plan(session: Session) -> None:
     """Show the plan, where there is one. Raises HashellError when the commit would fail on what the cluster is now."""
-    plan = _plan(session)
+    plan = _plan(session, session.workspace.outcome())
     if plan is not None:
         tell_plan(session, plan)
+
+
+def show_disruption(session: Session, cib: _Element) -> None:
+    """Print the plan for a CIB if it interrupts a resource or fences a node."""
+    plan = _plan(session, cib)
+    if plan is not None and (plan.disturbed or plan.fencing):
+        session.out("\n".join(plan.lines()))
 
 
 def disturbs(session: Session, *, replace: bool = False) -> bool:
@@ -27,7 +34,7 @@ def disturbs(session: Session, *, replace: bool = False) -> bool:
 
     Raises HashellError when the commit would fail on what the cluster is now.
     """
-    plan = _plan(session, replace=replace)
+    plan = _plan(session, session.workspace.outcome(replace=replace))
     if plan is None or not (plan.disturbed or plan.fencing) or session.workspace.knows(plan):
         return False
     tell_plan(session, plan, replace=replace)
@@ -65,9 +72,8 @@ def tell_doubled(session: Session, before: _Element, after: _Element) -> bool:
     return bool(theirs)
 
 
-def _plan(session: Session, *, replace: bool = False) -> Plan | None:
+def _plan(session: Session, cib: _Element) -> Plan | None:
     """None for a CIB without state, and for one that the policy engine refuses: that is told, and holds nobody up."""
-    cib = session.workspace.outcome(replace=replace)
     if cib.find("status/node_state") is None:
         return None
     from hashell.status.simulation.forgiven import plan_in_the_end

@@ -11,6 +11,7 @@ import re
 import sys
 import time
 from collections.abc import Callable
+from functools import partial
 
 from hashell.client.diagnostics import Note, failed
 from hashell.grammar.lines import LogicalLine, Word, split_words
@@ -21,6 +22,7 @@ from hashell.model.misspelt import nearest
 from hashell.shell.commandtypes import Command, Level, load_handler, shown_levels
 from hashell.shell.diagnostics import AmbiguousCommand, UnknownCommand, WrongArguments
 from hashell.shell.directions import elsewhere
+from hashell.shell.outcome import Work, report_change, report_errors, run_and_wait
 from hashell.shell.output import table
 from hashell.shell.session import Session
 
@@ -29,6 +31,8 @@ _UP = ("up", "end", "back")
 YES = ("-y", "--yes", "-F", "--force")
 _QUIT = ("quit", "bye", "exit")
 _PROGRAMS = ("crm", "hashell")
+#: Levels whose commands act on the cluster unless they are declared read-only.
+_CHANGING_LEVELS = frozenset({"configure", "resource", "node"})
 #: What can be typed at every level, by all its names.
 _EVERYWHERE = {
     _QUIT: "leave the shell; at the prompt you are asked about what is not committed",
@@ -63,19 +67,7 @@ def _redact(line: LogicalLine) -> str:
 def guarded(session: Session, work: Callable[[], ExitCode]) -> ExitCode:
     """Call `work`; errors are told, defects leave a crash file. Never raises but KeyboardInterrupt."""
     try:
-        return work()
-    except HashellError as error:
-        from hashell.shell.voters import knowing_voters
-
-        session.tell(*knowing_voters(session, error.diagnostics))
-        return error.exit_code if error.exit_code is not ExitCode.OK else ExitCode.ERROR
-    except BrokenPipeError:
-        return ExitCode.ERROR
-    except Exception as error:  # noqa: BLE001
-        from hashell.shell.crash import report_crash
-
-        session.tell(report_crash(error))
-        return ExitCode.SOFTWARE
+        return report_errors(session, work)
     finally:
         session.end_line()
 
@@ -98,8 +90,8 @@ def run_words(session: Session, words: list[Word]) -> ExitCode:
             finally:
                 return_to(session, start)  # who looks at a level does not stay there
             break
-        if _navigate(session, words, index):
-            return ExitCode.OK
+        if is_navigation(text) and (text not in _UP or len(session.stack) > 1):
+            return _navigate(session, text, [w.text for w in words[index + 1 :]])
         child = find_child(session, text)
         if isinstance(child, Level):
             check_skill(session, child)
@@ -112,11 +104,37 @@ def run_words(session: Session, words: list[Word]) -> ExitCode:
             level, other = session.path().replace(" ", "."), elsewhere(session.root, session.path(), text)
             session.stack[:] = start
             raise HashellError(UnknownCommand(level=level, word=text, near=near, known=known, elsewhere=other))
+        return _run_command(session, child, words[index:], start)
+    return ExitCode.OK
+
+
+def _run_command(session: Session, command: Command, words: list[Word], start: list[Level]) -> ExitCode:
+    """Run a command and return to the levels `start`, which may commit. Only then wait and report the result."""
+
+    def run() -> ExitCode:
         try:
-            return call(session, child, words[index:])
+            return call(session, command, words)
         finally:
             return_to(session, start)
-    return ExitCode.OK
+
+    if _asks_for_help(command, words):
+        return run()
+    levels = [level.name for level in session.stack[1:]]
+    name = " ".join([*levels, command.name])
+    commits = not command.tells and any(level.leave for level in session.stack[len(start) :])
+    work: Work = partial(run_and_wait, session, run, always=command.changes) if command.changes or commits else run
+    has_own_form = command.forms or command.handler.startswith("programs:")
+    if session.output.form == "text" or has_own_form or (command.statement and not commits):
+        return work()
+    if command.changes or command.edits or (not command.tells and _CHANGING_LEVELS.intersection(levels)):
+        return report_change(session, name, work)
+    code, lines = session.output.collected(work)
+    session.output.document(name, int(code), lines)
+    return code
+
+
+def _asks_for_help(command: Command, words: list[Word]) -> bool:
+    return words[-1].text in ("--help", "-h") and not command.handler.startswith("programs:")
 
 
 def without_program(words: list[Word]) -> list[Word]:
@@ -135,21 +153,44 @@ def is_navigation(word: str) -> bool:
     return word in (*_UP, *_QUIT, "cd")
 
 
-def _navigate(session: Session, words: list[Word], index: int) -> bool:
-    """up, cd, quit; True if the word was one of them."""
-    text, rest = words[index].text, [w.text for w in words[index + 1 :]]
-    if is_navigation(text):
-        session.standing = session.standing[:-1]
-    if text in _UP and len(session.stack) > 1:
-        leave(session, len(session.stack) - 1)
-    elif text in _QUIT:
-        leave(session, 1)
-        session.left = len(session.stack) == 1  # whoever cancelled stays
-    elif text == "cd":
-        change_level(session, rest[0] if rest else "..")
-    else:
-        return False
-    return True
+def _navigate(session: Session, word: str, arguments: list[str]) -> ExitCode:
+    """Carry out `up`, `cd` or `quit`."""
+    session.standing = session.standing[:-1]
+    if word in _QUIT:
+        try:
+            return leave_all(session)
+        finally:
+            session.left = len(session.stack) == 1  # the user may have cancelled
+    path = arguments[0] if word == "cd" and arguments else ".."
+    return _run_navigation(session, lambda: change_level(session, path), ups=path.split("/").count(".."))
+
+
+def leave_all(session: Session) -> ExitCode:
+    """Leave all levels, which commits pending changes. Raises HashellError."""
+    return _run_navigation(session, lambda: leave(session, 1), ups=len(session.stack))
+
+
+def _run_navigation(session: Session, move: Callable[[], object], *, ups: int) -> ExitCode:
+    """Call `move`, which leaves `ups` levels, and treat a commit that this causes like the `commit` command."""
+    space = session.working_copy
+    if space is None or not any(level.leave for level in session.stack[::-1][:ups]):
+        move()
+        return ExitCode.OK
+
+    def run() -> ExitCode:
+        count = session.connection.change_count
+        move()
+        if session.connection.change_count > count and not session.interactive:
+            message = "pending changes were committed without `commit`; for a dry run, end with `commit --plan`"
+            session.output.tell(Note(message=message), stderr=True)
+        return ExitCode.OK
+
+    work = partial(run_and_wait, session, run)
+    if session.output.form == "text" or session.interactive:
+        return work()
+    if space.pending and not space.only_planned and not space.was_refused:
+        return report_change(session, "configure commit", work)
+    return session.output.collected(work)[0]  # keeps notes off standard output
 
 
 def find_child(session: Session, text: str) -> Command | Level | None:
@@ -190,7 +231,7 @@ def _shortens(text: str, name: str) -> bool:
 def call(session: Session, command: Command, words: list[Word]) -> ExitCode:
     """Check the number of arguments and run the handler."""
     given = [w.text for w in words[1:]]
-    if any(g in ("--help", "-h") for g in given[-1:]) and not command.handler.startswith("programs:"):
+    if _asks_for_help(command, words):
         if command.explains and len(given) > 1:
             load_handler(command.explains)(session, given[:-1])
             return ExitCode.OK
@@ -212,23 +253,10 @@ def _call(session: Session, command: Command, words: list[Word], given: list[str
         raise HashellError(WrongArguments(command=where, usage=command.usage(), given=len(given)))
     if command.statement and words[0].text.lower() not in command.aliases:
         words = [words[0].named(command.name), *words[1:]]  # an abbreviation of it was accepted
-    handler, began = command.load(), time.time()
-    own = session.output.form == "text" or command.forms or command.statement or command.handler.startswith("programs:")
-    if own:
-        result = handler(session, words) if command.statement else handler(session, given)
-    else:
-        result, lines = session.output.collected(lambda: handler(session, given))
-        code = result if isinstance(result, ExitCode) else ExitCode.ERROR if result is False else ExitCode.OK
-        session.output.document(where.replace(".", " "), int(code), lines)
+    result = command.load()(session, words if command.statement else given)
     if isinstance(result, ExitCode):
         return result
-    if result is False:
-        return ExitCode.ERROR
-    if command.changes and session.options.wait:
-        from hashell.shell.waiting import wait_for_transition
-
-        return wait_for_transition(session, since=began)
-    return ExitCode.OK
+    return ExitCode.ERROR if result is False else ExitCode.OK
 
 
 def return_to(session: Session, stack: list[Level]) -> None:

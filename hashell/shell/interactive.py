@@ -33,7 +33,7 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.secrets import has_secret_argument
 from hashell.settings import cache_dir
 from hashell.shell.completion import complete
-from hashell.shell.execute import guarded, leave, run_line
+from hashell.shell.execute import guarded, leave_all, run_line
 from hashell.shell.highlight import spans
 from hashell.shell.preferences import preferences_file
 from hashell.shell.promptreader import PromptReader
@@ -327,7 +327,7 @@ def run_interactive(session: Session) -> ExitCode:
             except KeyboardInterrupt:
                 continue
             except EOFError:
-                if guarded(session, lambda: _leave_all(session)) is ExitCode.OK and len(session.stack) == 1:
+                if guarded(session, lambda: leave_all(session)) is ExitCode.OK and len(session.stack) == 1:
                     break
                 continue
             _run(session, lines)
@@ -346,8 +346,3 @@ def _run(session: Session, lines: list[LogicalLine]) -> None:
         except KeyboardInterrupt:
             session.note("interrupted; what was begun may still go on in the cluster")
             return
-
-
-def _leave_all(session: Session) -> ExitCode:
-    leave(session, 1)
-    return ExitCode.OK

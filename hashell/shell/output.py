@@ -86,29 +86,31 @@ class Output:
     def collected(self, work: Callable[[], T]) -> tuple[T, list[str]]:
         """The result of `work` and the lines it put out instead of printing them."""
         kept, self.stdout = self.stdout, io.StringIO()
-        self.collecting = True
+        was_collecting, self.collecting = self.collecting, True
         try:
             result = work()
             return result, self.stdout.getvalue().splitlines()
         finally:
-            self.stdout, self.collecting = kept, False
+            self.stdout, self.collecting = kept, was_collecting
 
-    def document(self, command: str, code: int, lines: list[str]) -> None:
-        """What a command put out as one JSON or XML document: command, exit code, lines."""
+    def document(self, command: str, code: int, lines: list[str], changed: bool | None = None) -> None:
+        """Print a command's result as one JSON or XML document, without `changed` if that is None."""
         if self.form == "json":
             import json
 
-            text = json.dumps({"command": command, "code": code, "lines": lines}, indent=2)
+            effect = {} if changed is None else {"changed": changed}
+            text = json.dumps({"command": command, "code": code, **effect, "lines": lines}, indent=2)
         else:
             from xml.sax.saxutils import escape, quoteattr
 
             rows = "".join(f"  <line>{escape(line)}</line>\n" for line in lines)
-            text = f'<hashell command={quoteattr(command)} code="{code}">\n{rows}</hashell>'
+            flag = "" if changed is None else f' changed="{str(changed).lower()}"'
+            text = f'<hashell command={quoteattr(command)} code="{code}"{flag}>\n{rows}</hashell>'
         self._write(self.stdout, text)
 
-    def tell(self, diagnostic: Diagnostic, directed: Callable[[str], str] = str) -> None:
+    def tell(self, diagnostic: Diagnostic, directed: Callable[[str], str] = str, *, stderr: bool = False) -> None:
         """Print one diagnostic on its stream. directed: rewords its remedy for the user's present level."""
-        note = diagnostic.severity is Severity.NOTE and not self.collecting
+        note = diagnostic.severity is Severity.NOTE and not self.collecting and not stderr
         stream = self.stdout if note else self.stderr
         if self.form == "json":
             import json

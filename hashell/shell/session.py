@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Coroutine, Sequence
+from collections.abc import Coroutine, Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
     from hashell.authoring.workspace import Choices, Workspace
     from hashell.client.cluster import Cluster
     from hashell.grammar.cib import Cib
+    from hashell.shell.goals import Goal
     from hashell.status.board.views import Board
     from hashell.status.history.records import Records
     from hashell.status.simulation.trial import TrialStatus
@@ -74,6 +76,7 @@ class Session:
         self.trial: TrialStatus | None = None  #: what the cibstatus level has loaded and changed
         self.history: Records | None = None  #: the source and limits of the history level
         self.template = ""  #: the template in use, for commands that name none
+        self.goals: list[Goal] = []  #: the states that the current command requests; -w checks them
         self._workspace: Workspace | None = None
         self._given = (self.options.force, self.options.wait, self.options.debug, self.options.style)
         for name, value in self.options.temporary.items():
@@ -247,6 +250,18 @@ class Session:
             environ.pop("CIB_file", None)
             environ["CIB_shadow"] = self.options.shadow
         return environ
+
+    @contextmanager
+    def bypass_shadow(self) -> Iterator[None]:
+        """Connect to the cluster itself inside this block, even if a shadow CIB is in use."""
+        saved = self.options.shadow, self.ignore_shadow
+        self.connection.end()
+        self.options.shadow, self.ignore_shadow = "", True
+        try:
+            yield
+        finally:
+            self.connection.end()
+            self.options.shadow, self.ignore_shadow = saved
 
     def base_environ(self) -> dict[str, str]:
         """The environment without shadow CIBs: where the cluster itself is."""

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Sequence
 from contextlib import suppress
+from typing import NamedTuple
 
 from hashell.client.diagnostics import Warned, failed
-from hashell.lightclass import replace
+from hashell.grammar.checkorders import list_order_cycles
+from hashell.grammar.cib import Cib
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
-from hashell.model.ids import base_name
+from hashell.shell.goals import Goal, derive_goals, find_unmet_goals
 from hashell.shell.session import Session
 from hashell.status.board.problems import problems_of
 from hashell.status.board.views import Board
@@ -17,6 +20,8 @@ from hashell.status.fencingreasons import FencingReasons, lost
 
 DEFAULT_SECONDS = 300.0
 _POLL_SECONDS = 0.2
+#: How long an idle cluster may take to begin an expected action, such as a promotion that waits for an agent's score.
+_PENDING_SECONDS = 30.0
 #: States of the DC in words.
 _STATES = {
     "S_POLICY_ENGINE": "the DC is deciding what to do",
@@ -31,16 +36,34 @@ _STATES = {
 }
 
 
-def wait_for_transition(session: Session, since: float, seconds: float = DEFAULT_SECONDS) -> ExitCode:
-    """Wait until the DC has nothing left to do. With a CIB file there is nothing to wait for.
+class Baseline(NamedTuple):
+    """The cluster before a change."""
 
-    since: when the change was begun, in epoch seconds: a cluster may answer it before the waiting begins.
-    Raises HashellError when something has failed meanwhile and is down: whoever waits wants to know that it runs.
+    cib: Cib
+    board: Board
+
+
+def take_baseline(session: Session) -> Baseline | None:
+    """Return the cluster's current state, or None for a CIB file or a cluster that cannot be read."""
+    with suppress(HashellError):
+        if not session.is_file:
+            return Baseline(session.cib(), session.board())
+    return None
+
+
+def wait_for_transition(
+    session: Session, baseline: Baseline | None, seconds: float = DEFAULT_SECONDS, goals: Sequence[Goal] | None = None
+) -> ExitCode:
+    """Wait until the DC is idle, and return TIMEOUT if it stays busy. A CIB file needs no waiting.
+
+    Raises HashellError if a failure since `baseline` has left a resource down or a node fenced. Unless `goals` is None,
+    it also does if one of them is unmet, or if a resource that was changed since `baseline` is not as configured.
     """
     if session.is_file:
         return ExitCode.OK
-    before = _board(session)
     session.note(f"waiting for the cluster to settle, at most {seconds:.0f} s")
+    if goals is not None and baseline is not None:
+        goals = [*goals, *derive_goals(baseline.cib.root, session.run(session.cluster().newest()))]
     seen: list[str] = []
 
     def on_wait(state: str) -> None:
@@ -49,36 +72,35 @@ def wait_for_transition(session: Session, since: float, seconds: float = DEFAULT
             seen.append(words)
             session.note(f"  {words}")
 
-    if session.run(session.cluster().wait_idle(seconds, on_wait)):
+    deadline, idle_since = time.monotonic() + seconds, None
+    while session.run(session.cluster().wait_idle(deadline - time.monotonic(), on_wait)):
+        cib = session.cib()
+        _refuse_stalled_transition(cib)
+        board, idle_since = session.board(), idle_since or time.monotonic()
+        unmet = find_unmet_goals(cib, board, goals or ())
+        if unmet and all(each.is_pending for each in unmet) and time.monotonic() < idle_since + _PENDING_SECONDS:
+            on_wait(f"{unmet[0].message} yet")
+            continue
         session.note("the cluster has settled")
-        after = _board(session)
-        if before is not None and after is not None:
-            before = _as_it_was(session, before, since)
-            _refuse_losses(session, before, after)
-            _refuse_new_failures(before, after)
+        if baseline is not None:
+            _refuse_losses(session, baseline.board, board)
+            _refuse_new_failures(baseline.board, board)
+        if unmet:
+            errors = (failed(each.message, f"`why {each.name}` shows the reason") for each in unmet)
+            raise HashellError(*(error.diagnostics[0] for error in errors))
         return ExitCode.OK
     session.tell(Warned(message=f"the cluster was still busy after {seconds:.0f} s", hint="`status` shows with what"))
     return ExitCode.TIMEOUT
 
 
-def _board(session: Session) -> Board | None:
-    """None while nobody can tell."""
-    with suppress(HashellError):
-        return session.board()
-    return None
+def _refuse_stalled_transition(cib: Cib) -> None:
+    """Raise HashellError if the DC is idle only because the remaining actions wait for each other."""
+    from hashell.status.simulation.plans import plan_of
 
-
-def _as_it_was(session: Session, board: Board, since: float) -> Board:
-    """Without what has failed since then, and without the fencing that has followed."""
-    struck = {
-        (node, base_name(name)) for (node, name), (when, _) in session.cluster().failures.items() if when >= since
-    }
-    nodes = {node for node, _ in struck}
-    fencing = [
-        one for one in board.fencing if one.target not in nodes or (one.state != "pending" and one.moment < since)
-    ]
-    failures = [one for one in board.failures if (one.node, base_name(one.resource)) not in struck]
-    return replace(board, fencing=tuple(fencing), failures=tuple(failures))
+    cycles = list_order_cycles(cib)
+    if cycles and (remaining := plan_of(cib.root).possible):
+        names = ", ".join(dict.fromkeys(change.id for change in remaining))
+        raise HashellError(*failed(f"the cluster cannot finish its actions for {names}").diagnostics, *cycles)
 
 
 def _refuse_losses(session: Session, before: Board, after: Board) -> None:
@@ -105,7 +127,7 @@ def _refuse_new_failures(before: Board, after: Board) -> None:
 
 def wait_for_startup(session: Session, seconds: float) -> ExitCode:
     """Wait until the cluster answers, then until it has nothing left to do. Raises HashellError."""
-    began, deadline = time.time(), time.monotonic() + seconds
+    deadline = time.monotonic() + seconds
     while True:
         try:
             session.cluster()
@@ -114,4 +136,4 @@ def wait_for_startup(session: Session, seconds: float) -> ExitCode:
                 raise
             time.sleep(_POLL_SECONDS)
         else:
-            return wait_for_transition(session, began, max(1.0, deadline - time.monotonic()))
+            return wait_for_transition(session, take_baseline(session), max(1.0, deadline - time.monotonic()))

@@ -367,6 +367,7 @@ def test_the_stop_of_a_restart_is_taken_back_and_a_move_is_left_to_the_cluster(
         dict[str, Callable[..., object]],
         {
             "_quietly": lambda _, work: work(None),
+            "take_baseline": lambda _: None,
             "wait_for_transition": stop,
             "untagged": lambda _, words: words,
             "where": lambda *_: ["node1"],

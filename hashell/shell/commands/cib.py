@@ -16,14 +16,18 @@ from hashell.client.cluster import Cluster
 from hashell.client.connect import open_cluster
 from hashell.client.diagnostics import NotConnected, Note, failed
 from hashell.client.source import FileSource, Source, find_source, shadow_folder
+from hashell.grammar.checkorders import list_order_cycles
 from hashell.grammar.cib import Cib
 from hashell.grammar.configuration import Configuration
+from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.model.release import FEATURE_SET
 from hashell.model.schema import schema_names
 from hashell.model.xmltext import pretty
 from hashell.shell.commands.freeing import agree_to_edit
+from hashell.shell.consequences import show_disruption
 from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.outcome import run_and_wait
 from hashell.shell.session import Session
 
 
@@ -179,7 +183,7 @@ def _current(session: Session, words: list[str]) -> str:
     return name
 
 
-def commit(session: Session, words: list[str]) -> None:
+def commit(session: Session, words: list[str]) -> ExitCode:
     name = _current(session, words)
     path = _existing(session, name)
     lost = session.run(_lost(session, path))
@@ -187,9 +191,27 @@ def commit(session: Session, words: list[str]) -> None:
         names = ", ".join(lost[:5]) + (f" and {len(lost) - 5} more" if len(lost) > 5 else "")
         session.confirm(f"The shadow CIB {name} lacks what runs in the cluster: {names}. Stop and delete that")
     take = _taking(path, session.run(_file(path)))
-    agree_to_edit(session, session.run(_cib_of(session)), take)
-    session.run(_commit(session, take))
-    session.note(f"committed the shadow CIB {name} to the cluster")
+    with session.bypass_shadow():
+
+        def send() -> ExitCode:
+            before = session.cib().root
+            after = Cib(copy.deepcopy(before))
+            take(after)
+            _refuse_new_cycles(Cib(before), after, force=session.options.force)
+            show_disruption(session, after.root)
+            agree_to_edit(session, before, take)
+            session.connection.change(take)
+            session.note(f"committed the shadow CIB {name} to the cluster")
+            return ExitCode.OK
+
+        return run_and_wait(session, send, always=True)
+
+
+def _refuse_new_cycles(before: Cib, after: Cib, *, force: bool) -> None:
+    """Raise HashellError if the shadow CIB adds an ordering cycle, as other tools may have edited it."""
+    old = list_order_cycles(before)
+    if new := [cycle for cycle in list_order_cycles(after) if cycle not in old and (cycle.fatal or not force)]:
+        raise HashellError(*new)
 
 
 async def _lost(session: Session, path: Path) -> list[str]:
@@ -224,14 +246,6 @@ def _taking(path: Path, wanted: etree._Element) -> Callable[[Cib], None]:
             cib.root.set("validate-with", schema)
 
     return take
-
-
-async def _commit(session: Session, take: Callable[[Cib], None]) -> None:
-    cluster = await _origin(session)
-    try:
-        await cluster.change(take)
-    finally:
-        await cluster.close()
 
 
 def diff(session: Session, words: list[str]) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -25,7 +24,7 @@ from hashell.shell.commands.running import SessionCluster
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 from hashell.shell.voters import voters_by_id
-from hashell.shell.waiting import wait_for_startup, wait_for_transition
+from hashell.shell.waiting import take_baseline, wait_for_startup, wait_for_transition
 from hashell.stack.supervisor.prepare import running_pid
 
 if TYPE_CHECKING:
@@ -117,7 +116,9 @@ def start(session: Session, words: list[str]) -> ExitCode:
         agree_to_start_voters(session, names)
         session.end_line()
         return _on_machines(session, "start", names)
-    names, began = _named(names), time.time()
+    names = _named(names)
+    baseline = take_baseline(session) if session.options.wait else None
+    session.end_line()
     for name in names:
         session.run(cluster.start_node(name))
         session.note(f"{name} is started")
@@ -127,7 +128,7 @@ def start(session: Session, words: list[str]) -> ExitCode:
         session.run(cluster.start())
         session.run(_serving(cluster))
         _tell_started(session, cluster)
-    return wait_for_transition(session, began) if session.options.wait else ExitCode.OK
+    return wait_for_transition(session, baseline or take_baseline(session)) if session.options.wait else ExitCode.OK
 
 
 def forget_changes(node: NodeSettings) -> None:
@@ -269,6 +270,7 @@ def kill(session: Session, words: list[str]) -> None:
         )
     session.end_line()
     session.run(cluster.kill_node(words[0]))
+    session.connection.count_change()
     session.note(f"{words[0]} lost its power; `status` shows what the others make of it")
 
 

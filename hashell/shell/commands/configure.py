@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-import time
 from collections.abc import Callable
 from contextlib import suppress
 
@@ -19,6 +18,7 @@ from hashell.model.xmltext import pretty
 from hashell.shell.commands.freeing import agree_to_commit
 from hashell.shell.consequences import disturbs, tell_plan
 from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.goals import Goal, State
 from hashell.shell.interruption import refuse_interruption, running
 from hashell.shell.lease import silent_now
 from hashell.shell.session import Session
@@ -244,6 +244,8 @@ def commit(session: Session, words: list[str]) -> None:
         _plan_only(session, replace="replace" in words)
         return
     if not space.pending:
+        _expect_loaded(session)
+        space.loaded.clear()
         session.note("apparently there is nothing to commit")
         session.note("try changing something first")
         return
@@ -253,7 +255,14 @@ def commit(session: Session, words: list[str]) -> None:
         return
     if "force" not in words:
         agree_to_commit(session, replace="replace" in words)
+    _expect_loaded(session)
     space.commit(force="force" in words, replace="replace" in words)
+
+
+def _expect_loaded(session: Session) -> None:
+    """Have -w check all resources of loaded files, so that repeating a failed deployment fails again."""
+    if session.working_copy is not None:
+        session.goals += [Goal(name, State.CONFIGURED) for name in sorted(session.working_copy.loaded)]
 
 
 def _plan_only(session: Session, *, replace: bool) -> None:
@@ -269,6 +278,8 @@ def _plan_only(session: Session, *, replace: bool) -> None:
 def leave(session: Session) -> bool:
     """On leaving the level: commit what is pending; interactively ask first. False: stay."""
     if not session.pending:
+        if session.working_copy is not None and not session.working_copy.only_planned:
+            _expect_loaded(session)
         session.drop_workspace()
         return True
     if session.interactive:
@@ -300,12 +311,13 @@ def leave(session: Session) -> bool:
         session.note("nothing was committed: the last word was `commit --plan`; a `commit` after it makes the change")
         session.drop_workspace()
         return True
-    disturbing, began = False, time.time()
+    disturbing = False
     if not session.interactive:
         with suppress(HashellError):  # the commit meets the same, and says it
             disturbing = disturbs(session)
     try:
         agree_to_commit(session)
+        _expect_loaded(session)
         session.workspace.commit(last=True)
         if disturbing:
             session.note("`configure rollback` takes this back, `configure rollback list` shows what was before")
@@ -313,10 +325,6 @@ def leave(session: Session) -> bool:
         if not session.interactive:
             session.drop_workspace()
     session.drop_workspace()
-    if session.options.wait:
-        from hashell.shell.waiting import wait_for_transition
-
-        wait_for_transition(session, since=began)
     return True
 
 
@@ -332,10 +340,11 @@ def ptest(session: Session, words: list[str]) -> None:
                 )
             )
     from hashell.shell.commands.cibstatus import with_trial_status
-    from hashell.status.simulation.plans import plan_of, score_lines
+    from hashell.status.simulation.forgiven import plan_in_the_end
+    from hashell.status.simulation.plans import score_lines
 
     cib = with_trial_status(session, session.workspace.outcome())
-    plan = plan_of(cib, silent_now(session, cib))
+    plan = plan_in_the_end(cib, silent_now(session, cib))
     if "actions" in words and not any(plan):
         session.tell(Warned(message="no actions found", hint="nothing would change"))
     for line in plan.lines():

@@ -21,6 +21,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.xmltext import pretty
 from hashell.shell.commands.freeing import agree_to_commit
 from hashell.shell.commands.loading import xml_statements
+from hashell.shell.consequences import disturbs
 from hashell.shell.interruption import refuse_interruption, refuse_nothing
 from hashell.shell.session import Session
 
@@ -58,6 +59,7 @@ def edit(session: Session, words: list[str]) -> None:
         try:
             replace_selection(session, elements, current, as_xml)
             if not session.interactive:
+                disturbs(session)
                 agree_to_commit(session)
                 session.workspace.commit()  # here, so that what is refused can be edited again
             return

@@ -8,7 +8,6 @@ target roles of before.
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable
 
 from hashell.client.diagnostics import failed
@@ -21,8 +20,9 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.nodenames import hint
 from hashell.shell.commands.leaving import agree_to_change
 from hashell.shell.commands.resource import change, untagged, where
+from hashell.shell.goals import Goal, State
 from hashell.shell.session import Session
-from hashell.shell.waiting import wait_for_transition
+from hashell.shell.waiting import take_baseline, wait_for_transition
 from hashell.status.moving import SECONDS, Move
 
 
@@ -88,6 +88,10 @@ def move(session: Session, words: list[str]) -> None:
                     placement.ban(cib, words[0], name, target.lifetime, as_primary=is_led)
 
     agree_to_change(session, work, agreed=target.force)
+    if current and target.node:
+        session.goals.append(Goal(words[0], State.ON_NODE, target.node))
+    elif len(current) == 1 and not is_led:
+        session.goals.append(Goal(words[0], State.OFF_NODE, current[0]))
     if session.is_file or target.stays or not current:
         change(session, work)
         if not session.is_file and not target.stays:
@@ -105,11 +109,11 @@ def _origins(session: Session, name: str) -> tuple[list[str], bool]:
 
 def _carry_out(session: Session, name: str, move: Move) -> None:
     """Move something that runs. Whoever interrupts it no longer waits, and the cluster goes on."""
-    began = time.time()
+    baseline = take_baseline(session)
     try:
         session.run(move.begin())
         session.note(f"moving {name} {move.goal}")
-        code = wait_for_transition(session, began, SECONDS)
+        code = wait_for_transition(session, baseline, SECONDS)
         told = session.run(move.end(settled=code is ExitCode.OK))
     except HashellError:
         with uninterrupted():
@@ -137,6 +141,7 @@ def ban(session: Session, words: list[str]) -> None:
 
     agree_to_change(session, work, agreed=target.force)
     change(session, work)
+    session.goals.append(Goal(words[0], State.OFF_NODE, target.node))
 
 
 def _quietly(session: Session, work: Callable[[Cib], object]) -> Cib:
@@ -171,10 +176,11 @@ def restart(session: Session, words: list[str]) -> ExitCode | None:
         _restore(cib, before)
         _start(cib, idle)
 
-    began = time.time()
+    baseline = take_baseline(session)
     with uninterrupted():
         _quietly(session, work)
-    code = wait_for_transition(session, began, SECONDS)
+    code = wait_for_transition(session, baseline, SECONDS)
+    session.goals += [Goal(name, State.STARTED) for name in words]
     tell_moved(session, places)
     return code
 
@@ -192,10 +198,10 @@ def _stop_and_wait(session: Session, before: dict[str, dict[str, str]], places: 
     for name in before:
         stops = ", and with it all services on that node" if session.cib().remote_node(name) else ""
         session.note(f"ordering {name} to stop{stops}")
-    began = time.time()
+    baseline = take_baseline(session)
     with all_or_nothing(session.tell, lambda: _quietly(session, lambda cib: _restore(cib, before))):
         _quietly(session, lambda cib: _stop(cib, list(before)))
-        code = wait_for_transition(session, began, SECONDS)
+        code = wait_for_transition(session, baseline, SECONDS)
         left = [f"{name} on {' '.join(nodes)}" for name in before if (nodes := _left(session, name, places[name]))]
     if code is not ExitCode.OK or left:
         _quietly(session, lambda cib: _restore(cib, before))

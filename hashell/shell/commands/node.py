@@ -22,6 +22,7 @@ from hashell.shell.commands.freeing import agree_to_transient
 from hashell.shell.commands.leaving import agree_to_change, agree_to_standby, also_lost
 from hashell.shell.commands.resource import change
 from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.goals import Goal, State
 from hashell.shell.session import Session
 
 _TRACES = "--all"
@@ -79,6 +80,7 @@ def standby(session: Session, words: list[str]) -> None:
     until_reboot = "reboot" in words[-1:]
     names = _names(session, [w for w in words if w not in ("reboot", "forever")])
     agree_to_standby(session, names)
+    session.goals += [Goal(name, State.STANDBY) for name in names]
     if until_reboot:
         for name in names:
             session.run(session.cluster().set_attribute(name, "standby", "on"))

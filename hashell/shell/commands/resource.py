@@ -14,6 +14,7 @@ from hashell.model.nodekinds import ADDRESS
 from hashell.shell.commands.freeing import change_if_agreed
 from hashell.shell.commands.leaving import agree_to_address, agree_to_change
 from hashell.shell.diagnostics import WrongArguments
+from hashell.shell.goals import Goal, State
 from hashell.shell.session import Session
 
 
@@ -49,6 +50,7 @@ def _set_target_role(session: Session, names: list[str], role: str) -> None:
             roles.set_target_role(cib, name, role, follow=follow[name])
 
     change(session, work)
+    session.goals += [Goal(name, State.STOPPED if role == "Stopped" else State.STARTED) for name in names]
 
 
 def set_meta(session: Session, name: str, meta: Mapping[str, str]) -> Cib:
@@ -77,10 +79,12 @@ def stop(session: Session, words: list[str]) -> None:
 
 def promote(session: Session, words: list[str]) -> None:
     change(session, lambda cib: roles.set_promotion(cib, words[0], "Promoted"))
+    session.goals.append(Goal(words[0], State.PROMOTED))
 
 
 def demote(session: Session, words: list[str]) -> None:
     change(session, lambda cib: roles.set_promotion(cib, words[0], "Unpromoted"))
+    session.goals.append(Goal(words[0], State.UNPROMOTED))
 
 
 def manage(session: Session, words: list[str]) -> None:
@@ -159,6 +163,7 @@ def cleanup(session: Session, words: list[str]) -> None:
     names = [w for w in words if w != "force"]
     _check_known(session, names)
     session.run(session.cluster().cleanup(*names[:2]))
+    session.goals += [Goal(name, State.CONFIGURED) for name in names[:1]]
     session.note(f"cleaned up {names[0] if names else 'all resources'}{f' on {names[1]}' if len(names) > 1 else ''}")
 
 
@@ -166,6 +171,7 @@ def refresh(session: Session, words: list[str]) -> None:
     names = [w for w in words if w != "force"]
     _check_known(session, names)
     session.run(session.cluster().refresh(*names[:2]))
+    session.goals += [Goal(name, State.CONFIGURED) for name in names[:1]]
     session.note(f"probing {names[0] if names else 'all resources'} again")
 
 
@@ -276,6 +282,8 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
         elif attribute in ADDRESS:
             agree_to_address(session, work)
         cib = change(session, work)
+        if tag != "utilization":
+            session.goals.append(Goal(name, State.CONFIGURED))
         pair = values.find_pair(cib.resource(name), tag, attribute)
         holder = pair.getparent() if pair is not None else None
         if pair is not None and holder is not None:

@@ -76,6 +76,8 @@ def secret(session: Session, words: list[str]) -> ExitCode | None:
         if value is None:
             value = read_value(request.options.get(_FILE, STDIN), str(parameter))
         _store(session, secrets, cib.root, parameter, value)
+    if verb not in ("show", "get"):
+        session.connection.count_change()
     return None
 
 

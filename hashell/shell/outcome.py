@@ -1,0 +1,56 @@
+"""Determine and report the outcome of a command: its errors, the wait for the cluster, and its JSON or XML document."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from hashell.model.commandcodes import ExitCode
+from hashell.model.diagnostics import HashellError
+from hashell.shell.session import Session
+
+Work = Callable[[], ExitCode]
+
+
+def report_errors(session: Session, work: Work) -> ExitCode:
+    """Run `work`, print any error, and return the exit code. An unexpected exception leaves a crash file."""
+    try:
+        return work()
+    except HashellError as error:
+        from hashell.shell.voters import knowing_voters
+
+        session.tell(*knowing_voters(session, error.diagnostics))
+        return error.exit_code if error.exit_code is not ExitCode.OK else ExitCode.ERROR
+    except BrokenPipeError:
+        return ExitCode.ERROR
+    except Exception as error:  # noqa: BLE001
+        from hashell.shell.crash import report_crash
+
+        session.tell(report_crash(error))
+        return ExitCode.SOFTWARE
+
+
+def run_and_wait(session: Session, work: Work, *, always: bool = False) -> ExitCode:
+    """Run `work`. With -w, take a baseline before it, and afterwards wait for the states that it requested.
+
+    always: wait even if `work` has changed and requested nothing.
+    """
+    session.goals = []
+    if not session.options.wait:
+        return work()
+    from hashell.shell.waiting import take_baseline, wait_for_transition
+
+    baseline, count = take_baseline(session), session.connection.change_count
+    code = work()
+    if code is ExitCode.OK and (always or session.goals or session.connection.change_count > count):
+        return wait_for_transition(session, baseline, goals=session.goals)
+    return code
+
+
+def report_change(session: Session, command: str, work: Work) -> ExitCode:
+    """Run `work`. For JSON or XML output, print one document afterwards, whether it succeeded or failed."""
+    if session.output.form == "text":
+        return work()
+    count = session.connection.change_count
+    code, lines = session.output.collected(lambda: report_errors(session, work))
+    session.output.document(command, int(code), lines, changed=session.connection.change_count > count)
+    return code

@@ -18,7 +18,7 @@ the name of a level (configure, resource, node, cluster, ra) opens the shell at 
   -F, --force         answer questions with yes, commit in spite of semantic errors
   -y, --yes           answer questions with yes
   -n, --no            answer questions with no
-  -w, --wait          after a change wait until the cluster has settled
+  -w, --wait          wait for a change to take effect; fail if it does not
   -c, --cib NAME      work on the shadow CIB of that name
   -N, --node NAME     talk to this embedded node
   -H, --history FILE  a report or folder that `history` looks into

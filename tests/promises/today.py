@@ -140,7 +140,9 @@ def _answers(form: str, read: Callable[[str], Iterator[str]]) -> set[str]:
             given = [*words, f"--output-as={form}"] if words[0] == "simulate" else [f"--output-as={form}", *words]
             with contextlib.redirect_stdout(out), contextlib.redirect_stderr(errors):
                 main(given)
-            found |= {f"{title}: {place}" for place in read(out.getvalue() or errors.getvalue())}
+            # A failure's diagnostics are promised on stderr; a changing command also prints its result on stdout.
+            text = errors.getvalue() if title == "a failure" else out.getvalue() or errors.getvalue()
+            found |= {f"{title}: {place}" for place in read(text)}
     return found
 
 

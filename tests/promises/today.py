@@ -32,6 +32,7 @@ from hashell.tui.main import build_parser as monitor
 from tests.status.clusters import cluster
 from tests.tui.stage import RING
 from tools.pages.exitcodes import EXIT_CODES
+from tools.pages.metrics import build_storage_families
 
 _KINDS = {str: "text", bool: "yes or no", int: "number", float: "number", type(None): "nothing"}
 #: Questions with an answer of their own form, and one for each way in which all others are answered.
@@ -73,7 +74,7 @@ def metrics() -> set[str]:
     with _cluster() as folder:
         registry = CollectorRegistry(auto_describe=False)
         registry.register(ClusterCollector(FileSource(folder / "cib.xml")))
-        families = [*registry.collect(), *corosync_families(RING)]
+        families = [*registry.collect(), *corosync_families(RING), *build_storage_families()]
     samples = [sample for family in families for sample in family.samples]
     return {" ".join((sample.name, *sorted(sample.labels))) for sample in samples}
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 import tempfile
 from pathlib import Path
 
+from prometheus_client.core import GaugeMetricFamily
+
 from hashell.client.source import FileSource
 from hashell.exporter import drbd, sbd
 from hashell.exporter.collector import PATIENCE, ClusterCollector
@@ -71,14 +73,22 @@ _DRBD = {
 }
 
 
+def build_storage_families() -> list[GaugeMetricFamily]:
+    """Return the SBD and DRBD metrics of a sample node."""
+    return [
+        *sbd.build_families({"/dev/sdb": "Timeout (watchdog) : 5"}),
+        *drbd.build_families([_DRBD]),
+        drbd.build_split_brain_family(["drbd-split-brain-detected-data-0"]),
+    ]
+
+
 def page() -> str:
     """Return the page with every metric's name, labels and help text."""
     with tempfile.TemporaryDirectory() as directory:
         cib = Path(directory) / "cib.xml"
         cib.write_text(_CIB, encoding="utf-8")
         families = [*ClusterCollector(FileSource(cib)).collect(), *corosync_families(_RING)]
-    families += sbd.build_families({"/dev/sdb": "Timeout (watchdog) : 5"})
-    families += [*drbd.build_families([_DRBD]), drbd.build_split_brain_family(["drbd-split-brain-detected-data-0"])]
+    families += build_storage_families()
     rows = [
         (f"`{family.name}`", code_list(sorted(family.samples[0].labels)), family.documentation) for family in families
     ]

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import re
 
-from hashell.client.diagnostics import CommandFailed
+from hashell.authoring.keepalived.preprocessor import Preprocessor, input_error
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError, Place
 
-_TOKEN = re.compile(r'"((?:[^"\\]|\\.)*)"|([{}])|([!#].*)|([^\s{}"]+)')
+_TOKEN = re.compile(r'"((?:[^"\\]|\\.)*)"|([{}])|([^\s{}"]+)')
 
 
 @dataclass
@@ -19,6 +19,16 @@ class Item:
     words: list[str]
     place: Place
     inside: list[Item] = field(default_factory=list)
+    unused: list[str] | None = None  #: the words left untranslated; None if the whole item is
+    hint: str = ""  #: the explanation to report with the untranslated part
+
+    def consume(self, count: int = 0) -> None:
+        """Mark the name and the first `count` words as translated."""
+        self.unused = self.words[count:]
+
+    def reject(self, hint: str) -> None:
+        """Mark the whole item as untranslated, with the reason or remedy."""
+        self.unused, self.hint = None, hint
 
     def find(self, name: str) -> Item | None:
         return next((item for item in self.inside if item.name == name), None)
@@ -57,14 +67,12 @@ class _Tree:
         self.open.pop()
 
 
-def read(text: str, file: str) -> list[Item]:
-    """Raises HashellError when braces do not match."""
+def read(text: str, file: str, preprocessor: Preprocessor | None = None) -> list[Item]:
+    """Parse a file into its top-level items. Raises HashellError for invalid syntax."""
     tree = _Tree()
-    for number, line in enumerate(text.splitlines(), 1):
-        place, words = Place(file=file, line=number), list[str]()
-        for quoted, brace, comment, word in _TOKEN.findall(line):
-            if comment:
-                break
+    for line, place in (preprocessor or Preprocessor()).expand(text, file):
+        words: list[str] = []
+        for quoted, brace, word in _TOKEN.findall(line):
             if not brace:
                 words.append(quoted or word)
                 continue
@@ -78,4 +86,4 @@ def read(text: str, file: str) -> list[Item]:
 
 
 def _wrong(place: Place, message: str) -> HashellError:
-    return HashellError(CommandFailed(message=message, hint="keepalived --config-test says the same", place=place))
+    return input_error(place, message, "balance the braces")

@@ -62,7 +62,7 @@ def test_two_files_become_one_script_that_a_cluster_takes(hashell: Hashell, tmp_
     (tmp_path / "2").write_text(NODE1.replace("150", "90").replace("MASTER", "BACKUP"))
     result = hashell("from-keepalived", f"node1={tmp_path}/1", f"node2={tmp_path}/2")
     assert (result.code, result.out) == (0, WANTED)
-    assert "systemctl disable nginx" in result.err and result.err.count("warning:") == 1
+    assert "systemctl disable nginx" in result.err and "weight -20" in result.err and "secret" not in result.err
     (tmp_path / "site.crm").write_text(result.out)
     assert hashell("-F", "configure", "load", "update", str(tmp_path / "site.crm")).code == 0
 
@@ -83,7 +83,7 @@ vrrp_sync_group both { group { a } }
     result = hashell("from-keepalived", str(path))
     assert result.code == 0 and "location" not in result.out
     told = {line.split(":")[1]: line for line in result.err.splitlines()}
-    assert list(told) == ["1", "4", "8"] and "haproxy" in told["1"] and "/opt/check" in told["4"]
+    assert sorted(told) == ["1", "4", "5", "7", "8"] and "haproxy" in told["1"] and "/opt/check" in told["7"]
     assert all("(" in line for line in told.values()), "a way for each"
 
 

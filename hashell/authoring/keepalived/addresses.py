@@ -1,0 +1,36 @@
+"""Conversion of a `virtual_ipaddress` entry to IPaddr2 parameters."""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+
+from hashell.authoring.keepalived.reader import Item
+
+INTERFACE = r"[\w.@+-]+"
+#: The IPaddr2 parameter for each option, and a pattern whose group captures its value.
+_OPTIONS = {
+    "dev": ("nic", f"({INTERFACE})"),
+    "brd": ("broadcast", r"([0-9.]+)"),
+    "broadcast": ("broadcast", r"([0-9.]+)"),
+    "label": ("iflabel", f"(?:{INTERFACE}:)?({INTERFACE})"),
+}
+
+
+def convert_address(item: Item, interface: str) -> dict[str, str]:
+    """Return the parameters for an entry such as `192.0.2.1/24 dev eth0`, or none if it is not an address."""
+    try:
+        address = ipaddress.ip_interface(item.name)
+    except ValueError:
+        return {}
+    values = {"ip": str(address.ip), "cidr_netmask": str(address.network.prefixlen), "nic": interface}
+    unused, words = [], item.words[::-1]
+    while words:
+        word = words.pop()
+        if words and word in _OPTIONS and (found := re.fullmatch(_OPTIONS[word][1], words[-1])):
+            values[_OPTIONS[word][0]] = found[1]
+            words.pop()
+        else:
+            unused.append(word)
+    item.unused = unused
+    return {name: value for name, value in values.items() if value}

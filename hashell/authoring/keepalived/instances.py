@@ -1,0 +1,153 @@
+"""Extraction of one host's VRRP instances. Each line that contributes to them is marked as consumed."""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+from collections.abc import Iterator, Sequence
+
+from hashell.authoring.keepalived.addresses import INTERFACE, convert_address
+from hashell.authoring.keepalived.reader import Item
+from hashell.authoring.keepalived.services import find_checked_service, is_safe_to_manage
+from hashell.client.diagnostics import Warned
+from hashell.lightclass import dataclass, field
+from hashell.model.diagnostics import Place
+
+_ONE_TO_255 = r"[1-9][0-9]?|1[0-9][0-9]|2[0-4][0-9]|25[0-5]"
+
+
+@dataclass
+class Instance:
+    """A `vrrp_instance` as one host configures it."""
+
+    name: str
+    host: str
+    place: Place
+    router_id: str
+    priority: str
+    nopreempt: bool = False
+    sync_group: str = ""
+    addresses: dict[str, dict[str, str]] = field(default_factory=dict)  #: IPaddr2 parameters by address
+    services: dict[str, str] = field(default_factory=dict)  #: monitor interval in seconds by service
+
+
+class HostConfiguration:
+    """The instances in a host's files, and warnings about behaviour that the translation changes."""
+
+    def __init__(self, host: str, items: Sequence[Item]) -> None:
+        self.remarks: list[Warned] = []
+        self._scripts = {item.words[0]: item for item in items if item.name == "vrrp_script" and item.words}
+        self.instances: list[Instance] = []
+        for item in items:
+            if item.name == "vrrp_instance":
+                self._add_instance(host, item)
+        for item in items:
+            if item.name == "vrrp_sync_group" and item.words:
+                self._apply_sync_group(item)
+
+    def _add_instance(self, host: str, item: Item) -> None:
+        instance = Instance(
+            name="".join(item.words[:1]) or "address",
+            host=host,
+            place=item.place,
+            router_id=_consume_value(item, "virtual_router_id", _ONE_TO_255),
+            priority=_consume_value(item, "priority", _ONE_TO_255) or "100",
+        )
+        interface = _consume_value(item, "interface", INTERFACE)
+        for entry in _open_blocks(item, "virtual_ipaddress", "virtual_ipaddress_excluded"):
+            if values := convert_address(entry, interface):
+                key = values["ip"]
+                # A link-local address such as fe80::1 is a different address on each network.
+                if ipaddress.ip_address(key).is_link_local:
+                    key += f" (router {instance.router_id})"
+                if instance.addresses.setdefault(key, values) != values:
+                    entry.reject("the instance already has this address with other options")
+            else:
+                entry.reject("expected ADDRESS[/PREFIX]; correct the entry or define its parameter")
+        if not instance.addresses:
+            item.reject("it has no valid address; check its virtual_ipaddress block and any $PARAMETER in it")
+            return
+        item.consume(1)
+        if flag := item.find("nopreempt"):
+            flag.consume()
+            instance.nopreempt = True
+        instance.services.update(self._track_services(item))
+        self.instances.append(instance)
+
+    def _apply_sync_group(self, group: Item) -> None:
+        members: list[Instance] = []
+        for entry in _open_blocks(group, "group"):
+            names = [entry.name, *entry.words]
+            found = [one for one in self.instances if one.name in names and not one.sync_group]
+            entry.hint = "no translated instance has this name, or it is already in a sync group"
+            if found:
+                entry.unused = [name for name in names if all(one.name != name for one in found)]
+            members += found
+        if not members:
+            group.reject("none of its members is a translated instance outside other sync groups")
+            return
+        group.consume(1)
+        services = dict(self._track_services(group))
+        for member in members:
+            member.sync_group = group.words[0]
+            member.services.update(services)
+
+    def _track_services(self, owner: Item) -> Iterator[tuple[str, str]]:
+        """Yield the service and monitor interval for each of the owner's tracking scripts that can be translated."""
+        for entry in _open_blocks(owner, "track_script"):
+            script = self._scripts.get(entry.name)
+            command = script.find("script") if script else None
+            if script is None or command is None:
+                entry.reject("no vrrp_script with a command has this name; pass the file that defines it")
+                continue
+            text = " ".join(command.words)
+            service = find_checked_service(text)
+            if obstacle := _find_obstacle(text, service, [entry, *script.inside]):
+                entry.reject(obstacle)
+                continue
+            entry.consume()
+            entry.hint = f"the address requires {service}, whatever the weight; delete the colocation and order if not"
+            script.consume(1)
+            command.consume(len(command.words))
+            message = f"{service} becomes a service of the cluster"
+            hint = f"it must no longer start at boot; on each node: systemctl disable {service}"
+            self.remarks.append(Warned(message=message, hint=hint, place=command.place))
+            yield service, _consume_value(script, "interval", "[1-9][0-9]{0,4}") or "10"
+
+
+def _find_obstacle(command: str, service: str, settings: Sequence[Item]) -> str:
+    """Return why a tracking script cannot become a cluster service, or ""."""
+    if not service:
+        return f"it runs {command}; monitor the service with a resource agent instead: `ra list ocf`"
+    if not is_safe_to_manage(service):
+        return (
+            f"the host may need {service} without the cluster, so the check and its weight are omitted; "
+            "only a service that may stop during standby should become a clone"
+        )
+    if any("reverse" in item.words for item in settings):
+        return "the check is reversed; use a colocation with a negative score"
+    return ""
+
+
+def _open_blocks(parent: Item, *names: str) -> Iterator[Item]:
+    """Consume the headers of all blocks with these names and yield their entries."""
+    for block in parent.inside:
+        if block.name in names:
+            block.consume()
+            yield from block.inside
+
+
+def _consume_value(parent: Item, name: str, pattern: str) -> str:
+    """Consume and return the last valid value of a setting, or ""."""
+    value = ""
+    for item in reversed(parent.inside):
+        if item.name != name:
+            continue
+        if value:
+            item.reject("a later line overrides it")
+        elif item.words and re.fullmatch(pattern, item.words[0]):
+            item.consume(1)
+            value = item.words[0]
+        else:
+            item.reject("the value is invalid or an undefined parameter; correct it")
+    return value

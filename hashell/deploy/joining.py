@@ -33,7 +33,6 @@ from hashell.deploy.ring.check import checked
 from hashell.deploy.running import Running
 from hashell.deploy.sbd import applying
 from hashell.deploy.sbd import machine as sbdmachine
-from hashell.deploy.sbd.machine import disable_if_unconfigured
 from hashell.deploy.sbd.setup import Setup, of_joining
 from hashell.deploy.secrets.provisioning import fetch_cib, plan_provisioning
 from hashell.deploy.snapshot import keep, set_state_aside
@@ -230,7 +229,7 @@ def plan(running: Running, options: Options, joining: Joining) -> Plan:
         [
             *([Step(ways, lambda tell: _open_ways(tell, joining))] if joining.apart else []),
             Step("", lambda tell: prepare(tell, here)),
-            Step("", lambda tell: disable_if_unconfigured(tell, here)),
+            Step("", lambda tell: sbdmachine.disable_if_unconfigured(tell, here)),
         ],
         new=[] if ran else [here],
     )
@@ -240,9 +239,14 @@ def _plan_secrets(joining: Joining) -> list[Step]:
     """Return the step that fetches the secrets. A voter runs no agents, so it gets none."""
     if joining.voter:
         return []
-    cib = fetch_cib(joining.contact)
     members = [host for host in joining.others if host.name not in joining.text.voters()]
-    return plan_provisioning(cib, required_secrets(cib), members, this_host())
+    for member in (joining.contact, *members):
+        try:
+            cib = fetch_cib(member)
+        except HashellError:
+            continue  # a voter, or a node that has never run
+        return plan_provisioning(cib, required_secrets(cib), members, this_host())
+    return []
 
 
 def join(tell: Tell, running: Running, options: Options, joining: Joining) -> ExitCode:

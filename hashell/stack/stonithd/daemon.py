@@ -11,6 +11,7 @@ import sys
 import time
 import uuid
 from collections.abc import Mapping
+from pathlib import Path
 from types import MappingProxyType
 from typing import ClassVar
 
@@ -69,6 +70,15 @@ def _moment() -> Moment:
     return Moment(time.monotonic(), time.time(), str(uuid.uuid4()), random.getrandbits(30))
 
 
+def _identify_boot() -> str:
+    """Return a value that changes when this host or container boots, but not when hashelld restarts; "" if unknown."""
+    try:
+        init_started = Path("/proc/1/stat").read_text().rpartition(")")[2].split()[19]
+        return f"{Path('/proc/sys/kernel/random/boot_id').read_text().strip()}-{init_started}"
+    except OSError:
+        return ""
+
+
 class FencerDaemon(Daemon[Fencer]):
     acknowledgement = MappingProxyType({"function": "handle_notify_request"})
 
@@ -94,7 +104,8 @@ class FencerDaemon(Daemon[Fencer]):
         }
 
     def make_core(self) -> Fencer:
-        return Fencer(self.link.name, self._kept(), Process(str(uuid.uuid4()), self.settings.respawned))
+        mark = f"{uuid.uuid4()}@{'' if self.settings.embedded else _identify_boot()}"
+        return Fencer(self.link.name, self._kept(), Process(mark, self.settings.respawned))
 
     async def start(self) -> None:
         await self._record.end_former()

@@ -33,8 +33,14 @@ class Process(NamedTuple):
         return greeting
 
     def came_after(self, mark: str | None) -> bool:
-        """Whether its node was started anew since the fencer with that mark."""
-        return mark not in (None, self.mark) and not self.respawned
+        """Return whether this fencer's node has booted since the fencer with `mark` ran there.
+
+        A mark has the form `PROCESS@BOOT`. Those of release 1.0.0 and of embedded nodes have no boot part.
+        """
+        if mark is None or mark == self.mark or self.respawned:
+            return False
+        boot = self.mark.partition("@")[2]
+        return not boot or boot != mark.partition("@")[2]
 
 
 class Marks:

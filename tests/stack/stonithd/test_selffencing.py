@@ -313,3 +313,8 @@ def test_a_pacemaker_node_is_assumed_to_have_our_watchdog_timeout():
     fencing = SelfFencing("n1", {"n3": None})
     fencing.waiting_ms, fencing.resets_in = 10_000, 30_000
     assert fencing.seconds("n3") >= 60
+
+
+@pytest.mark.parametrize(("before", "booted"), [("a@boot1", True), ("a@boot2", False), ("a", True)])
+def test_a_restart_of_hashelld_is_not_a_reset(before, booted):
+    assert Process("b@boot2").came_after(before) == booted

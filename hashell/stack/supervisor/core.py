@@ -305,6 +305,11 @@ class Supervisor:
                 effects += [Spawn(name)] if self._controller_works() and self._may_help(child) else []
         return effects + (controller or self._stop_next())
 
+    def extend_stop(self, name: str) -> list[Effect]:
+        """Restart the stop timeout of a daemon that has reported that it is waiting on purpose."""
+        child = self.children[name]
+        return [SetTimer(f"kill {name}", child.spec.stop_seconds)] if child.pid and child.terminating else []
+
     def stop_now(self) -> list[Effect]:
         """Kill what runs; the orderly stop takes too long for whoever asked."""
         self.stop_respawns = 0

@@ -26,6 +26,7 @@ from hashell.stack.supervisor.core import COMPLETE, MEMBERSHIP, STOPPING
 from hashell.stack.supervisor.notice import SilenceNotice
 from hashell.stack.watchdog import guard, sbd
 from hashell.stack.watchdog.keeping import WatchdogKeeping
+from hashell.stack.watchdog.vote import ShutdownVote
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.verdicts import Verdict
 from hashell.stack.wire.corosync.clients import CmapClient, CorosyncError
@@ -41,7 +42,7 @@ _SBD_POLL_SECONDS = 0.1
 
 
 class PacemakerdService(Daemon[None]):
-    """`tell(note)` carries a note to the supervisor: ready or quit."""
+    """`tell(note)` carries a note to the supervisor: ready, quit or waiting."""
 
     def __init__(self, settings: NodeSettings, stop: asyncio.Event, control: socket.socket | None = None) -> None:
         super().__init__(settings, stop, "pacemakerd")
@@ -49,8 +50,9 @@ class PacemakerdService(Daemon[None]):
         self.pids: dict[str, int] = {}
         self.checked = int(time.time())
         self._control = control
-        keeping = None if settings.embedded else WatchdogKeeping(settings, lambda: self.state == STOPPING)
+        keeping = None if settings.embedded else WatchdogKeeping(settings)
         self._watchdog = self.own(keeping) if keeping else None
+        self._vote: ShutdownVote | None = None
         self._notice = SilenceNotice(settings)
         self._told: set[str] = set()  #: clients of sbd that have read of the orderly stop
         self._sbd_knows = False
@@ -90,6 +92,9 @@ class PacemakerdService(Daemon[None]):
             self._notice.say(note["silent"])
             if note["answered"]:
                 self.checked = int(time.time())  # sbd resets a machine where this gets old
+        if self.state == STOPPING != before and guard.look(self.settings).resets_in:
+            self._vote = self.own(ShutdownVote(self.settings))
+            self.tasks.start(self._vote.announce())
         if self.state == COMPLETE != before and self._watchdog is not None:
             guard.say(self.settings, guard.look(self.settings).resets_in)
             self._watchdog.stand_down()
@@ -146,13 +151,15 @@ class PacemakerdService(Daemon[None]):
     def shutdown(self) -> None:
         if self._control is not None:
             self.heard()  # what was said before the signal
-        if self.state == COMPLETE and not self.settings.embedded and sbd.process():
-            self.tasks.start(self._leave_sbd())
+        if self.state == COMPLETE and not self.settings.embedded:
+            self.tasks.start(self._leave())
         else:
             self.end(ExitCode.OK)
 
-    async def _leave_sbd(self) -> None:
-        """End when sbd has ended, or knows that this was an orderly stop: the ring, which is not ours then, goes on."""
+    async def _leave(self) -> None:
+        """End once no stopping node needs our vote, and sbd has ended or knows that the shutdown was clean."""
+        if self._vote is not None:
+            await self._vote.hold(lambda: self.tell({"waiting": True}))
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(_SBD_SECONDS):
                 while sbd.process() and not self._sbd_knows:

@@ -252,6 +252,8 @@ class NodeProcess:
         note = json.loads(data)
         if note.get("ready"):
             self._become_ready()
+        if note.get("waiting"):
+            self._apply(self._core.extend_stop(PACEMAKERD))
         if note.get("quit"):
             log.info("a client asks to stop the node")
             self._apply(self._core.stop())

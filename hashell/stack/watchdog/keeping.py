@@ -6,7 +6,6 @@ import asyncio
 import contextlib
 import logging
 import time
-from collections.abc import Callable
 
 from lxml import etree
 
@@ -14,7 +13,6 @@ from hashell.model.document import CallOption, Rc
 from hashell.model.query import CibQuery
 from hashell.model.selffencing import waiting_ms
 from hashell.model.timing import WATCHDOG_CHECK_SHARE, compute_watchdog_timeout
-from hashell.model.values import integer_of
 from hashell.settings import NodeSettings
 from hashell.stack.watchdog.core import LOOKS, Keeper
 from hashell.stack.watchdog.device import Watchdog
@@ -30,7 +28,6 @@ log = logging.getLogger("watchdog")
 
 _CLIENT = "watchdog"
 _OPTION = "/cib/configuration/crm_config"
-_OTHERS = "//status/node_state"
 _OPTION_SECONDS = 4.0  #: less than the fencer bears it that there is no watchdog
 _ANSWER_SECONDS = 10.0
 _IDLE_SECONDS = 1.0
@@ -46,10 +43,8 @@ def _ignore(*_: object) -> None:
 class WatchdogKeeping:
     """`follow` and `feed` go on until the process ends. Without `stand_down` the watchdog stays armed behind it."""
 
-    def __init__(self, settings: NodeSettings, stopping: Callable[[], bool] = lambda: False) -> None:
-        """`stopping()`: this node is being stopped in order."""
+    def __init__(self, settings: NodeSettings) -> None:
         self._settings = settings
-        self._stopping = stopping
         self._watchdog: Watchdog | None = None
         self._keeper = Keeper(0)
         self._wanted = 0  #: the timeout in seconds that follows from the option
@@ -186,15 +181,7 @@ class WatchdogKeeping:
             self._put_away()
             self._refuse("of two nodes that lose each other each has the majority: watchdogs need a third that votes")
         members = [member.nodeid for member in await self._groups.members(_GROUP)]
-        return self._node in members and (bool(info.flags & INFO_QUORATE) or await self._is_left_behind(members))
-
-    async def _is_left_behind(self, members: list[int]) -> bool:
-        """Is the majority gone only because the whole cluster is being stopped, in order, and we take longest?"""
-        if not self._stopping():
-            return False
-        found = await self._ask_cib(_OTHERS)
-        states = [] if found is None else list(found.iter("node_state"))
-        return all(state.get("expected") == "down" or integer_of(state, "id") in members for state in states)
+        return self._node in members and bool(info.flags & INFO_QUORATE)
 
     async def _disconnect(self) -> None:
         clients, self._groups, self._votes = (self._groups, self._votes), None, None

@@ -28,6 +28,19 @@ CONFIG = """property stonith-enabled=true stonith-watchdog-timeout=10s
 primitive app ocf:pacemaker:Dummy op monitor interval=10s
 location home app 100: node3
 """
+#: Its stop never ends, and appends one byte per second.
+SLOW_SERVICE = """#!/bin/sh
+case $1 in
+    start) : >/run/slow ;;
+    status) test -e /run/slow || exit 3 ;;
+    stop) while test -e /run/slow; do printf x >>/run/slow; sleep 1; done ;;
+esac
+"""
+#: The delay puts all shutdowns into one transition, so that the idle nodes finish first.
+SLOW_CONFIG = """property stonith-enabled=true stonith-watchdog-timeout=10s transition-delay=3s
+primitive app lsb:slow op stop timeout=600s
+location home app 100: node3
+"""
 
 
 @contextmanager
@@ -291,3 +304,22 @@ def test_one_has_never_started(lab: None) -> None:
         assert f"make sure that it is off, then `hashell {command}`" in status(hosts[0]) and not holder(hosts[0])
         hosts[0].run("hashell", "-F", *command.split(), check=True)
         wait_for("the service", lambda: holder(hosts[0]), 30)
+
+
+@pytest.mark.parametrize("sbd", [False, True], ids=["own", "sbd"])
+def test_the_slowest_node_of_a_cluster_shutdown_is_reset_only_when_it_is_cut_off(lab, sbd):
+    with cluster(f"{extras.sbd_layer()}:{peerlab._image()}" if sbd else "", sbd=sbd) as hosts:
+        slow = hosts[2]
+        for host in hosts:
+            host.write("/etc/init.d/slow", SLOW_SERVICE)
+            host.run("chmod", "+x", "/etc/init.d/slow", check=True)
+        hosts[0].write("/root/slow.crm", SLOW_CONFIG)
+        hosts[0].run("hashell", "-w", "configure", "load", "update", "/root/slow.crm", check=True)
+        wait_for("all armed", lambda: sbd or all(host.read("/run/hashell/watchdog") for host in hosts), 30)
+        powered = slow.root.parent
+        for host in hosts:
+            host.run("kill", process(host, "hashelld"), check=True)
+        wait_for("a long stop", lambda: len(slow.read("/run/slow")) > 5 * RESET_SECONDS or not powered.exists(), 90)
+        assert powered.exists()
+        peerlab.peerlab("cut", "3")
+        wait_for("the reset", lambda: not powered.exists(), 30)

@@ -35,12 +35,7 @@ class Surroundings:
         self.asked.set()
         return tuple(self.members)
 
-    left: str = "down"  #: what the other node is expected to be
-
     def cib(self, path: str) -> etree._Element:
-        if "node_state" in path:
-            other = f'<node_state id="2" expected="{self.left}"/>'
-            return etree.fromstring(f'<xpath-query><node_state id="1" expected="member"/>{other}</xpath-query>')
         if self.waiting == "0":
             self.asked.set()
         return etree.fromstring(
@@ -93,13 +88,9 @@ async def heard(device: int) -> bytes:
                 return data
 
 
-@pytest.mark.parametrize("alone", [False, True])
-async def test_armed_fed_and_disarmed(tmp_path: Path, around: Surroundings, device: int, alone: bool) -> None:
-    """Also while the whole cluster is stopped, and the others have left already."""
-    if alone:
-        around.flags, around.members = 0, [Address(1, 5)]
+async def test_armed_fed_and_disarmed(tmp_path: Path, around: Surroundings, device: int) -> None:
     settings = NodeSettings(run_dir=tmp_path)
-    kept = keeping.WatchdogKeeping(settings, lambda: alone)
+    kept = keeping.WatchdogKeeping(settings)
     tasks = [asyncio.ensure_future(kept.follow()), asyncio.ensure_future(kept.feed())]
     assert await heard(device) == b"\0" and await heard(device) == b"\0"
     assert guard.own_file(settings).read_text() == f"{os.getpid()} 1000\n"
@@ -118,13 +109,13 @@ async def test_armed_fed_and_disarmed(tmp_path: Path, around: Surroundings, devi
         {"members": [Address(2, 5)]},
         {"flags": INFO_QUORATE | INFO_TWONODE},
         {"waiting": "0"},
-        {"flags": 0, "members": [Address(1, 5)], "left": "member"},
+        {"flags": 0, "members": [Address(1, 5)]},
     ],
 )
 async def test_never_armed(tmp_path: Path, around: Surroundings, device: int, wrong: dict[str, object]) -> None:
     for name, value in wrong.items():
         setattr(around, name, value)
-    kept = keeping.WatchdogKeeping(NodeSettings(run_dir=tmp_path), lambda: "left" in wrong)
+    kept = keeping.WatchdogKeeping(NodeSettings(run_dir=tmp_path))
     tasks = [asyncio.ensure_future(kept.follow()), asyncio.ensure_future(kept.feed())]
     await around.asked.wait()
     with pytest.raises(BlockingIOError):

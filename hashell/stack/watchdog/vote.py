@@ -1,0 +1,70 @@
+"""Keeps a stopped node's vote in the ring while other nodes are still stopping their resources.
+
+A watchdog resets every node without quorum. Without this, a shutdown of the whole cluster would reset the slowest node.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import time
+from collections.abc import Callable, Set
+
+from hashell.settings import NodeSettings
+from hashell.stack.wire.corosync.clients import CorosyncError, CpgClient, VotequorumClient
+from hashell.stack.wire.corosync.cpg import group_name
+from hashell.stack.wire.corosync.layout import CodecError
+from hashell.stack.wire.corosync.votequorum import INFO_QUORATE
+from hashell.stack.wire.ipc.client import IpcError
+
+log = logging.getLogger("watchdog")
+
+_STOPPING, _CONTROLLERS = group_name("hashell-stopping"), group_name("crmd")
+_FAILURES = (IpcError, CorosyncError, CodecError, TimeoutError)
+_GRACE_SECONDS = 5.0  #: for a node that gets the stop command a little later than this one
+_POLL_SECONDS = 0.2
+
+
+def is_vote_needed(running: Set[int], stopping: Set[int], quorum: int, waited: float) -> bool:
+    """Return whether the nodes whose controllers are `running` need this node's vote to finish their shutdown.
+
+    Only their own votes count, because any other member may be leaving at this moment.
+    """
+    return 0 < len(running) < quorum and (bool(running & stopping) or waited < _GRACE_SECONDS)
+
+
+class ShutdownVote:
+    """Nodes learn of each other's shutdown through a process group, which outlives their CIB managers."""
+
+    def __init__(self, settings: NodeSettings) -> None:
+        self._groups = CpgClient(settings, on_deliver=lambda *_: None, on_confchg=lambda _: None)
+        self._votes = VotequorumClient(settings)
+
+    async def announce(self) -> None:
+        """Let the other nodes know that this node is shutting down."""
+        with contextlib.suppress(*_FAILURES):  # without a ring there is no vote to keep
+            await self._groups.connect()
+            await self._groups.join(_STOPPING)
+
+    async def hold(self, heartbeat: Callable[[], None]) -> None:
+        """Return when no stopping node needs this node's vote. Call `heartbeat` regularly until then."""
+        began, logged = time.monotonic(), False
+        with contextlib.suppress(*_FAILURES):
+            await self._votes.connect()
+            while await self._is_needed(time.monotonic() - began):
+                if not logged:
+                    log.info("keeping this node's vote while other nodes stop: without quorum they would be reset")
+                    logged = True
+                heartbeat()
+                await asyncio.sleep(_POLL_SECONDS)
+
+    async def _is_needed(self, waited: float) -> bool:
+        info = await self._votes.info(await self._groups.local_nodeid())
+        running = {member.nodeid for member in await self._groups.members(_CONTROLLERS)}
+        stopping = {member.nodeid for member in await self._groups.members(_STOPPING)}
+        return bool(info.flags & INFO_QUORATE) and is_vote_needed(running, stopping, info.quorum, waited)
+
+    async def close(self) -> None:
+        await self._groups.close()
+        await self._votes.close()

@@ -20,11 +20,12 @@ _PATIENCE = 1.0
 
 
 @contextmanager
-def locked(tell: Tell, hosts: Sequence[Host], path: str = _LOCK) -> Iterator[None]:
+def locked(tell: Tell, hosts: Sequence[Host], path: str = "") -> Iterator[None]:
     """Hold the list of nodes of a cluster, which `hosts` are, so that nobody else changes it meanwhile.
 
     The lock is on the first of them that is reached, and goes with the connection to it. Raises HashellError.
     """
+    path = path or _LOCK
     command = (
         f"echo {_REACHED.decode()}; "
         f"exec flock -w {_LOCK_SECONDS} {shlex.quote(path)} sh -c 'echo {_HELD.decode()}; exec cat >/dev/null'"

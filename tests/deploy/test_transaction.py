@@ -179,6 +179,7 @@ def test_the_start_that_systemd_has_begun_is_broken_off(monkeypatch: pytest.Monk
 
 def test_the_lock_is_kept_while_a_change_is_taken_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The keys of a terminal go to all programs of its session."""
+    monkeypatch.setattr(lock, "_LOCK", str(tmp_path / "lock"))
     opened: list[subprocess.Popen[bytes]] = []
 
     class Here(Host):
@@ -187,7 +188,7 @@ def test_the_lock_is_kept_while_a_change_is_taken_back(tmp_path: Path, monkeypat
             return opened[-1]
 
     told = Told()
-    with locked(told, [Here("node1", NodeSettings(), local=True)], str(tmp_path / "lock")):
+    with locked(told, [Here("node1", NodeSettings(), local=True)]):
         assert os.getsid(opened[0].pid) != os.getsid(0)
         assert subprocess.run(["flock", "-n", tmp_path / "lock", "true"]).returncode == 1
     assert subprocess.run(["flock", "-n", tmp_path / "lock", "true"]).returncode == 0 and not told

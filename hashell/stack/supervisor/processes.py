@@ -30,6 +30,7 @@ from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
 from hashell.stack.faults import Suspects
 from hashell.stack.runtime import allow_many_files, log_level, run_daemon
 from hashell.stack.supervisor import core
+from hashell.stack.supervisor.core import PACEMAKERD
 from hashell.stack.supervisor.ipcnames import HeldNames
 from hashell.stack.supervisor.nodelock import NodeLock
 from hashell.stack.supervisor.notify import ServiceManager

@@ -426,8 +426,8 @@ def _options(element: Element, keyword: str) -> Iterator[Diagnostic]:
         name, value = pair.get("name") or "", pair.get("value")
         if name and name not in known:
             yield _warning(element, f"unknown attribute '{name}'", _near(name, known) or "the cluster ignores it")
-        elif keyword == "property" and name in PROPERTIES and value is not None:
-            option = PROPERTIES[name]
+        elif keyword == "property" and (older := NEWER_NAMES.get(name, name)) in PROPERTIES and value is not None:
+            option = PROPERTIES[older]
             if not option.valid(value):
                 hint = f"it is one of {', '.join(option.choices)}" if option.choices else f"it is a {option.kind}"
                 used = option.instead or option.default

@@ -1,0 +1,16 @@
+"""Values of cluster options are checked under both of their names."""
+
+from __future__ import annotations
+
+import pytest
+
+from hashell.grammar.check import check_objects
+from hashell.model.clusteroptions import NEWER_NAMES, PROPERTIES
+from tests.grammar.sentences.constraints import configured
+
+
+@pytest.mark.parametrize(("newer", "older"), NEWER_NAMES.items())
+def test_values_are_checked_under_newer_names(newer: str, older: str) -> None:
+    for value, errors in (("bogus", 1), (PROPERTIES[older].default, 0)):
+        config = configured(f"property {newer}={value}")
+        assert len(check_objects(config, config.objects())) == errors

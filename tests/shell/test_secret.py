@@ -93,6 +93,18 @@ def create(name: str, value: str = "") -> None:
         succeed(f"resource secret {name} set fake", value)
 
 
+def test_a_line_break_is_refused_for_fence_devices_only() -> None:
+    succeed("-F configure rsc_template switch stonith:fence_x")
+    succeed("-F configure primitive outlet @switch meta target-role=Stopped")
+    for owner in ("outlet", "switch"):
+        error = fail(f"resource secret {owner} set fake", "Hush\nHush")
+        assert "line break" in error and "Hush" not in error
+    assert stored("outlet") == {None}
+    succeed("-F configure delete outlet switch")
+    create("multiline", "one\ntwo")
+    assert stored("multiline") == {"one\ntwo"}
+
+
 def test_values_come_from_stdin_or_a_file_and_stay_out_of_command_lines(tmp_path: Path) -> None:
     create("piped")
     value = "Hush 'a' \"$(b)\" \\n é"

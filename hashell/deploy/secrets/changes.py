@@ -27,6 +27,7 @@ from hashell.grammar.cib import Cib
 from hashell.model import cibsecrets
 from hashell.model.cibsecrets import Secret
 from hashell.model.diagnostics import HashellError
+from hashell.model.query.fencing import find_fence_primitives
 from hashell.model.secrets import PLACEHOLDER
 from hashell.model.values import is_true
 from hashell.settings import NodeSettings
@@ -71,6 +72,7 @@ class ClusterSecrets:
             secrets = parameter.find_secrets(planned.root)
             if not secrets:
                 raise failed(f"no primitive inherits {parameter}", "name the primitive that needs the secret")
+            _refuse_fencing_newline(planned, secrets, value)
             inventory = self.inspect(cib, secrets)
             self._require_reachable(inventory)
             self._require_safe_bans(inventory)
@@ -230,6 +232,17 @@ class ClusterSecrets:
         for node, reason in errors.items():
             for secret in unused:
                 warn(self._tell, f"{node} may still have {secret}: {reason}", f"later: {secret.command('delete')}")
+
+
+def _refuse_fencing_newline(cib: Cib, secrets: Collection[Secret], value: str) -> None:
+    """Raise HashellError if a value with a line break would go to a fence device."""
+    devices = {each.get("id") for each in find_fence_primitives(cib.query)}
+    for secret in secrets:
+        if secret.base.resource in devices and ("\n" in value or "\r" in value):
+            raise failed(
+                f"cannot store {secret}: the value has a line break, and fence agents read one line per parameter",
+                "use a single-line value; pass a key or certificate by its file name",
+            )
 
 
 def choose_shared_value(inventory: Inventory) -> str:

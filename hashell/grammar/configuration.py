@@ -16,7 +16,7 @@ from hashell.grammar.render import render, xml_text
 from hashell.grammar.render_parts import Rendered, Style
 from hashell.grammar.tree import CHILD_REF, SECTIONS, attributes, detach, keyword_of, keyword_of_xml
 from hashell.model.diagnostics import HashellError
-from hashell.model.secrets import SECRET_PARAMETERS
+from hashell.model.secrets import HIDDEN, SECRET_PARAMETERS
 
 Element = etree._Element
 
@@ -94,6 +94,9 @@ class Configuration(Cib):
                 section = etree.Element(keyword)  # nothing in the set says where it stands
                 section.append(whole)
                 whole = section
+            for pair in whole.iterfind(".//nvpair[@value]"):
+                if style.hides(pair.get("name", "")):
+                    pair.set("value", HIDDEN)
             lines = xml_text(whole)
             return " ".join(lines.split(" \\\n")) if one_line else "\n".join([*rendered.comments, lines])
         return rendered.one_line() if one_line else rendered.pretty()

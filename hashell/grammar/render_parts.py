@@ -25,8 +25,12 @@ class Style:
     referenced: frozenset[str] = frozenset()
     complete: bool = False  #: write the ids of all sets and values that are referred to, not only those `show` has
 
+    def hides(self, name: str) -> bool:
+        """Return whether values of this name are redacted."""
+        return any(fnmatch.fnmatchcase(name, pattern) for pattern in self.obscure)
+
     def pair(self, name: str, value: str) -> str:
-        if any(fnmatch.fnmatchcase(name, pattern) for pattern in self.obscure):
+        if self.hides(name):
             return f'{name}="{HIDDEN}"'
         return name_value(name, value)
 

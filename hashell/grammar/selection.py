@@ -110,7 +110,7 @@ def changed_statements(config: Configuration, original: Configuration) -> list[s
 
 def _statement(config: Configuration, name: str) -> str:
     element = config.find(name)
-    return config.text_of(element) if element is not None else ""
+    return config.text_of(element, config.style(reveal=True)) if element is not None else ""
 
 
 def changed(config: Configuration, original: Configuration) -> list[Element]:

@@ -99,7 +99,7 @@ class Session:
 
         return Choices(
             sort=self.preferences.on("core.sort_elements"),
-            hidden=tuple(self.preferences.get("core.obscure_pattern").replace("|", " ").split()),
+            hidden=self.obscure_patterns(),
             checked=self.preferences.get("core.check_frequency") == "always",
             relaxed=self.preferences.get("core.check_mode") == "relaxed",
             forced=self.options.force,
@@ -130,6 +130,10 @@ class Session:
         return f"live/{self.options.node}" if self.options.node else "live"
 
     # -- output and questions ------------------------------------------------------------------------------
+
+    def obscure_patterns(self) -> tuple[str, ...]:
+        """Return the user's globs for names whose values are redacted."""
+        return tuple(self.preferences.get("core.obscure_pattern").replace("|", " ").split())
 
     def out(self, text: str = "") -> None:
         self.output.out(text)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from fnmatch import fnmatchcase
 
 from hashell.client.diagnostics import Warned, failed
 from hashell.client.fencereach import bared_by_edit
@@ -11,6 +12,7 @@ from hashell.grammar.edit import placement, roles, tracing, values
 from hashell.grammar.tree import RESOURCES
 from hashell.model.diagnostics import HashellError
 from hashell.model.nodekinds import ADDRESS
+from hashell.model.secrets import HIDDEN, shown
 from hashell.shell.commands.freeing import change_if_agreed
 from hashell.shell.commands.leaving import agree_to_address, agree_to_change
 from hashell.shell.diagnostics import WrongArguments
@@ -287,8 +289,10 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
         pair = values.find_pair(cib.resource(name), tag, attribute)
         holder = pair.getparent() if pair is not None else None
         if pair is not None and holder is not None:
+            obscured = any(fnmatchcase(attribute, pattern) for pattern in session.obscure_patterns())
+            value = HIDDEN if obscured else shown(pair)
             session.out(
-                f"Set '{name}' option: id={pair.get('id')} set={holder.get('id')} name={attribute} value={words[3]}"
+                f"Set '{name}' option: id={pair.get('id')} set={holder.get('id')} name={attribute} value={value}"
             )
     elif verb == "show" and len(words) == 3:
         cib = Cib(session.connection.read_cib())

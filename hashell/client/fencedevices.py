@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Mapping
 
 from lxml import etree
 
@@ -11,7 +11,13 @@ from hashell.lightclass import dataclass
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.nodekinds import NodeKind
 from hashell.model.query import CibQuery
-from hashell.model.query.fencing import find_fence_devices, has_watchdog_fencing
+from hashell.model.query.fencing import (
+    WATCHDOG_AGENT,
+    WATCHDOG_DEVICE,
+    find_fence_devices,
+    find_watchdog_targets,
+    has_watchdog_fencing,
+)
 from hashell.model.values import boolean, integer_of
 from hashell.stack.stonithd.device import Device, HostCheck
 from hashell.stack.stonithd.topology import Topology, read_level
@@ -28,7 +34,7 @@ class FenceDevice:
     agent: str
     level: int = 0
     named: bool = True
-    missing: bool = False  #: a level names it, and there is none
+    missing: bool = False  #: a level names it, and it does not exist (no agent) or does not cover the node
 
 
 @dataclass(frozen=True)
@@ -38,6 +44,7 @@ class NodeFencing:
     node: str
     devices: tuple[FenceDevice, ...] = ()
     inside: str = ""
+    watchdog: bool = False  #: watchdog fencing covers the node; the fencer falls back on it after all levels
 
     @property
     def is_safe(self) -> bool:
@@ -45,6 +52,8 @@ class NodeFencing:
 
     def has_a_way(self, without: Collection[FenceDevice] = ()) -> bool:
         """Any device will do, but a level needs all of its own."""
+        if self.watchdog:
+            return True
         useless = [device for device in self.devices if device.missing or device in without]
         spoilt = {device.level for device in useless}
         return any(device.level not in spoilt if device.level else device not in useless for device in self.devices)
@@ -64,27 +73,34 @@ def fencing_of_nodes(root: Element, *, switched_off: bool = False) -> list[NodeF
     cib = Cib(root)
     devices = {device.id: device for device in _devices(cib, switched_off=switched_off)}
     topology = _topology(cib)
+    has_watchdog, targets = has_watchdog_fencing(cib.query), find_watchdog_targets(cib.query)
     found = []
     for name in cib.node_names():
         remote = cib.remote_node(name)
         if remote is not None and remote.kind is not NodeKind.REMOTE:
             found.append(NodeFencing(name, inside=remote.resource))
         else:
-            found.append(NodeFencing(name, _of_node(name, devices, topology.levels_for(name))))
+            watchdog = has_watchdog and (targets is None or name.lower() in targets)
+            own = _of_node(name, devices, topology.levels_for(name), watchdog=watchdog)
+            found.append(NodeFencing(name, own, watchdog=watchdog))
     return found
 
 
-def _of_node(node: str, devices: Mapping[str, Device], levels: Mapping[int, list[str]]) -> tuple[FenceDevice, ...]:
+def _of_node(
+    node: str, devices: Mapping[str, Device], levels: Mapping[int, list[str]], *, watchdog: bool
+) -> tuple[FenceDevice, ...]:
+    def describe(name: str, level: int = 0) -> FenceDevice:
+        device = devices.get(name)
+        if device is None:
+            implicit = watchdog and name == WATCHDOG_DEVICE
+            return FenceDevice(name, WATCHDOG_AGENT if implicit else "", level, missing=not implicit)
+        named = _names(device, node)
+        covers = watchdog if device.agent == WATCHDOG_AGENT else named or _is_dynamic(device)
+        return FenceDevice(name, device.agent, level, named, missing=not covers)
+
     if levels:
-        return tuple(
-            FenceDevice(name, devices[name].agent, number, _names(devices[name], node))
-            if name in devices
-            else FenceDevice(name, "", number, missing=True)
-            for number, names in levels.items()
-            for name in names
-        )
-    able = [device for device in devices.values() if device.host_check() != HostCheck.STATIC or device.names(node)]
-    return tuple(FenceDevice(device.id, device.agent, 0, _names(device, node)) for device in able)
+        return tuple(describe(name, number) for number, names in levels.items() for name in names)
+    return tuple(device for device in map(describe, devices) if not device.missing)
 
 
 def _names(device: Device, node: str) -> bool:
@@ -94,12 +110,12 @@ def _names(device: Device, node: str) -> bool:
 def waiting_for_a_device(root: Element) -> dict[str, str]:
     """The nodes that nobody can fence, each with the stopped device that could; "" where no device is for a node at
     all. Nothing where there are no devices: that is told as such."""
-    if has_watchdog_fencing(CibQuery(root)):
-        return {}
     cib = Cib(root)
     every = _devices(cib, switched_off=True)
     # A board is made with each change of the cluster: mostly this is all that is looked at.
-    if not every or (_fences_all(_devices(cib)) and cib.configuration.find("fencing-topology/fencing-level") is None):
+    if not every or (
+        any(map(_is_dynamic, _devices(cib))) and cib.configuration.find("fencing-topology/fencing-level") is None
+    ):
         return {}
     bare = {node.node for node in fencing_of_nodes(root) if not node.is_safe}
     stopped = {device.id for device in find_fence_devices(cib.query) if device.stopped}
@@ -110,9 +126,9 @@ def waiting_for_a_device(root: Element) -> dict[str, str]:
     }
 
 
-def _fences_all(devices: Iterable[Device]) -> bool:
-    """Whether one of them is asked which nodes it knows: that may be all."""
-    return any(device.host_check() != HostCheck.STATIC for device in devices)
+def _is_dynamic(device: Device) -> bool:
+    """Return whether the device's targets are known only at run time, so that it may cover any node."""
+    return device.agent != WATCHDOG_AGENT and device.host_check() != HostCheck.STATIC
 
 
 #: Parameters of devices that are different for each node, whatever they look like.
@@ -191,7 +207,7 @@ def hanging_on_failed(root: Element) -> dict[str, str]:
     """The nodes that can be fenced only by devices whose newest result is a failure, each with one of these."""
     results = {device.id: monitored(root, device.id) for device in find_fence_devices(CibQuery(root))}
     failed = {name for name, known in results.items() if known is not None and not known.good}
-    if not failed or has_watchdog_fencing(CibQuery(root)):
+    if not failed:
         return {}
     found = {}
     for node in fencing_of_nodes(root):

@@ -20,7 +20,7 @@ from hashell.grammar.edit.nodes import set_node_attribute
 from hashell.model.coverage.nodes import doubtful_nodes, is_member
 from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
-from hashell.model.query.fencing import find_fence_devices, has_watchdog_fencing, is_fencing_enabled
+from hashell.model.query.fencing import WATCHDOG_AGENT, find_fence_devices, has_watchdog_fencing, is_fencing_enabled
 from hashell.model.threeway import same
 from hashell.model.values import is_true
 from hashell.stack.stonithd.placement import users_of_devices
@@ -36,11 +36,12 @@ class Lack(NamedTuple):
 
     device: str = ""
     barred: bool = False
+    cause: str = ""  #: without a device: the setting that keeps the configured devices from fencing the node
 
     def __str__(self) -> str:
         if self.barred:
             return f"no other node that is up may use {self.device}"
-        return f"{self.device} is stopped" if self.device else "no device is for it"
+        return f"{self.device} is stopped" if self.device else self.cause or "no device is for it"
 
     def hint(self) -> str:
         if self.barred:
@@ -54,8 +55,26 @@ def lacks(root: Element, users: Users | None = None) -> dict[str, Lack]:
     users: what `device_users` says for the moment in question, if that is not the present.
     """
     waiting = {node: Lack(device) for node, device in waiting_for_a_device(root).items()}
+    if bare := {node for node, lack in waiting.items() if not lack.device}:
+        waiting |= {node: Lack(cause=cause) for node, cause in _find_causes(root, bare)}
     barred = _out_of_reach(root, device_users(root, time.time()) if users is None else users)
     return waiting | {node: Lack(device, barred=True) for node, device in barred.items()}
+
+
+def _find_causes(root: Element, nodes: Collection[str]) -> Iterator[tuple[str, str]]:
+    """Yield those of the unfenceable `nodes` that the topology or a watchdog setting explains, with the cause."""
+    query = CibQuery(root)
+    watchdogs = [device.id for device in find_fence_devices(query) if device.agent == WATCHDOG_AGENT]
+    for each in fencing_of_nodes(root, switched_off=True):
+        if each.node not in nodes:
+            continue
+        unusable = sorted({device.id for device in each.devices if device.missing})
+        if set(unusable).difference(watchdogs):
+            yield each.node, f"every fencing level has a device that does not cover the node ({', '.join(unusable)})"
+        elif watchdogs and has_watchdog_fencing(query):
+            yield each.node, f"pcmk_host_list of {watchdogs[-1]} excludes the node"
+        elif watchdogs:
+            yield each.node, f"{watchdogs[-1]} has no effect without stonith-watchdog-timeout"
 
 
 def lacks_at(root: Element, wall: float) -> dict[str, Lack]:
@@ -81,6 +100,8 @@ def bared(before: Element, after: Element) -> Iterator[Warned]:
         new = {node: lack for node, lack in lacking.items() if node not in known and (lack.device or node in fenced)}
         started = {node: lack for node, lack in lacking.items() if lack.barred and not known.get(node, lack).barred}
         yield from _warnings(started, " yet")
+        faulty = {node: lack for node, lack in lacking.items() if lack.cause and lack != known.get(node)}
+        yield from _warnings({node: lack for node, lack in faulty.items() if node not in new}, "")
         lacking, since = new, " any more"
     yield from _warnings(lacking, since)
     if is_fencing_enabled(CibQuery(after)):
@@ -171,7 +192,7 @@ def _out_of_reach(root: Element, users: Users) -> dict[str, str]:
 
     Left out is a node that has stopped in good order, and one beside which there is no other.
     """
-    if not users or has_watchdog_fencing(CibQuery(root)):
+    if not users:
         return {}
     here, off = _presence(root)
     found = {}

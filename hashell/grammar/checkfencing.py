@@ -14,7 +14,14 @@ from hashell.grammar.tree import keyword_of
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.fencehosts import parse_host_list, parse_host_map
 from hashell.model.nodenames import meant
-from hashell.model.query.fencing import FenceDevice, find_fence_devices, has_fencing_method, is_fencing_enabled
+from hashell.model.query.fencing import (
+    WATCHDOG_DEVICE,
+    FenceDevice,
+    find_fence_devices,
+    has_fencing_method,
+    has_watchdog_fencing,
+    is_fencing_enabled,
+)
 from hashell.model.selffencing import waiting_ms
 from hashell.model.values import boolean, is_true
 
@@ -104,7 +111,10 @@ def unknown_in_topology(config: Configuration, element: Element) -> Iterator[Dia
             yield _warning(element, f"target {target} not a node")
         for device in level.get("devices", "").split(","):
             resource = config.find(device)
-            if resource is None:
+            if resource is None and device == WATCHDOG_DEVICE:
+                if not has_watchdog_fencing(config.query):
+                    yield _warning(element, f"device {device} does not exist", "set stonith-watchdog-timeout")
+            elif resource is None:
                 yield _warning(element, f"resource {device} does not exist")
             elif not config.query.is_fence_device(resource):
                 yield _warning(element, f"{device} not a stonith resource")

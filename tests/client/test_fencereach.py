@@ -302,3 +302,44 @@ def test_a_misspelt_target_is_pointed_at(hashell: Hashell) -> None:
     done = hashell("configure", "load", "update", "-", stdin=DEVICES.replace("list=node1", 'list="ndoe1 node4"'))
     assert "is for ndoe1, which is no node" in done.err and "did you mean node1?" in done.err
     assert "node4" not in done.err
+
+
+POWER = "primitive all stonith:fence_x params pcmk_host_list=node1,node2,node3\n"
+ONE = "primitive one stonith:fence_x params pcmk_host_list=node1"
+WATCHDOG = "rsc_template own stonith:fence_watchdog\nprimitive watchdog @own"
+TIMEOUT = "property stonith-watchdog-timeout=10s\n"
+
+
+@pytest.mark.parametrize("was_enabled", [False, True])
+@pytest.mark.parametrize(
+    ("text", "nodes", "cause"),
+    [
+        (f"{POWER}{ONE}\nfencing_topology node3: one", ["node3"], "every fencing level"),
+        (f"{POWER}{ONE}\nfencing_topology pattern:.*3 all,one one", ["node3"], "every fencing level"),
+        (f"{POWER}fencing_topology node3: watchdog", ["node3"], "every fencing level"),
+        (WATCHDOG, [*NODES], "without stonith-watchdog-timeout"),
+        (f"{ONE}\n{WATCHDOG} params pcmk_host_list=node2,node3", ["node2", "node3"], "without stonith-watchdog"),
+        (f"{TIMEOUT}{WATCHDOG} params pcmk_host_list=NODE1,node2", ["node3"], "pcmk_host_list of watchdog"),
+        (f"{POWER}{ONE}\nfencing_topology node3: one all", [], ""),
+        (f"{POWER}{ONE} pcmk_host_check=dynamic-list\nfencing_topology node3: one", [], ""),
+        ("primitive asked stonith:fence_x\nfencing_topology node3: asked", [], ""),
+        (f"{TIMEOUT}{POWER}fencing_topology node3: all watchdog", [], ""),
+        (f"{TIMEOUT}{ONE}\n{WATCHDOG} params pcmk_host_list=node2,node3", [], ""),
+        (f"property fencing-watchdog-timeout=-1\n{WATCHDOG}", [], ""),
+    ],
+)
+def test_commit_and_health_report_unfenceable_nodes(
+    hashell: Hashell, cib_file: Path, text: str, nodes: list[str], cause: str, was_enabled: bool
+) -> None:
+    if was_enabled:
+        cib_file.write_text(cib_file.read_text().replace('"false"', '"true"'))
+    Path("new.crm").write_text(f"{text}\nproperty stonith-enabled=true\n")
+    commit = hashell("-F", "configure", "load", "update", "new.crm")
+    assert commit.code == 0, commit
+    assert list(lacks(etree.parse(cib_file).getroot())) == nodes
+    health = hashell("cluster", "health").out
+    assert ("each node has a fencing device" in health) == (not nodes)
+    if nodes:
+        assert cause in commit.err and cause in health
+    else:
+        assert "can fence" not in commit.err and "does not exist" not in commit.err

@@ -5,12 +5,17 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from hashell.lightclass import dataclass
+from hashell.model.fencehosts import parse_host_list
 from hashell.model.selffencing import waiting_ms
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.model.query.configuration import CibQuery
+
+WATCHDOG_AGENT = "fence_watchdog"
+#: The device that the fencer registers by itself when watchdog fencing is on.
+WATCHDOG_DEVICE = "watchdog"
 
 
 @dataclass(frozen=True)
@@ -49,6 +54,13 @@ def is_fencing_enabled(query: CibQuery) -> bool:
 def has_watchdog_fencing(query: CibQuery) -> bool:
     """Return whether the cluster options rely on lost nodes being reset by their watchdogs."""
     return waiting_ms(query.options().sources()) > 0
+
+
+def find_watchdog_targets(query: CibQuery) -> frozenset[str] | None:
+    """Return the lower-case node names to which a fence_watchdog device limits watchdog fencing, or None for all."""
+    devices = [device for device in find_fence_devices(query) if device.agent == WATCHDOG_AGENT]
+    names = parse_host_list(devices[-1].params.get("pcmk_host_list", "")) if devices else []
+    return frozenset(map(str.lower, names)) or None
 
 
 def has_fencing_method(query: CibQuery) -> bool:

@@ -156,11 +156,10 @@ def join(session: Session, words: list[str]) -> ExitCode:
 def _tell_unfenced(session: Session) -> None:
     """A machine that joins may lack a device, although the others have theirs."""
     from hashell.client.fencedevices import device_like_others
-    from hashell.client.fencereach import Lack
 
     me = this_machine()
     try:
-        if dict(session.board().unfenced).get(me) == Lack():
+        if any(node == me and not lack.device for node, lack in session.board().unfenced):
             command = device_like_others(session.cib().root, me)
             message = f"no fencing device is for {me}: what runs here may wait for ever when this machine is lost"
             session.tell(Warned(message=message, hint=f"`{command}`; `help Fencing` tells more"))

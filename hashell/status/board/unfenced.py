@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.client.fencereach import HARM, Lack, by_reason
+from hashell.client.fencereach import HARM, by_reason
 from hashell.lightclass import replace
 from hashell.model.ids import base_name
 from hashell.model.query.agents import is_fence_agent
@@ -31,7 +31,10 @@ def without_device(board: Board) -> Iterator[Problem]:
     well = {name: lack for name, lack in board.unfenced if name not in lost}  # the others are told of otherwise
     for lack, names in by_reason(well).items():
         device = lack.device
-        if not device:
+        if lack.cause:
+            what = f"{some(names)} cannot be fenced, as {lack}: {HARM}"
+            yield Problem(what, "help Fencing", "; {} tells how to set it up")
+        elif not device:
             what = f"no fencing device is for {some(names)}: what runs there may wait for ever when the node is lost"
             yield Problem(what, "help Fencing", "; {} tells how to set it up")
         elif lack.barred:
@@ -81,8 +84,10 @@ def to_be_fenced(board: Board) -> Iterator[Problem]:
             what = "it waits to be fenced"
         state = f"{name} is UNCLEAN, nobody knows what runs there: " if name in unclean else ""
         lack = dict(board.unfenced).get(name)
-        if lack == Lack():
-            what, condition = f"{what}, {'as' if board.have_quorum else 'and'} no fencing device is for it", ""
+        bare = lack is not None and not lack.device
+        if lack is not None and bare:
+            cause = lack.cause or "no fencing device is for it"
+            what, condition = f"{what}, {'as' if board.have_quorum else 'and'} {cause}", ""
         remedy, advice = f"node clearstate {name}", f"; {condition}make sure that it is off, then {{}}"
         if name not in unclean:  # nobody doubts its state, so there is none to clear
             remedy, advice = f"history node {name}", "; its device may still switch it off and on: {} shows why"
@@ -101,7 +106,7 @@ def to_be_fenced(board: Board) -> Iterator[Problem]:
             # A machine without power takes its management controller with it.
             dead = f"; if {name} itself has no power: make sure of that, then `node clearstate {name}`"
             remedy, advice = f"configure edit {device}", "; {} corrects it if it is wrong" + dead * (name in unclean)
-        if board.maintenance and board.have_quorum and event is None and lack != Lack():
+        if board.maintenance and board.have_quorum and event is None and not bare:
             what = "it is not fenced, as the cluster is in maintenance, and nothing starts elsewhere"
             remedy, advice = "maintenance off", "; {} ends that"
         yield Problem(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.client.fencereach import Lack, lacks_at
+from hashell.client.fencereach import lacks_at
 from hashell.model.operation.unfinished import put_down_on
 from hashell.status.board.notices import joining
 from hashell.status.why.answer import Cause
@@ -85,7 +85,7 @@ def _unclean(case: Case, node: Node) -> Cause:
     if lack is not None and lack.device and case.ws.quorate:
         remedy = f"resource {'constraints' if lack.barred else 'start'} {lack.device}"
         return Cause(kind="unclean", node=node.name, text=f"{said}; it cannot be fenced, {lack}", remedy=remedy)
-    bare = lack == Lack()
+    bare = lack is not None and not lack.device
     if fencing is not None and not fencing.optional and fencing.runnable and not bare:
         return Cause(kind="unclean", node=node.name, text=f"{said}, it is being fenced (`status` tells if that fails)")
     if not case.ws.fencing_enabled:
@@ -94,6 +94,8 @@ def _unclean(case: Case, node: Node) -> Cause:
         why, id = "; it cannot be fenced, there is no fence device", ""
     elif not case.ws.quorate:
         why, id = "; without quorum the cluster does not fence it by itself", ""
+    elif lack is not None and lack.cause:
+        why, id = f"; it cannot be fenced, {lack}", ""
     else:
         why, id = "; it cannot be fenced, no fencing device is for it" if bare else "", ""
     if not case.ws.quorate:  # the others may be well, and have gone on without this one

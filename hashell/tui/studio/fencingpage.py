@@ -107,6 +107,8 @@ class FencingPage(Vertical):
     def _rows(self, node: NodeFencing) -> list[Row]:
         if not node.devices:
             said = (f"ends with {node.inside}, in which it runs", "dim") if node.inside else ("NO DEVICE", "bad")
+            if node.watchdog:
+                said = ("watchdog fencing", "dim")
             cells = ((node.node, "head"), said, ("", ""), ("", ""), ("", ""))
             return [Row(node.node, cells, "node", "", node.node)]
         return [self._row(node, device, number) for number, device in enumerate(node.devices)]
@@ -132,6 +134,8 @@ class FencingPage(Vertical):
             return "STOPPED: it fences nobody"
         if self._lacks.get(node) == Lack(device.id, barred=True):
             return "NO OTHER NODE may use it"
+        if device.missing and device.agent:
+            return "does not cover this node"
         return "there is no such device" if device.missing else ""
 
     def _result(self, device: str, node: str) -> tuple[str, str]:
@@ -226,6 +230,7 @@ def summary(cib: etree._Element, found: Sequence[NodeFencing], lacking: Mapping[
         told.append(f"Stopped: {', '.join(stopped)}. Key S on the board starts a device.")
     if barred := [lack.device for lack in reasons if lack.barred]:
         told.append(f"No other node that is up may use {', '.join(barred)}: see the rules of where that runs.")
+    told += [f"Cause: {lack}." for lack in reasons if lack.cause]
     if Lack() in reasons:
         told.append("`a` adds a device.")
         told += [without] * (len(bare) == len(found) and len(reasons) == 1)

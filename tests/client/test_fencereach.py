@@ -343,3 +343,15 @@ def test_commit_and_health_report_unfenceable_nodes(
         assert cause in commit.err and cause in health
     else:
         assert "can fence" not in commit.err and "does not exist" not in commit.err
+
+
+@pytest.mark.parametrize("starting", [False, True])
+def test_health_names_the_node_in_a_running_or_starting_cluster(
+    hashell: Hashell, cib_file: Path, starting: bool
+) -> None:
+    root = running("fencing_topology node3: f\n")
+    if starting:
+        root.find("status").clear()
+        del root.attrib["dc-uuid"]
+    cib_file.write_bytes(etree.tostring(root))
+    assert hashell("cluster", "health").out.count("PROBLEM node3 cannot be fenced") == 1

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from hashell.client.fencereach import HARM, by_reason
+from hashell.client.fencereach import HARM, Lack, by_reason
 from hashell.lightclass import replace
 from hashell.model.ids import base_name
 from hashell.model.query.agents import is_fence_agent
@@ -32,8 +32,7 @@ def without_device(board: Board) -> Iterator[Problem]:
     for lack, names in by_reason(well).items():
         device = lack.device
         if lack.cause:
-            what = f"{some(names)} cannot be fenced, as {lack}: {HARM}"
-            yield Problem(what, "help Fencing", "; {} tells how to set it up")
+            yield _describe_cause(lack, names)
         elif not device:
             what = f"no fencing device is for {some(names)}: what runs there may wait for ever when the node is lost"
             yield Problem(what, "help Fencing", "; {} tells how to set it up")
@@ -45,6 +44,10 @@ def without_device(board: Board) -> Iterator[Problem]:
             since = next((r.ended for r in board.resources if r.id == device), 0)
             yield Problem(what, f"resource start {device}", "; {} lets it fence again", "resource", device, since=since)
     yield from in_doubt(board)
+
+
+def _describe_cause(lack: Lack, nodes: list[str]) -> Problem:
+    return Problem(f"{some(nodes)} cannot be fenced, as {lack}: {HARM}", "help Fencing", "; {} tells how to set it up")
 
 
 def in_doubt(board: Board) -> Iterator[Problem]:
@@ -71,6 +74,8 @@ def to_be_fenced(board: Board) -> Iterator[Problem]:
     nobody = unclean and all(node.name in unclean for node in board.nodes if node.kind == "member")
     if nobody and board.have_quorum and not (board.dc or pending):
         yield Problem(STARTING, "corosync status", RING)
+        faulty = {name: lack for name, lack in board.unfenced if lack.cause and name in unclean}
+        yield from (_describe_cause(lack, names) for lack, names in by_reason(faulty).items())
         return
     for name in dict.fromkeys((*unclean, *pending)):
         event, condition = pending.get(name), "if that does not end, "

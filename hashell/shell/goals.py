@@ -7,6 +7,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, NamedTuple
 
 from hashell.model.ids import base_name
+from hashell.model.query.fencing import has_watchdog_fencing
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -74,13 +75,15 @@ def find_unmet_goals(cib: Cib, board: Board, goals: Iterable[Goal]) -> list[Unme
     for top in cib.section("resources"):
         for member in top.iterdescendants("primitive", "group"):  # the board omits the members of an inactive clone
             trees.setdefault(member.get("id", ""), trees.get(top.get("id", ""), [])[:1])
+    # Nothing starts until the DC has armed its watchdog, which takes a few seconds after the option is set.
+    is_arming = has_watchdog_fencing(cib.query) and not cib.query.is_enabled("have-watchdog")
     unmet: list[UnmetGoal] = []
     for goal in goals:
         if goal.state is State.STANDBY:
             left = [view.id for view in board.resources if view.kind == "primitive" and goal.name in view.nodes]
             unmet += [UnmetGoal(name, f"{name} is still running on {goal.name}") for name in left]
         elif views := trees.get(goal.name):
-            is_pending = any(view.coming for view in views)
+            is_pending = is_arming or any(view.coming for view in views)
             unmet += [UnmetGoal(name, f"{name} {text}", is_pending) for name, text in _compare(goal, views)]
     return list({each.message: each for each in unmet}.values())
 

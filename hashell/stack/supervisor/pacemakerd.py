@@ -26,6 +26,7 @@ from hashell.stack.supervisor.core import COMPLETE, MEMBERSHIP, STOPPING
 from hashell.stack.supervisor.notice import SilenceNotice
 from hashell.stack.watchdog import guard, sbd
 from hashell.stack.watchdog.keeping import WatchdogKeeping
+from hashell.stack.watchdog.quorumloss import QuorumLoss
 from hashell.stack.watchdog.vote import ShutdownVote
 from hashell.stack.wire.access.gate import Gate
 from hashell.stack.wire.access.verdicts import Verdict
@@ -39,6 +40,7 @@ from hashell.stack.wire.pacemaker.server import Client, Request
 _READY_POLL_SECONDS = 0.1
 _SBD_SECONDS = 8.0  #: less than the supervisor leaves us for our end
 _SBD_POLL_SECONDS = 0.1
+_LONG_AGO = 1  #: as the time of the last good check; sbd ignores 0
 
 
 class PacemakerdService(Daemon[None]):
@@ -53,6 +55,7 @@ class PacemakerdService(Daemon[None]):
         keeping = None if settings.embedded else WatchdogKeeping(settings)
         self._watchdog = self.own(keeping) if keeping else None
         self._vote: ShutdownVote | None = None
+        self._quorum: QuorumLoss | None = None  #: followed from the first ping of sbd
         self._notice = SilenceNotice(settings)
         self._told: set[str] = set()  #: clients of sbd that have read of the orderly stop
         self._sbd_knows = False
@@ -111,9 +114,21 @@ class PacemakerdService(Daemon[None]):
 
     def _pinged(self, client: Client, request: Request) -> None:
         client.ack(request, ExitCode.INDETERMINATE, function="handle_ping_request")
-        client.event(envelope.reply(request.element, self._ping(), origin="handle_ping_request"))
-        if self.state == COMPLETE and "sbd" in (request.element.get("crm_sys_from") or ""):
+        is_sbd = "sbd" in (request.element.get("crm_sys_from") or "")
+        checked = self._check_for_sbd() if is_sbd else self.checked
+        client.event(envelope.reply(request.element, self._ping(checked), origin="handle_ping_request"))
+        if self.state == COMPLETE and is_sbd:
             self._told.add(client.id)
+
+    def _check_for_sbd(self) -> int:
+        """Return when this node was last healthy. sbd stops trusting the node once that is older than its timeout."""
+        if self._quorum is None:
+            self._quorum = QuorumLoss(self.settings)
+            self.tasks.start(self._quorum.follow())
+        if self._quorum.is_lost:
+            return _LONG_AGO
+        # The supervisor does not poll the daemons during a shutdown, which may take minutes.
+        return int(time.time()) if self.state == STOPPING else self.checked
 
     def _quit(self, client: Client, request: Request) -> None:
         client.ack(request, ExitCode.INDETERMINATE, function="handle_shutdown_request")
@@ -140,9 +155,9 @@ class PacemakerdService(Daemon[None]):
         if denied:
             client.event(_shutdown_reply(request.element, ExitCode.INSUFFICIENT_PRIV))
 
-    def _ping(self) -> etree._Element:
+    def _ping(self, checked: int) -> etree._Element:
         response = etree.Element("ping_response", crm_subsystem="pacemakerd", pacemakerd_state=self.state)
-        response.set("crm-timestamp", str(self.checked))
+        response.set("crm-timestamp", str(checked))
         response.set("result", "ok")
         return response
 

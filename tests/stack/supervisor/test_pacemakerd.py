@@ -5,15 +5,18 @@ from __future__ import annotations
 import asyncio
 import json
 import socket
+import time
 from pathlib import Path
 
 import pytest
 from lxml import etree
 
 from hashell.settings import NodeSettings
-from hashell.stack.supervisor.core import COMPLETE
+from hashell.stack.supervisor.core import COMPLETE, STOPPING
 from hashell.stack.supervisor.pacemakerd import PacemakerdService
 from hashell.stack.watchdog import sbd
+from tests.patience import DEADLINE
+from tests.stack.wire.fakering import FakeRing
 
 
 class Sbd:
@@ -33,7 +36,8 @@ class Client:
 
     def ack(self, *_: object, **__: object) -> None: ...
 
-    def event(self, _element: etree._Element) -> None: ...
+    def event(self, element: etree._Element) -> None:
+        self.reply = element
 
 
 class Request:
@@ -67,3 +71,29 @@ async def test_on_a_corosync_sbd_stays_and_is_told(tmp_path: Path, monkeypatch: 
     service.closed(Client())  # type: ignore[arg-type]
     assert await service.ended == 0 and there.pid
     await service.close()
+
+
+async def test_sbd_trusts_a_slow_shutdown_exactly_while_the_ring_has_quorum():
+    ring, client = FakeRing(), Client()
+    await ring.start()
+    service = PacemakerdService(ring.settings, asyncio.Event())
+    service.state, service.checked = STOPPING, int(time.time()) - 600
+
+    def is_trusted():
+        service.request(client, Request())
+        checked = int(client.reply.find(".//ping_response").get("crm-timestamp"))
+        assert checked
+        return time.time() - checked < 60
+
+    try:
+        assert is_trusted()
+        async with asyncio.timeout(DEADLINE):
+            while not ring.trackers:
+                await asyncio.sleep(0.01)
+            for quorate in (False, True):
+                ring.quorum(quorate, 12, (2,))
+                while is_trusted() != quorate:
+                    await asyncio.sleep(0.01)
+    finally:
+        await service.close()
+        await ring.close()

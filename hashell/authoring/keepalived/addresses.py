@@ -7,13 +7,14 @@ import re
 
 from hashell.authoring.keepalived.reader import Item
 
-INTERFACE = r"[\w.@+-]+"
+_NAME = r"[\w.@+-]+"
+INTERFACE = re.compile(_NAME)
 #: The IPaddr2 parameter for each option, and a pattern whose group captures its value.
 _OPTIONS = {
-    "dev": ("nic", f"({INTERFACE})"),
-    "brd": ("broadcast", r"([0-9.]+)"),
-    "broadcast": ("broadcast", r"([0-9.]+)"),
-    "label": ("iflabel", f"(?:{INTERFACE}:)?({INTERFACE})"),
+    "dev": ("nic", re.compile(f"({_NAME})")),
+    "brd": ("broadcast", re.compile(r"([0-9.]+)")),
+    "broadcast": ("broadcast", re.compile(r"([0-9.]+)")),
+    "label": ("iflabel", re.compile(f"(?:{_NAME}:)?({_NAME})")),
 }
 
 
@@ -27,7 +28,7 @@ def convert_address(item: Item, interface: str) -> dict[str, str]:
     unused, words = [], item.words[::-1]
     while words:
         word = words.pop()
-        if words and word in _OPTIONS and (found := re.fullmatch(_OPTIONS[word][1], words[-1])):
+        if words and word in _OPTIONS and (found := _OPTIONS[word][1].fullmatch(words[-1])):
             values[_OPTIONS[word][0]] = found[1]
             words.pop()
         else:

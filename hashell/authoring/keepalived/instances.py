@@ -13,7 +13,7 @@ from hashell.client.diagnostics import Warned
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import Place
 
-_ONE_TO_255 = r"[1-9][0-9]?|1[0-9][0-9]|2[0-4][0-9]|25[0-5]"
+_ONE_TO_255 = re.compile(r"[1-9][0-9]?|1[0-9][0-9]|2[0-4][0-9]|25[0-5]")
 
 
 @dataclass
@@ -112,7 +112,7 @@ class HostConfiguration:
             message = f"{service} becomes a service of the cluster"
             hint = f"it must no longer start at boot; on each node: systemctl disable {service}"
             self.remarks.append(Warned(message=message, hint=hint, place=command.place))
-            yield service, _consume_value(script, "interval", "[1-9][0-9]{0,4}") or "10"
+            yield service, _consume_value(script, "interval", re.compile("[1-9][0-9]{0,4}")) or "10"
 
 
 def _find_obstacle(command: str, service: str, settings: Sequence[Item]) -> str:
@@ -137,7 +137,7 @@ def _open_blocks(parent: Item, *names: str) -> Iterator[Item]:
             yield from block.inside
 
 
-def _consume_value(parent: Item, name: str, pattern: str) -> str:
+def _consume_value(parent: Item, name: str, pattern: re.Pattern[str]) -> str:
     """Consume and return the last valid value of a setting, or ""."""
     value = ""
     for item in reversed(parent.inside):
@@ -145,7 +145,7 @@ def _consume_value(parent: Item, name: str, pattern: str) -> str:
             continue
         if value:
             item.reject("a later line overrides it")
-        elif item.words and re.fullmatch(pattern, item.words[0]):
+        elif item.words and pattern.fullmatch(item.words[0]):
             item.consume(1)
             value = item.words[0]
         else:

@@ -19,7 +19,8 @@ def asked(name: str, value: str, *, obstacle: str = "", before: str = "") -> str
     options = cib.find("configuration/crm_config")
     assert options is not None
     if before:
-        options.append(parse(f'<nvpair id="x" name="stonith-watchdog-timeout" value="{before}"/>'))
+        pair = f'<nvpair id="x" name="stonith-watchdog-timeout" value="{before}"/>'
+        options.append(parse(f'<cluster_property_set id="options">{pair}</cluster_property_set>'))
     core = CibCore("n1", cib, unguarded=lambda: obstacle)
     core.client_opened("c")
     last = core.client_request("c", 1, parse(CHANGE.format(name, value)), 0)[-1]

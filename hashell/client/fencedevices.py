@@ -18,6 +18,7 @@ from hashell.model.query.fencing import (
     find_watchdog_targets,
     has_watchdog_fencing,
 )
+from hashell.model.release import OUR_MARK
 from hashell.model.values import boolean, integer_of
 from hashell.stack.stonithd.device import Device, HostCheck
 from hashell.stack.stonithd.topology import Topology, read_level
@@ -74,6 +75,7 @@ def fencing_of_nodes(root: Element, *, switched_off: bool = False) -> list[NodeF
     devices = {device.id: device for device in _devices(cib, switched_off=switched_off)}
     topology = _topology(cib)
     has_watchdog, targets = has_watchdog_fencing(cib.query), find_watchdog_targets(cib.query)
+    covers_remotes = OUR_MARK not in cib.query.option("dc-version")  # our fencer never assumes that they reset
     found = []
     for name in cib.node_names():
         remote = cib.remote_node(name)
@@ -81,6 +83,7 @@ def fencing_of_nodes(root: Element, *, switched_off: bool = False) -> list[NodeF
             found.append(NodeFencing(name, inside=remote.resource))
         else:
             watchdog = has_watchdog and (targets is None or name.lower() in targets)
+            watchdog &= remote is None or covers_remotes
             own = _of_node(name, devices, topology.levels_for(name), watchdog=watchdog)
             found.append(NodeFencing(name, own, watchdog=watchdog))
     return found

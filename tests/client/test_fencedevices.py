@@ -84,3 +84,10 @@ def test_a_node_that_no_device_is_for_is_known() -> None:
 def test_a_device_for_several_nodes_is_to_be_edited() -> None:
     shared = 'node 4: node4\nprimitive power stonith:fence_x params pcmk_host_map="node1:1;node2:2"\n'
     assert device_like_others(configured(shared).root, "node4") == "configure edit power"
+
+
+def test_only_pacemaker_fences_a_remote_node_by_watchdog():
+    text = "node 1: node1\nprimitive far ocf:pacemaker:remote\nproperty stonith-watchdog-timeout=10s dc-version={}\n"
+    for version, covered in (("3.0.0", {"node1", "far"}), ("3.0.0-hashell", {"node1"})):
+        nodes = fencing_of_nodes(configured(text.format(version)).root)
+        assert {node.node for node in nodes if node.watchdog} == covered

@@ -10,9 +10,8 @@ from typing import TYPE_CHECKING
 from lxml import etree
 
 from hashell.model.dates import from_epoch
-from hashell.model.fencehosts import parse_host_list
 from hashell.model.query import CibQuery
-from hashell.model.query.fencing import find_fence_devices, has_fence_device
+from hashell.model.query.fencing import find_watchdog_targets, has_fence_device
 from hashell.model.scores import score
 from hashell.model.selffencing import waiting_ms
 from hashell.stack.stonithd.arguments import agent_action
@@ -89,10 +88,7 @@ def _read_nodes(query: CibQuery, found: FencingConfiguration) -> None:
 def _read_self_fencing(query: CibQuery, found: FencingConfiguration) -> None:
     found.waiting_ms = waiting_ms(query.options().sources())
     found.have_watchdog = query.options().flag("have-watchdog")
-    for device in find_fence_devices(query):
-        if device.agent == AGENT:
-            names = parse_host_list(device.params.get("pcmk_host_list", ""))
-            found.self_fencing = frozenset(map(str.lower, names)) or None
+    found.self_fencing = find_watchdog_targets(query)
 
 
 def _read_devices(cib: etree._Element, local: str, wall: float, found: FencingConfiguration) -> None:

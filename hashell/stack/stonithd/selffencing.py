@@ -18,6 +18,7 @@ from math import inf
 from lxml import etree
 
 from hashell.model.agentmeta import Action, AgentMetadata
+from hashell.model.query.fencing import WATCHDOG_AGENT, WATCHDOG_DEVICE
 from hashell.model.timing import RingTiming, compute_self_fencing_wait
 from hashell.model.values import integer_of
 from hashell.stack.effects import Effect
@@ -26,7 +27,7 @@ from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import RESETS_IN
 from hashell.stack.wire.stonithd.operation import NO_DEVICE, Outcome
 
-AGENT, DEVICE = "fence_watchdog", "watchdog"
+AGENT, DEVICE = WATCHDOG_AGENT, WATCHDOG_DEVICE
 #: Of the device that each such node has for itself. No program stands behind it.
 METADATA = AgentMetadata(
     name=AGENT,

@@ -266,8 +266,10 @@ class TestOneHasNone:
 
     @pytest.fixture(scope="class")
     def hosts(self, lab: None) -> Iterator[Sequence[Host]]:
-        with cluster("", sbd=False, guarded=2) as found:
+        with cluster("", sbd=False, guarded=2, started=2) as found:
             found[2].run("mkfifo", "/dev/watchdog", check=True)
+            start(found[2], sbd=False)  # last, because a DC without a watchdog starts no resources
+            online(found[0], "node1 node2 node3")
             yield found
 
     def test_people_are_told(self, hosts: list[Host]) -> None:

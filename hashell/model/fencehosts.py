@@ -9,8 +9,8 @@ import re
 
 from hashell.model.durations import parse_interval
 
-_ENTRY_END = re.compile(r"[^A-Za-z0-9_.\-]")
-_SEPARATORS = re.compile(r"[\s,;]+")
+_ENTRY_END = r"[^A-Za-z0-9_.\-]"
+_SEPARATORS = r"[\s,;]+"
 _SKIPPED_ENTRIES = frozenset({"on", "off"})
 
 
@@ -24,8 +24,8 @@ def parse_host_list(text: str) -> list[str]:
     for line in text.replace("\\n", "\n").split("\n"):
         if "invalid" in line or "variable" in line:
             continue
-        for entry in _SEPARATORS.split(line):
-            name = _ENTRY_END.split(entry, maxsplit=1)[0]
+        for entry in re.split(_SEPARATORS, line):
+            name = re.split(_ENTRY_END, entry, maxsplit=1)[0]
             if name and name not in _SKIPPED_ENTRIES:
                 found[name] = None
     return list(found)

@@ -9,7 +9,6 @@ import os
 import sys
 from typing import TYPE_CHECKING
 
-from hashell.lateinspect import load_inspect_late
 from hashell.model.terminaltext import guard
 from hashell.shell.commandline import parse_options, usage_error
 from hashell.shell.programs import PROGRAMS, run_program
@@ -28,8 +27,6 @@ _UNWRITABLE = (errno.ENOSPC, errno.EIO, errno.EDQUOT, errno.EBADF)
 
 def main(argv: list[str] | None = None) -> int:
     """Run hashell. Returns the exit code; never raises but for SystemExit from a program's own options."""
-    if argv is None:
-        load_inspect_late()
     prepare_streams()
     keep_to_path(os.environ)
     arguments = [as_text(word) for word in (sys.argv[1:] if argv is None else argv)]

@@ -8,7 +8,7 @@ there are thousands has an `__init__` of its own, and daemons stay with the libr
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Hashable, Mapping
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
@@ -43,6 +43,8 @@ class _Shape:
                 if "default" in told.options:
                     setattr(cls, name, told.options["default"])
             if name in own:
+                if not isinstance(own[name], Hashable):
+                    raise ValueError(f"mutable default for {cls.__name__}.{name}: use default_factory")
                 self.defaults[name] = own[name]
         self.names = tuple(self.types)
         self.order = () if options["kw_only"] else self.names

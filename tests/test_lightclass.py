@@ -122,3 +122,12 @@ def test_a_field_may_have_a_default_or_none_with_what_else_it_is_told() -> None:
         Told()  # type: ignore[call-arg]
     with pytest.raises(TypeError, match="no init"):
         field(init=False)
+
+
+@pytest.mark.parametrize("default", [[], {}, set(), Count(), field(default=[])])
+def test_a_mutable_default_is_rejected(default):
+    with pytest.raises(ValueError, match="default_factory"):
+
+        @dataclass
+        class Shared:
+            items: object = default

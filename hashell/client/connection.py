@@ -59,10 +59,7 @@ class Connection:
     def run(self, work: Coroutine[Any, Any, T]) -> T:
         """Run one piece of asynchronous work to its end."""
         if self._loop is None:
-            from hashell.stack.supervisor.preload import without_tls
-
-            with without_tls():  # the daemons of this machine speak none, and OpenSSL takes its time
-                from hashell.client.loop import LoopThread
+            from hashell.client.loop import LoopThread
 
             self._loop = LoopThread()
         return self._loop.run(work)

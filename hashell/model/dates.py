@@ -10,7 +10,6 @@ import datetime
 import re
 from collections.abc import Callable
 
-from hashell.latepattern import late_pattern
 from hashell.lightclass import dataclass
 from hashell.model.values import in_calendar, scan_integer
 
@@ -66,12 +65,12 @@ def local_now(seconds: int, host_offset: int) -> DateTime:
     return DateTime(_bounded(_EPOCH_ORDINAL + days), rest, host_offset, host_offset)
 
 
-_UNSIGNED = late_pattern(r"(\d+)(?:-(\d+))?(?:-(\d+))?", re.ASCII)
-_WEEK = late_pattern(r"(\d+)-W(\d+)-(\d)", re.ASCII)
-_COMPACT_DATE = late_pattern(r"(\d{4})(\d{2})(\d{2})", re.ASCII)
-_CLOCK = late_pattern(r"(\d+)(?::(\d+))?(?::(\d+))?", re.ASCII)
-_COMPACT_CLOCK = late_pattern(r"(\d{1,2})(\d{1,2})?(\d{1,2})?", re.ASCII)
-_DATE_CHARACTERS = late_pattern(r"[0-9\-W]*", re.ASCII)
+_UNSIGNED = re.compile(r"(\d+)(?:-(\d+))?(?:-(\d+))?", re.ASCII)
+_WEEK = re.compile(r"(\d+)-W(\d+)-(\d)", re.ASCII)
+_COMPACT_DATE = re.compile(r"(\d{4})(\d{2})(\d{2})", re.ASCII)
+_CLOCK = re.compile(r"(\d+)(?::(\d+))?(?::(\d+))?", re.ASCII)
+_COMPACT_CLOCK = re.compile(r"(\d{1,2})(\d{1,2})?(\d{1,2})?", re.ASCII)
+_DATE_CHARACTERS = re.compile(r"[0-9\-W]*", re.ASCII)
 
 
 def parse_date(text: str | None, now: DateTime) -> DateTime | None:

@@ -11,7 +11,6 @@ from enum import IntEnum, IntFlag
 
 from lxml import etree
 
-from hashell.latepattern import late_pattern
 from hashell.model.release import FEATURE_SET
 from hashell.model.scores import add_scores, score
 from hashell.model.sections import CONFIGURATION_SECTIONS, HIGHEST_SCHEMA
@@ -208,7 +207,7 @@ def _element_of(node: object) -> etree._Element:
     return node if isinstance(node, etree._Element) else node.getparent()  # type: ignore[attr-defined]
 
 
-_SCORE_PLUS = late_pattern(r"\+=(.*)\Z", re.DOTALL)
+_SCORE_PLUS = re.compile(r"\+=(.*)\Z", re.DOTALL)
 
 
 def expand_score(name: str, old: str | None, value: str) -> str:

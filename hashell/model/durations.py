@@ -5,13 +5,12 @@ from __future__ import annotations
 import re
 from functools import lru_cache
 
-from hashell.latepattern import late_pattern
 from hashell.model.values import integer, scan_integer
 
 UINT_MAX = 4294967295
 
-_FRACTION = late_pattern(r"[0-9.]*", re.ASCII)
-_ISO_PART = late_pattern(r"(\d+)([A-Za-z])", re.ASCII)
+_FRACTION = re.compile(r"[0-9.]*", re.ASCII)
+_ISO_PART = re.compile(r"(\d+)([A-Za-z])", re.ASCII)
 
 
 @lru_cache(maxsize=1024)  # a configuration has thousands of operations, and few different times

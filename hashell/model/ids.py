@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import re
 
-from hashell.latepattern import late_pattern
-
-_NOT_NAME = late_pattern(r"[^\w.\-]", re.ASCII)
-_NAME = late_pattern(r"[^\W\d][\w.\-]*\Z")
+_NOT_NAME = re.compile(r"[^\w.\-]", re.ASCII)
+_NAME = re.compile(r"[^\W\d][\w.\-]*\Z")
 
 
 def is_id(text: str) -> bool:

@@ -10,7 +10,6 @@ import re
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from hashell.latepattern import late_pattern
 from hashell.model import patterns
 from hashell.model.dates import DateTime, add_units, parse_date
 from hashell.model.durations import parse_interval
@@ -162,7 +161,7 @@ def _order(first: float | str | list[int], second: float | str | list[int]) -> i
     return (first > second) - (first < second)  # type: ignore[operator]
 
 
-_NUMBER = late_pattern(r"\s*[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?", re.ASCII | re.IGNORECASE)
+_NUMBER = re.compile(r"\s*[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?", re.ASCII | re.IGNORECASE)
 
 
 def _number(text: str) -> float | None:
@@ -238,7 +237,7 @@ def _in_range(element: _Element, context: Context, now: int) -> bool:
     return True
 
 
-_RANGE = late_pattern(r"\s*(\d*)\s*(-?)\s*(\d*)\s*", re.ASCII)
+_RANGE = re.compile(r"\s*(\d*)\s*(-?)\s*(\d*)\s*", re.ASCII)
 
 
 def _date_spec(spec: _Element, now: DateTime) -> bool:

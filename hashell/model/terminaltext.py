@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from typing import TextIO
 
-from hashell.latepattern import late_pattern
-
 #: 8-bit control characters, and those that turn the direction of what follows. No program of ours writes any.
-_FOREIGN = late_pattern("[\x7f-\x9f\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]")
+_FOREIGN = re.compile("[\x7f-\x9f\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]")
 #: What programs colour their logs with goes as a whole.
-_CONTROL = late_pattern("\x1b\\[[\\d;]*m|[\x00-\x08\x0b-\x1f]")
+_CONTROL = re.compile("\x1b\\[[\\d;]*m|[\x00-\x08\x0b-\x1f]")
 
 
 def guard(stream: TextIO) -> None:

@@ -8,8 +8,6 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from hashell.latepattern import late_pattern
-
 if TYPE_CHECKING:
     from lxml import etree
 
@@ -20,7 +18,7 @@ INT_MAX = 2147483647
 #: The last second that every calendar and time zone can show: the end of 9999 but for a day.
 _LAST_SECOND = 253402214400
 
-_INTEGER = late_pattern(r"[ \t\n\v\f\r]*([+-]?\d+)", re.ASCII)
+_INTEGER = re.compile(r"[ \t\n\v\f\r]*([+-]?\d+)", re.ASCII)
 _LONGEST = 20  #: digits that a number in 64 bits may have
 _TRUE = frozenset({"true", "on", "yes", "y", "1"})
 _FALSE = frozenset({"false", "off", "no", "n", "0"})

@@ -13,12 +13,10 @@ from io import StringIO
 
 from lxml import etree
 
-from hashell.latepattern import late_pattern
-
 _Writer = Callable[[str], object]
-_ATTRIBUTE = late_pattern(r'[<>&"\x01-\x1f\x7f]')
-_TEXT = late_pattern(r"[<>&\x01-\x08\x0b-\x1f\x7f]")
-_NOT_XML = late_pattern("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
+_ATTRIBUTE = re.compile(r'[<>&"\x01-\x1f\x7f]')
+_TEXT = re.compile(r"[<>&\x01-\x08\x0b-\x1f\x7f]")
+_NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 _NAMED = {"<": "&lt;", ">": "&gt;", "&": "&amp;", '"': "&quot;"}
 
 

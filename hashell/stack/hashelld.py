@@ -26,7 +26,6 @@ from hashell.stack.supervisor import prepare
 from hashell.stack.supervisor.core import DAEMONS, MEMBERSHIP, QDEVICE, DaemonSpec
 from hashell.stack.supervisor.folders import make_folders
 from hashell.stack.supervisor.forked import run_forked
-from hashell.stack.supervisor.immortal import make_immortal
 from hashell.stack.supervisor.nodelock import SUPERVISOR, NodeLock
 from hashell.stack.supervisor.preload import import_daemons
 from hashell.stack.supervisor.settingsfile import read_settings
@@ -257,7 +256,6 @@ def _check_files(settings: NodeSettings, *, ring: bool, cib: bool) -> list[Diagn
 
 def serve(settings: NodeSettings, specs: tuple[DaemonSpec, ...], report: Callable[[int, str], None]) -> int:
     """Run the node in this process; `report(exit code, words)` tells once how the start went."""
-    make_immortal()
     from hashell.stack.runtime import setup_logging
     from hashell.stack.supervisor.processes import NodeProcess, call_process
 

@@ -7,14 +7,13 @@ import time
 from datetime import datetime, timedelta, timezone, tzinfo
 
 from hashell.client.diagnostics import CommandFailed
-from hashell.latepattern import late_pattern
 from hashell.model.dates import DateTime, local_now
 from hashell.model.diagnostics import HashellError
 from hashell.model.values import in_calendar
 
 #: As `crm report` has it, where m is a month; and with a minus, where m is a minute.
-_AGO = late_pattern(r"(\d{1,6})([YmwdHMS])")
-_BACK = late_pattern(r"-(\d{1,9})([wdhms])", re.IGNORECASE)
+_AGO = re.compile(r"(\d{1,6})([YmwdHMS])")
+_BACK = re.compile(r"-(\d{1,9})([wdhms])", re.IGNORECASE)
 _UNITS = {"Y": "years", "m": "months", "w": "weeks", "d": "days", "H": "hours", "M": "minutes", "S": "seconds"}
 
 

@@ -138,15 +138,12 @@ def _goes_to_re(function: ast.expr) -> bool:
     match function:
         case ast.Attribute(value=ast.Name(id="re"), attr=name):
             return name in _TAKE_PATTERNS
-        case ast.Name(id="late_pattern"):
-            return True
     return False
 
 
 def test_re_gets_no_expression_of_others() -> None:
     root = Path(hashell.__file__).parent
     sources = {str(path.relative_to(root)): path.read_text() for path in sorted(root.rglob("*.py"))}
-    del sources["latepattern.py"]  # those who call it are looked at
     found = {path: _foreign(text) for path, text in sources.items()}
     assert {path: lines for path, lines in found.items() if lines} == {}, "use model/patterns.py"
 
@@ -154,5 +151,4 @@ def test_re_gets_no_expression_of_others() -> None:
 def test_the_look_at_our_source_finds_what_it_is_for() -> None:
     assert _foreign("import re\ndef f(text):\n    return re.search(text, 'a')\n") == [3]
     assert _foreign("import re\nimport sys\nre.compile(f'^{sys.argv[1]}$')\n") == [3]
-    assert _foreign("import sys\nlate_pattern(f'^{sys.argv[1]}$')\n") == [2]
     assert _foreign("import re\ndef f(text):\n    return re.compile('^' + re.escape(text))\n") == []

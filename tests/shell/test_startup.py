@@ -10,8 +10,6 @@ from pathlib import Path
 import pytest
 
 _HEAVY = {"asyncio", "logging", "ssl", "tarfile", "tempfile", "textual", "prompt_toolkit"}
-if sys.version_info < (3, 14):  # from then on `argparse` loads it
-    _HEAVY.add("inspect")
 
 
 @pytest.mark.parametrize(

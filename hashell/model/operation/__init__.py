@@ -5,13 +5,12 @@ from __future__ import annotations
 import re
 from typing import Final, NamedTuple
 
-from hashell.latepattern import late_pattern
 from hashell.lightclass import dataclass, field
 from hashell.model.agentcodes import ExecStatus, OcfCode
 
 #: What counts when nothing is configured (docs/reference/scheduler-model.md 9).
 DEFAULT_TIMEOUT_MS: Final = 20_000
-_KEY: Final = late_pattern(r"(-?\d+):(-?\d+):(-?\d+):(.+)", re.ASCII | re.DOTALL)
+_KEY: Final = re.compile(r"(-?\d+):(-?\d+):(-?\d+):(.+)", re.ASCII | re.DOTALL)
 _DEGRADED: Final[dict[int, int]] = {OcfCode.DEGRADED: OcfCode.OK, OcfCode.DEGRADED_PROMOTED: OcfCode.PROMOTED}
 
 

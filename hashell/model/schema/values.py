@@ -8,12 +8,10 @@ from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.latepattern import late_pattern
-
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-_SCORE = late_pattern(r"\s*([+-]?INFINITY|[+-]?[0-9]+)\s*", re.ASCII)
+_SCORE = re.compile(r"\s*([+-]?INFINITY|[+-]?[0-9]+)\s*", re.ASCII)
 _COMPARISONS = ("lt", "gt", "lte", "gte", "eq", "ne", "defined", "not_defined")
 _DATES = ("in_range", "gt", "lt", "date_spec", "eq", "neq")
 _SCORED = ("rsc_location", "rsc_colocation", "rsc_order", "resource_set", "rule")

@@ -5,11 +5,11 @@ See docs/reference/scheduler-actions.md 0.3, 0.4, 6.3.
 
 from __future__ import annotations
 
+import re
 import struct
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from hashell.latepattern import late_pattern
 from hashell.model.values import INT_MAX, integer
 from hashell.stack.pengine.kinds import INF
 from hashell.stack.pengine.mergesort import merge_sort
@@ -19,9 +19,9 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node
     from hashell.stack.pengine.workingset import WorkingSet
 
-_DIGITS = late_pattern(r"(\d+)")
+_DIGITS = re.compile(r"(\d+)")
 _FLOAT = struct.Struct("f")
-_INTEGER = late_pattern(r"\s*[+-]?\d+")
+_INTEGER = re.compile(r"\s*[+-]?\d+")
 
 
 def single(value: float) -> float:

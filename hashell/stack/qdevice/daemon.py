@@ -20,7 +20,6 @@ from hashell.stack.qdevice.core import Cast, Close, Connect, Examine, Qdevice, Q
 from hashell.stack.qdevice.diagnostics import BadDevice
 from hashell.stack.qdevice.messages import ALGORITHMS
 from hashell.stack.runtime import log_level
-from hashell.stack.supervisor.preload import restore_tls
 from hashell.stack.wire.corosync import cmap, votequorum
 from hashell.stack.wire.corosync.clients import CfgClient, CmapClient, CorosyncError, VotequorumClient
 from hashell.stack.wire.corosync.layout import Event
@@ -276,7 +275,6 @@ class QdeviceDaemon(Daemon[Qdevice]):
         core = self.core
         assert self._writer is not None
         try:
-            restore_tls()
             context = tls_context(FOLDER)
             await self._writer.start_tls(context, server_hostname=_ALIAS)
         except (OSError, ssl.SSLError, ValueError) as error:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
-from hashell.latepattern import late_pattern
 from hashell.model.agentcodes import exit_words
 from hashell.model.query.agents import read_agent
 from hashell.model.values import is_true
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
     from hashell.stack.pengine.workingset import WorkingSet
 
-_KEY = late_pattern(r"(.+)_[^_]+_\d+")
+_KEY = re.compile(r"(.+)_[^_]+_\d+")
 _PENDING = {
     "start": "Starting",
     "stop": "Stopping",

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 
-from hashell.latepattern import late_pattern
 from hashell.lightclass import dataclass, field
 
-_SPEC = late_pattern(
+_SPEC = re.compile(
     r"(?P<operation>(?P<rsc>.+?)_(?P<task>migrate_to|migrate_from|[^_]+)_(?P<interval>\d+))@(?P<node>.+)=(?P<rc>\d+)"
 )
 

@@ -37,7 +37,7 @@ def test_daemons_inherit_what_they_run_and_nothing_that_only_some_need_now_and_t
     found = modules_after(LOAD)
     used_later = {"hashell.stack.wire.peers.link", "hashell.ra.process", "hashell.ra.unitjobs"}
     assert {spec.module for spec in hashelld.DAEMONS} | used_later <= found
-    heavy = {"ssl", "_ssl", "tempfile", "rich", "pyparsing", "textual", "prompt_toolkit", "dbus_next"}
+    heavy = {"tempfile", "rich", "pyparsing", "textual", "prompt_toolkit", "dbus_next"}
     assert not found & heavy
 
 
@@ -50,10 +50,6 @@ from hashell.stack.schedulerd import daemon
 assert daemon._schedule(empty_cib(), time.time(), 1)[1] is not None"""
     imported = modules_after(f"{LOAD}{run}") - modules_after(LOAD)
     assert not imported
-
-
-def test_ssl_is_there_for_whoever_wants_it():
-    assert "ssl" in modules_after(f"{LOAD}\nimport ssl")
 
 
 def test_a_forked_check_answers_as_it_would_here():

@@ -5,12 +5,12 @@ Only what the engine can notice is rewritten; sections it does not read stay as 
 
 from __future__ import annotations
 
+import re
 from copy import deepcopy
 from typing import TYPE_CHECKING
 
 from lxml import etree
 
-from hashell.latepattern import late_pattern
 from hashell.stack.pengine.unpack.upgrade2 import upgrade_from_2
 
 if TYPE_CHECKING:
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 NEWEST = "pacemaker-4.0"
 
-_VERSION = late_pattern(r"pacemaker-(\d+)\.(\d+)")
+_VERSION = re.compile(r"pacemaker-(\d+)\.(\d+)")
 _PREFIX = "pcmk__3_10_upgrade"
 _RENAMED = {
     "crmd-finalization-timeout": "join-finalization-timeout",

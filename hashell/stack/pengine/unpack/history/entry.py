@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from hashell.latepattern import late_pattern
 from hashell.model.agentcodes import ExecStatus, OcfCode
 from hashell.model.durations import history_interval
 from hashell.model.operation import TransitionKey
@@ -15,7 +14,7 @@ from hashell.stack.pengine.mergesort import merge_sort
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-_MAGIC = late_pattern(r"(-?\d+):(-?\d+);(.*)", re.ASCII | re.DOTALL)
+_MAGIC = re.compile(r"(-?\d+):(-?\d+);(.*)", re.ASCII | re.DOTALL)
 _TASKS = frozenset({"monitor", "start", "stop", "promote", "demote", "migrate_to", "migrate_from", "asyncmon"})
 _CANNOT_RUN = (OcfCode.NOT_INSTALLED, OcfCode.INVALID_PARAM)
 

@@ -12,7 +12,7 @@ from hashell.client.hosts import Host, last_line, own_of
 from hashell.client.undo.record import FORGET
 from hashell.deploy.events import Tell, note, warn
 from hashell.deploy.lock import locked
-from hashell.deploy.machines.unit import UNIT, elsewhere
+from hashell.deploy.machines.unit import RELEASE_UNITS, UNIT, elsewhere
 from hashell.deploy.plan import Plan, Step, carry_out
 from hashell.deploy.ring import conffile
 from hashell.deploy.ring.check import checked, machines_of
@@ -290,6 +290,6 @@ def _delete_files(host: Host, _tell: Tell) -> None:
         sbdmachine.uninstall(host)
     files = " ".join(shlex.quote(str(path)) for path in (settings.corosync_conf, settings.authkey, BUNDLE_PATH))
     host.run(FORGET)  # passwords are in it
-    result = host.run(f"systemctl disable {UNIT} >/dev/null 2>&1; rm -f -- {files}")
+    result = host.run(f"{RELEASE_UNITS}; systemctl disable {UNIT} >/dev/null 2>&1; rm -f -- {files}")
     if result.returncode:
         raise failed(f"{host.name}: {last_line(result.stderr)}", f"delete by hand: {files}")

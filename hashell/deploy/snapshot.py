@@ -12,7 +12,7 @@ from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
 from hashell.deploy.events import Tell, note, warn
-from hashell.deploy.machines.unit import NODE_SECONDS, UNIT
+from hashell.deploy.machines.unit import NODE_SECONDS, RELEASE_UNITS, UNIT
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
@@ -93,6 +93,8 @@ class Snapshot:
                 host.run(f"rm -f -- {shlex.quote(str(path))}")
             elif data != _read(host, path):
                 host.write(path, data, self._modes(host)[path])
+        if ended and (host.settings.corosync_conf, None) in self._files[host.name]:
+            host.run(f"{RELEASE_UNITS}; systemctl daemon-reload")
         now, before = _at_boot(host), self._at_boot[host.name]
         for verb, units in (("disable", now - before), ("enable", before - now)):
             if units:
@@ -117,7 +119,7 @@ def _at_boot(host: Host) -> set[str]:
     """What of a cluster is started at boot."""
     found = host.run(
         f"for one in {UNIT} pacemaker.service corosync.service; do "
-        "systemctl is-enabled --quiet $one 2>/dev/null && echo $one; done"
+        "systemctl is-enabled $one 2>/dev/null | grep -q ^enabled && echo $one; done"
     )
     return set(found.stdout.decode().split())
 

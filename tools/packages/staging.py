@@ -95,7 +95,7 @@ def _lay(origin: Path, target: Path, packages: Sequence[Package]) -> None:
     text = origin.read_text(encoding="utf-8")
     for program, folder in (pair for package in packages for pair in package.programs.items()):
         text = re.sub(rf"/usr/local/bin/{program}(?![\w-])", f"{folder}/{program}", text)
-    write(target, text)
+    write(target, text, 0o755 if text.startswith("#!") else 0o644)
 
 
 def _pages(source: Path, package: Package, packages: Sequence[Package]) -> list[Path]:

@@ -20,6 +20,10 @@ from hashell.model.diagnostics import HashellError
 UNIT = "hashelld.service"
 _HERE = Path(__file__).parent
 _UNIT_PATH = Path("/etc/systemd/system") / UNIT
+#: The systemd generator that turns Pacemaker's and Corosync's units into proxies, and their SyslogIdentifier.
+GENERATOR = "hashell-units"
+#: A shell command that returns those units to the real daemons.
+RELEASE_UNITS = "rm -f /etc/systemd/system-preset/50-hashelld-*.preset"
 _ROTATION_PATH = Path("/etc/logrotate.d/hashell")
 _MANUAL = Path("/usr/local/share/man")
 _PAGES = _HERE.parents[1] / "man"
@@ -75,6 +79,12 @@ def _write_node_unit(host: Host) -> None:
     for name, unit in _BESIDE.items():
         place = _UNIT_PATH.with_name(f"{unit}.d") / "with-hashelld.conf"
         host.write(place, (_HERE / f"{name}-with-hashelld.conf").read_bytes())
+    _write_generator(host)
+
+
+def _write_generator(host: Host) -> None:
+    """Install or update the systemd generator of a pip installation. Raises HashellError."""
+    host.write(Path("/etc/systemd/system-generators", GENERATOR), (_HERE / GENERATOR).read_bytes(), 0o755)
 
 
 def _program(host: Host) -> str:
@@ -162,7 +172,8 @@ def enable_at_boot(tell: Tell, host: Host) -> None:
     result = host.run(
         f"if {_UNIT_THERE}; then systemctl enable --quiet {UNIT} || exit 1; "
         "for one in pacemaker corosync; do "
-        "if systemctl is-enabled --quiet $one 2>/dev/null && ! systemctl is-active --quiet $one; then "
+        "if systemctl is-enabled $one 2>/dev/null | grep -q ^enabled && { ! systemctl is-active --quiet $one || "
+        f"systemctl show -p SyslogIdentifier $one | grep -q ={GENERATOR}; }}; then "
         "systemctl disable --quiet $one && echo $one; fi; done; fi"
     )
     if result.returncode:
@@ -187,6 +198,8 @@ def set_at_boot(tell: Tell, hosts: Sequence[Host], *, wanted: bool) -> None:
         there = host.run(_UNIT_THERE).returncode == 0
         if not there and wanted:
             _write_node_unit(host)
+        elif there and host.run(f"test -e /usr/lib/systemd/system-generators/{GENERATOR}").returncode:
+            _write_generator(host)
         if there or wanted:
             result = host.run(f"systemctl daemon-reload && systemctl {verb} {UNIT}")
             if result.returncode:

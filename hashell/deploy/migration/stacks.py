@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
-from hashell.deploy.machines.unit import NODE_SECONDS
+from hashell.deploy.machines.unit import GENERATOR, NODE_SECONDS
 from hashell.lightclass import dataclass, replace
 
 _LOCK = "/run/hashell-migration.lock"
@@ -71,7 +71,7 @@ class Services:
 
 def look(host: Host) -> Services:
     """Raises HashellError when the machine is not reached, or has no systemd."""
-    result = alone(host, f"systemctl show -p Id -p ActiveState -p UnitFileState {' '.join(_UNITS)}")
+    result = alone(host, f"systemctl show -p Id -p ActiveState -p UnitFileState -p SyslogIdentifier {' '.join(_UNITS)}")
     if result.returncode:
         raise failed(f"{host.name}: {last_line(result.stderr)}", "nodes are changed with the help of systemd")
     return read(result.stdout.decode("utf-8", "replace"))
@@ -83,7 +83,8 @@ def read(said: str) -> Services:
     for block in said.split("\n\n"):
         values = dict(line.split("=", 1) for line in block.splitlines() if "=" in line)
         unit = values.get("Id", "").removesuffix(".service")
-        states[unit] = values.get("ActiveState", "")
+        is_proxy = values.get("SyslogIdentifier") == GENERATOR
+        states[unit] = "inactive" if is_proxy else values.get("ActiveState", "")
         if values.get("UnitFileState") == "enabled":
             at_boot.add(unit)
     return Services(states, frozenset(at_boot))

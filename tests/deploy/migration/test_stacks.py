@@ -33,3 +33,8 @@ def test_a_node_that_is_about_to_start_or_end_runs() -> None:
 def test_both_at_boot_is_neither() -> None:
     both = read(_SAID.format("active", "enabled", "inactive", "inactive"))
     assert both.stack is HASHELL and not both.is_whole(HASHELL)
+
+
+def test_proxies_of_hashelld_do_not_count_as_pacemaker():
+    proxy = "active\nSyslogIdentifier=hashell-units"
+    assert read(_SAID.replace("=enabled", "=disabled").format("active", "enabled", proxy, proxy)).is_whole(HASHELL)

@@ -146,6 +146,10 @@ def stack(host: Host) -> str:
     """What runs a node, and is started at boot, as systemd says; else all that it says."""
     units = ("hashelld", "corosync", "pacemaker")
     states = host.run("systemctl", "is-active", *units).stdout.split()
+    # The other two units are active as proxies of hashelld too.
+    for index, daemon in ((1, "corosync"), (2, "pacemakerd")):
+        if states[0] == "active" and host.run("pgrep", "-x", daemon).returncode:
+            states[index] = "inactive"
     # Debian 12 says nothing of a unit that is not there.
     said = (host.run("systemctl", "is-enabled", unit).stdout.strip() for unit in units)
     boot = ["enabled" if word == "enabled" else "disabled" for word in said]

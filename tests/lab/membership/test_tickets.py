@@ -124,7 +124,7 @@ def test_a_package_that_brings_pacemaker_takes_no_node_down(sites: Sites) -> Non
     assert sites.paris.run("systemctl", "show", "-p", "MainPID", "hashelld").stdout == before != "MainPID=0\n"
     online(sites.paris)
     for unit in ("corosync", "pacemaker"):
-        assert sites.paris.run("systemctl", "is-active", unit).stdout.strip() == "inactive"
+        assert not sites.paris.run("pgrep", "-x", f"{unit}d?").stdout
         assert sites.paris.run("systemctl", "is-enabled", unit).stdout.strip() == "disabled"
 
 

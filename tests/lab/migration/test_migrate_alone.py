@@ -54,12 +54,10 @@ def test_so_does_somebody_who_starts_it(node: Host) -> None:
 def test_started_at_boot_with_the_node_it_gives_way(node: Host) -> None:
     node.run("systemctl", "stop", "hashelld", timeout=120, check=True)
     node.run("systemctl", "enable", "--quiet", "pacemaker", check=True)
-    # Corosync, which Pacemaker needs, comes before both, and is our node's ring then.
     node.run("systemctl", "start", "--no-block", "hashelld", "pacemaker", check=True)
     wait_for("all are started", lambda: not node.run("systemctl", "list-jobs", "--no-legend").stdout.strip(), 120, 1)
     online(node)
-    assert node.run("systemctl", "is-active", "pacemaker").stdout.strip() == "inactive"
-    assert not node.run("pgrep", "-x", "pacemakerd").stdout
+    assert not node.run("pgrep", "-x", "pacemakerd|corosync").stdout
 
 
 @pytest.mark.parametrize("to", ["pacemaker", "hashell"])

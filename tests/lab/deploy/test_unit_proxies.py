@@ -1,0 +1,114 @@
+"""Pacemaker's units, pcs and crmsh start and stop a hashell node. The tests share one host and run in order."""
+
+import pytest
+
+from tests.lab.deploy.test_cluster_join import shell
+from tests.lab.harness import admin
+from tests.lab.harness.peerlab import wait_for
+from tests.lab.membership.test_tickets import apt
+
+pytestmark = pytest.mark.timeout(600)
+STATE_FILE = "/run/database.state"
+UNITS = ("hashelld", "pacemaker", "corosync")
+
+
+@pytest.fixture(scope="module")
+def node(lab):
+    (host,) = admin.boot(1)
+    run(host, "rm -f /usr/sbin/policy-rc.d")
+    shell(host, "cluster", "init", "-y", "-q", "-n", "alone", "-i", "192.0.2.11")
+    shell(host, "configure", "property", "stonith-enabled=false")
+    shell(host, "configure", "primitive", "database", "ocf:heartbeat:Dummy", f"state={STATE_FILE}")
+    wait_running(host)
+    return host
+
+
+def run(host, command):
+    return host.run("sh", "-c", command, timeout=120, check=True).stdout.strip()
+
+
+def read_states(host):
+    return set(host.run("systemctl", "is-active", *UNITS).stdout.split())
+
+
+def read_pid(host):
+    return run(host, "systemctl show -p MainPID --value hashelld")
+
+
+def is_serving(host):
+    return host.run("test", "-e", STATE_FILE).returncode == 0
+
+
+def wait_running(host):
+    wait_for("active units and a running resource", lambda: read_states(host) == {"active"} and is_serving(host), 60)
+    assert not host.run("pgrep", "-x", "pacemakerd|corosync").stdout
+
+
+def stop_and_start(host, stop, start):
+    run(host, stop)
+    assert read_pid(host) == "0" and not is_serving(host)
+    wait_for("inactive units", lambda: read_states(host) == {"inactive"}, 10)
+    run(host, start)
+    wait_running(host)
+
+
+@pytest.mark.parametrize(
+    ("stop", "start"),
+    [
+        ("systemctl stop pacemaker", "systemctl start pacemaker"),
+        ("systemctl stop corosync", "systemctl start corosync"),
+        ("pcs cluster stop --force", "pcs cluster start"),
+        ("crm cluster stop", "crm cluster start"),
+        ("hashell -y cluster stop && hashell cluster disable", "pcs cluster start && hashell cluster enable"),
+    ],
+)
+def test_stop_and_start_act_on_hashelld(node, stop, start):
+    stop_and_start(node, stop, start)
+
+
+@pytest.mark.parametrize("command", ["restart pacemaker", "restart hashelld", "kill --kill-whom=main -s KILL hashelld"])
+def test_the_proxies_follow_a_restart(node, command):
+    before = read_pid(node)
+    run(node, f"systemctl {command}")
+    wait_for("a new hashelld", lambda: read_pid(node) not in ("0", before), 60)
+    wait_running(node)
+
+
+def test_a_failed_start_is_reported(node):
+    run(node, "systemctl stop pacemaker && cd /etc/corosync && cp corosync.conf good && echo '}' >>corosync.conf")
+    assert node.run("systemctl", "start", "pacemaker", timeout=60).returncode
+    run(node, "cd /etc/corosync && mv good corosync.conf && systemctl reset-failed && systemctl start pacemaker")
+    wait_running(node)
+
+
+def test_starting_booth_leaves_the_node_running(node):
+    before = read_pid(node)
+    node.run("systemctl", "start", "booth@site", timeout=60)
+    wait_running(node)
+    assert read_pid(node) == before
+
+
+def test_the_node_can_be_returned_to_pacemaker(node):
+    run(node, "systemctl disable --now hashelld && systemctl enable --now corosync pacemaker")
+    wait_for("pacemakerd", lambda: node.run("pgrep", "-x", "pacemakerd").stdout, 30)
+    assert read_pid(node) == "0"
+    run(node, "systemctl disable --now pacemaker corosync && systemctl enable --now hashelld")
+    wait_running(node)
+
+
+def test_removing_and_installing_the_packages_leaves_the_node_running(node):
+    before = read_pid(node)
+    run(
+        node,
+        "cp -a /etc/corosync /root && dpkg --purge --force-depends pacemaker corosync && cp -a /root/corosync /etc",
+    )
+    wait_running(node)
+    assert read_pid(node) == before
+    stop_and_start(node, "systemctl stop pacemaker", "systemctl disable pacemaker && systemctl start pacemaker")
+
+    before = read_pid(node)
+    apt(node, "update")
+    apt(node, "install", "--no-install-recommends", "pacemaker", "corosync")
+    wait_running(node)
+    assert read_pid(node) == before
+    assert node.run("systemctl", "is-enabled", *UNITS).stdout.split() == ["enabled", "disabled", "disabled"]

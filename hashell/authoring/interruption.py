@@ -42,6 +42,7 @@ def refuse_members(cib: Element, names: Collection[str]) -> None:
             raise failed(
                 f"node {name} is in the cluster, and cannot be deleted from its configuration",
                 f"`cluster remove {name}` stops the cluster there, and takes it out",
+                reason="node-active",
             )
 
 

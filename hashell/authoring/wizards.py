@@ -84,6 +84,7 @@ class Wizard:
         raise failed(
             f"{self.name} has no parameter {name}",
             f"did you mean '{near[0]}'?" if near else f"parameters: {' '.join(names)}",
+            reason="no-such-parameter",
         )
 
     def values(self, given: Mapping[str, str]) -> dict[str, str]:
@@ -93,17 +94,22 @@ class Wizard:
         missing = [p.name for p in self.parameters if p.required and not found[p.name]]
         if missing:
             raise failed(
-                f"{self.name} needs {', '.join(missing)}", f"`script show {self.name}` explains the parameters"
+                f"{self.name} needs {', '.join(missing)}",
+                f"`script show {self.name}` explains the parameters",
+                reason="missing-argument",
             )
         for parameter in self.parameters:
             value = found[parameter.name]
             if value and (problem := parameter.problem(value)):
-                raise failed(f"{self.name}: {parameter.name}={value} {problem}", parameter.about)
+                raise failed(
+                    f"{self.name}: {parameter.name}={value} {problem}", parameter.about, reason="invalid-value"
+                )
             if parameter.like and len(items(value)) != len(items(found[parameter.like])):
                 raise failed(
                     f"{self.name}: {parameter.name} has {len(items(value))} items and {parameter.like} has "
                     f"{len(items(found[parameter.like]))}",
                     "give both lists the same number of items",
+                    reason="conflicting-arguments",
                 )
         return found
 
@@ -185,14 +191,18 @@ def load_wizard(name: str) -> Wizard:
     if path is None:
         near = difflib.get_close_matches(name, wizard_names(), 1)
         if name in _ELSEWHERE:
-            raise failed(f"there is no script {name}", f"this does it: {_ELSEWHERE[name]}")
-        raise failed(f"there is no script {name}", f"did you mean '{near[0]}'?" if near else "`script list` lists them")
+            raise failed(f"there is no script {name}", f"this does it: {_ELSEWHERE[name]}", reason="no-such-script")
+        raise failed(
+            f"there is no script {name}",
+            f"did you mean '{near[0]}'?" if near else "`script list` lists them",
+            reason="no-such-script",
+        )
     try:
         data = tomllib.loads(path.read_text(encoding="utf-8"))
         parameters = tuple(WizardParameter(**p) for p in data.get("param", ()))
         return Wizard(name, data["summary"], data["about"], data["text"], parameters)
     except (OSError, UnicodeDecodeError, tomllib.TOMLDecodeError, KeyError, TypeError) as error:
-        raise failed(f"{path} is not a wizard: {error}", "correct the file") from None
+        raise failed(f"{path} is not a wizard: {error}", "correct the file", reason="invalid-file") from None
 
 
 def wizard_names() -> list[str]:

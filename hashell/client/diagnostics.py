@@ -177,10 +177,19 @@ class CommandFailed(Worded):
     """A command that could not do its work."""
 
     code: ClassVar[str] = "H106"
+    reason: str = "command-failed"
+
+    def stable_reason(self) -> str:
+        return self.reason
 
 
-def failed(message: str, hint: str = "") -> HashellError:
-    return HashellError(CommandFailed(message=message, hint=hint))
+def failed(message: str, hint: str = "", *, reason: str = "command-failed") -> HashellError:
+    """Return the error for a failed command.
+
+    Every call in hashell passes a `reason` from `hashell.model.reasons`, which a test enforces. The default is for
+    outside callers.
+    """
+    return HashellError(CommandFailed(message=message, hint=hint, reason=reason))
 
 
 class Note(Diagnostic):

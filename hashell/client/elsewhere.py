@@ -45,7 +45,8 @@ async def end_of_fencing(settings: NodeSettings, node: str, client: str, since: 
         await asyncio.sleep(_PAUSE)
     raise failed(
         f"nobody here knows how the fencing of {node} ended: the fencer that was asked for it is gone",
-        "look at another node before you have it fenced again: hashell status",
+        "check on another node before fencing it again: hashell status",
+        reason="fencing-result-unknown",
     )
 
 

@@ -78,7 +78,11 @@ class Guard:
             pass
         process.kill()
         process.wait()
-        raise failed("the way back could not be prepared, so nothing was changed", "see the log of this machine")
+        raise failed(
+            "cannot set up automatic rollback, so nothing was changed",
+            "see this host's log",
+            reason="rollback-unavailable",
+        )
 
     def is_over(self) -> bool:
         """Whether the change has been taken back, or that was given up."""

@@ -74,6 +74,7 @@ def to_forget(places: Iterable[HistoryPlace], node: str) -> list[HistoryPlace]:
         raise failed(
             f"{node} is away, and {kept.agent.id} may still run there: if that were forgotten, it would run twice",
             f"bring {node} back, or make sure that it is off and type `node clearstate {node}`",
+            reason="node-unclean",
         )
     return [place for place in found if not place.left]
 

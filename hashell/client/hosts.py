@@ -44,16 +44,21 @@ class Host:
                 words, input=data if data is not None else b"", capture_output=True, env=env, timeout=self.seconds
             )
         except FileNotFoundError:
-            raise failed(f"{self.name}: there is no ssh on this machine", "install an ssh client") from None
+            raise failed(
+                f"{self.name}: there is no ssh on this machine", "install an ssh client", reason="not-installed"
+            ) from None
         except subprocess.TimeoutExpired:
             hint = (
                 "`uptime` tells whether the machine has too much to do" if self.local else "run it on the node itself"
             )
-            raise failed(f"{self.name}: no end after {self.seconds:.0f} s: {_in_short(command)}", hint) from None
+            raise failed(
+                f"{self.name}: timed out after {self.seconds:.0f} s: {_in_short(command)}", hint, reason="timed-out"
+            ) from None
         if result.returncode == 255 and not self.local:
             raise failed(
                 f"{self.name} cannot be reached: {last_line(result.stderr, 'no answer')}",
                 f"check that this works without a password: ssh {self.name} true",
+                reason="host-unreachable",
             )
         return result
 
@@ -82,7 +87,7 @@ class Host:
         result = self.run(f"cat -- {shlex.quote(str(path))}")
         if result.returncode:
             reason = result.stderr.decode(errors="replace").strip().rpartition(": ")[2] or "unreadable"
-            raise failed(f"{self.name}: {path}: {reason}")
+            raise failed(f"{self.name}: {path}: {reason}", reason="cannot-read")
         return result.stdout
 
     def conf(self) -> str:
@@ -104,7 +109,7 @@ class Host:
         )
         if result.returncode:
             reason = result.stderr.decode(errors="replace").strip().rpartition(": ")[2] or "unwritable"
-            raise failed(f"{self.name}: {path}: {reason}")
+            raise failed(f"{self.name}: {path}: {reason}", reason="cannot-write")
 
 
 def _in_short(command: str) -> str:
@@ -143,7 +148,9 @@ def own_cluster(settings: NodeSettings) -> CorosyncText | None:
     except FileNotFoundError:
         return None
     except OSError as error:
-        raise failed(f"{settings.corosync_conf}: {error.strerror}", "repair or remove it first") from None
+        raise failed(
+            f"{settings.corosync_conf}: {error.strerror}", "repair or remove it first", reason="cannot-read"
+        ) from None
 
 
 def in_cluster(settings: NodeSettings) -> bool:
@@ -163,7 +170,11 @@ def all_hosts(environ: Mapping[str, str]) -> list[Host]:
     try:
         names = CorosyncText(settings.corosync_conf.read_text(encoding="utf-8", errors="replace")).names()
     except OSError as error:
-        raise failed(f"this machine is in no cluster: {settings.corosync_conf}: {error.strerror}", FIRST_STEP) from None
+        raise failed(
+            f"this machine is in no cluster: {settings.corosync_conf}: {error.strerror}",
+            FIRST_STEP,
+            reason="not-in-cluster",
+        ) from None
     here = (this_machine(), socket.gethostname())
     return [Host(name, settings, local=name in here) for name in names]
 
@@ -183,5 +194,9 @@ def chosen_hosts(environ: Mapping[str, str], names: list[str]) -> list[Host]:
     known = all_hosts(environ)
     for name in names:
         if name not in [h.name for h in known]:
-            raise failed(f"{name} is not a node of the cluster", f"nodes: {' '.join(h.name for h in known)}")
+            raise failed(
+                f"{name} is not a node of the cluster",
+                f"nodes: {' '.join(h.name for h in known)}",
+                reason="no-such-node",
+            )
     return [h for h in known if not names or h.name in names]

@@ -31,7 +31,7 @@ class OwnRemoteNode:
     def refusal(self, command: str) -> HashellError:
         """That something is for members. command: what is typed there; NODE stands for this machine."""
         there = command.replace("NODE", self.name or "NODE")
-        return failed(f"this machine is {self.words}", f"type on a member: {there}")
+        return failed(f"this machine is {self.words}", f"type on a member: {there}", reason="wrong-node-type")
 
 
 async def own_remote_node(settings: NodeSettings) -> OwnRemoteNode | None:

@@ -84,7 +84,7 @@ def check_node(node: str, environ: Mapping[str, str]) -> None:
     with suppress(OSError):
         names += CorosyncText(NodeSettings().corosync_conf.read_text(encoding="utf-8", errors="replace")).names()
     if names and node not in names:
-        raise failed(f"{node} is not a node of the cluster", f"nodes: {' '.join(names)}")
+        raise failed(f"{node} is not a node of the cluster", f"nodes: {' '.join(names)}", reason="no-such-node")
 
 
 def shadow_folder(environ: Mapping[str, str]) -> Path:

@@ -61,6 +61,7 @@ def check_stopped(old: CorosyncText | None) -> None:
             "`cluster stop` first, then `cluster init -y`; another machine joins with `cluster join -c HOST`"
             if running_pid(settings)
             else "its services go on when hashell takes it over: `cluster migrate --to hashell`",
+            reason="already-in-cluster",
         )
 
 
@@ -105,7 +106,11 @@ def _links(addresses: Sequence[str], named: Mapping[str, str], hosts: Sequence[H
         for (name, address), host in zip(named.items(), hosts):
             beside = beside_of(own, host)
             if not beside and number:
-                raise failed(f"{name} has no address in the network of {own}", "leave that link out, or give it one")
+                raise failed(
+                    f"{name} has no address in the network of {own}",
+                    "leave that link out, or give it one",
+                    reason="wrong-network",
+                )
             link[name] = beside or address
         links.append(link)
     return links
@@ -121,22 +126,28 @@ def _addresses_of(hosts: Sequence[Host], *, ipv6: bool) -> dict[str, str]:
             raise failed(
                 f"{host.name}: there is no hashelld in the path of ssh",
                 "install hashell there too, or have it installed: --install",
+                reason="not-installed",
             )
         name = result.stdout.decode().strip() or host.name
         if name in taken:
             raise failed(
                 f"{host.name} has the host name {name}, as {taken[name]} has, and each node needs one of its own",
                 f"on {host.name}: hostnamectl set-hostname NAME",
+                reason="node-exists",
             )
         taken[name] = host.name
         try:
             family = socket.AF_INET6 if ipv6 else socket.AF_INET
             nodes[name] = str(socket.getaddrinfo(host.name, None, family, socket.SOCK_DGRAM)[0][4][0])
         except OSError as error:
-            raise failed(f"{host.name} has no address: {error.strerror}", "write it into /etc/hosts") from None
+            raise failed(
+                f"{host.name} has no address: {error.strerror}", "write it into /etc/hosts", reason="no-address"
+            ) from None
         if (other := conffile.cluster_of(host)) is not None:
             raise failed(
-                f"{host.name} is in cluster {other.cluster} already", f"take it out there first: cluster remove {name}"
+                f"{host.name} is in cluster {other.cluster} already",
+                f"take it out there first: cluster remove {name}",
+                reason="already-in-cluster",
             )
     return nodes
 
@@ -244,6 +255,7 @@ def _equip(host: Host, text: CorosyncText, options: Options, tell: Tell) -> None
         raise failed(
             f"{host.name}: hashelld did not start: {last_line(result.stderr)}",
             f"see there: journalctl, {host.settings.log_dir}",
+            reason="service-start-failed",
         )
     if not options.quiet:
         note(tell, f"{host.name} is started")

@@ -62,7 +62,9 @@ def sites(text: str) -> dict[str, str]:
         try:
             ipaddress.ip_address(address)
         except ValueError:
-            raise failed(f"'{word}' is not NAME=IP", 'two sites: -s "paris=192.0.2.10 rome=192.0.2.20"') from None
+            raise failed(
+                f"'{word}' is not NAME=IP", 'two sites: -s "paris=192.0.2.10 rome=192.0.2.20"', reason="invalid-value"
+            ) from None
         found[name] = address
     return found
 
@@ -74,7 +76,9 @@ def arbitrator_address(word: str) -> str:
     try:
         return str(socket.getaddrinfo(other_host(word).name, None, type=socket.SOCK_DGRAM)[0][4][0])
     except OSError:
-        raise failed(f"the arbitrator {word} has no address", "for example: -a 192.0.2.30") from None
+        raise failed(
+            f"the arbitrator {word} has no address", "for example: -a 192.0.2.30", reason="no-address"
+        ) from None
 
 
 def booth_conf(clusters: Mapping[str, str], tickets: Sequence[str], arbitrator: str = "") -> str:
@@ -93,11 +97,16 @@ def own_address(running: Running, hosts: Sequence[Host], clusters: Mapping[str, 
     name = config.query.options().get("cluster-name") or CorosyncText(own_of(hosts).conf()).cluster
     if name not in clusters:
         named = f"is named '{name}', which is not among" if name else "has no name, so it is not among"
-        raise failed(f"this cluster {named} {', '.join(clusters)}", "cluster rename NAME, or name it so in -s")
+        raise failed(
+            f"this cluster {named} {', '.join(clusters)}",
+            "cluster rename NAME, or name it so in -s",
+            reason="no-such-site",
+        )
     if config.find("g-booth") is not None:
         raise failed(
             "this cluster is part of a geo cluster already",
             "to leave it: resource stop g-booth, then configure delete g-booth booth-ip booth-site",
+            reason="already-configured",
         )
     return clusters[name]
 
@@ -116,12 +125,15 @@ def booth_of(first: str, address: str = "") -> Booth:
     """What a node of the first site has; `address`: that of a site which it has to know. Raises HashellError."""
     other = other_host(first)
     if other.run(f"test -r {_CONF} -a -r {_KEY}").returncode:
-        raise failed(f"{other.name} is in no geo cluster", "make one there first: cluster geo_init")
+        raise failed(
+            f"{other.name} is in no geo cluster", "make one there first: cluster geo_init", reason="not-in-geo-cluster"
+        )
     booth = Booth(other.read(_CONF).decode("utf-8", "replace"), other.read(_KEY))
     if address and f'site="{address}"' not in booth.conf.splitlines():
         raise failed(
-            f"{first} knows of no site with address {address}",
+            f"{first} has no site with address {address}",
             f"its sites: {' '.join(booth.values('site'))}; give -s as for geo_init there",
+            reason="no-such-site",
         )
     return booth
 
@@ -174,6 +186,7 @@ def plan_arbitrator(first: str) -> Plan:
         raise failed(
             f"this machine is not the arbitrator of {first}'s geo cluster: {', '.join(arbitrators) or 'it has none'}",
             "geo_init -a ADDRESS names it",
+            reason="no-such-site",
         )
     here = [this_host()]
     start = Step("start booth, now and at boot", _start_arbitrator)
@@ -186,5 +199,6 @@ def _start_arbitrator(tell: Tell) -> None:
         raise failed(
             f"the arbitrator was not started: {last_line(result.stderr)}",
             "install booth (apt install booth), then repeat this",
+            reason="service-start-failed",
         )
     note(tell, "the arbitrator runs, now and after a boot")

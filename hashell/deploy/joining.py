@@ -98,7 +98,11 @@ def look(tell: Tell, options: Options) -> Joining:
     conffile.check_writable(NodeSettings())
     contact = other_host(options.contact)
     if contact.name in (this_machine(), "localhost"):
-        raise failed(f"{contact.name} is this machine", "name a node of the cluster that it is to join: -c HOST")
+        raise failed(
+            f"{contact.name} is this machine",
+            "name a node of the cluster that it is to join: -c HOST",
+            reason="local-node-named",
+        )
     sshkeys.ensure_login(tell, contact, terminal=options.terminal)
     text = _cluster_of(contact, options.name)
     _check_own_state(text, contact)
@@ -106,6 +110,7 @@ def look(tell: Tell, options: Options) -> Joining:
         raise failed(
             f"{contact.name} runs Pacemaker, which starts nothing while it waits for a node that only votes",
             "there a quorum device has the third vote: cluster init qdevice --qnetd-hostname HOST",
+            reason="unsupported-on-pacemaker",
         )
     addresses = _own_addresses(text, options)
     disks = None if options.voter else of_joining(contact, this_host())
@@ -117,11 +122,16 @@ def _cluster_of(contact: Host, name: str) -> CorosyncText:
     """The corosync.conf of the cluster to join. Raises HashellError for one that cannot be joined."""
     text = conffile.cluster_of(contact)
     if text is None:
-        raise failed(f"{contact.name} is in no cluster", "make one there (cluster init), or name another: -c HOST")
+        raise failed(
+            f"{contact.name} is in no cluster",
+            "make one there (cluster init), or name another: -c HOST",
+            reason="not-in-cluster",
+        )
     if name and text.cluster != name:
         raise failed(
             f"{contact.name} is in cluster {text.cluster}, not in {name}",
             f"join without -n, or name a node of {name}: -c HOST",
+            reason="different-cluster",
         )
     voters = text.voters()
     if contact.name in {*voters, *(of_link.get(name) for of_link in text.links().values() for name in voters)}:
@@ -129,11 +139,13 @@ def _cluster_of(contact: Host, name: str) -> CorosyncText:
         raise failed(
             f"{contact.name} only votes in cluster {text.cluster}, and does not know its resources",
             f"name a node that does: cluster join -c {others[0] if others else 'HOST'}",
+            reason="wrong-node-type",
         )
     if contact.run(_RUNS).returncode:
         raise failed(
             f"cluster {text.cluster} does not run on {contact.name}",
             "start it there first (cluster start), or name a node where it runs: -c HOST",
+            reason="cluster-not-running",
         )
     return text
 
@@ -144,18 +156,20 @@ def _check_own_state(text: CorosyncText, contact: Host) -> None:
     own = own_cluster(settings)
     if own is None:
         if runs(settings):
-            raise failed("a cluster runs on this machine", "`cluster stop` first")
+            raise failed("a cluster runs on this machine", "`cluster stop` first", reason="cluster-running")
         return
     me = this_machine()
     if own.cluster != text.cluster:
         raise failed(
             f"this machine is in cluster {own.cluster}, and {contact.name} in {text.cluster}",
             f"take it out first: cluster remove -F {me}",
+            reason="different-cluster",
         )
     if me not in text.names() and runs(settings):
         raise failed(
             f"this machine runs a cluster {own.cluster} of its own, which {contact.name} does not know",
             f"take it out first: cluster remove -F {me}",
+            reason="different-cluster",
         )
 
 
@@ -170,6 +184,7 @@ def _own_addresses(text: CorosyncText, options: Options) -> list[str]:
             raise failed(
                 f"the cluster has a node {me} already, with address {' '.join(listed)}",
                 f"take it out there first (cluster remove {me}), or give this machine another host name",
+                reason="node-exists",
             )
         return listed
     # The address from which each link is reached; the first node of it is as good as any.
@@ -178,6 +193,7 @@ def _own_addresses(text: CorosyncText, options: Options) -> list[str]:
         raise failed(
             f"the cluster has {len(links)} link{'s' * (len(links) != 1)}, and -i names {len(addresses)}",
             f"cluster join -c HOST{' -i ADDRESS' * len(links)}",
+            reason="conflicting-arguments",
         )
     return addresses
 
@@ -189,7 +205,8 @@ def _check_reached(joining: Joining) -> None:
         if there and not any(is_reached(address, own) for address in there):
             raise failed(
                 f"from {own} none of {', '.join(there)} is reached, the nodes on link {number}",
-                "name another address: -i ADDRESS; -F tries it all the same",
+                "name another address: -i ADDRESS; -F tries it anyway",
+                reason="wrong-network",
             )
 
 
@@ -279,6 +296,7 @@ def _take_files(joining: Joining, conf: str) -> None:
         raise failed(
             f"{contact.name}: {path}: {last_line(key.stderr).rpartition(': ')[2]}",
             "the ring is encrypted, so it needs its key",
+            reason="cannot-read",
         )
     keep(here.settings.corosync_conf)
     certificates.take_over(contact, here)
@@ -315,6 +333,7 @@ def _check_votes(contact: Host, text: CorosyncText) -> None:
         raise failed(
             f"{total} of {after - 1} votes are there: until this machine has started, the others would have no quorum",
             "start the nodes that are down first, or take them out: cluster remove NODE; -F joins all the same",
+            reason="quorum-at-risk",
         )
 
 
@@ -375,6 +394,7 @@ def settle(tell: Tell, running: Running) -> ExitCode:
             raise failed(
                 f"{this_machine()} is not online after {_ONLINE_SECONDS:.0f} s",
                 "`corosync status` shows whether the ring reaches the others",
+                reason="node-not-online",
             )
         time.sleep(_POLL_SECONDS)
     return running.settle()

@@ -45,6 +45,7 @@ def locked(tell: Tell, hosts: Sequence[Host], path: str = "") -> Iterator[None]:
             raise failed(
                 "somebody else has been changing the nodes of this cluster for too long",
                 f"see on {host.name} who holds {path}",
+                reason="operation-in-progress",
             )
     try:
         yield

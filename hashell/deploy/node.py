@@ -46,6 +46,7 @@ def on_machines(
         raise failed(
             f"cluster {verb}: {'; '.join(bad)}",
             "see there: cluster status" + ("; the others have done it" if len(bad) < len(hosts) else ""),
+            reason="failed-on-nodes",
         )
 
 
@@ -90,7 +91,7 @@ def start(tell: Tell) -> None:
         note(tell, "the cluster runs already on this machine")
         return
     if not NodeSettings().corosync_conf.exists():
-        raise failed("this machine is in no cluster", FIRST_STEP)
+        raise failed("this machine is in no cluster", FIRST_STEP, reason="not-in-cluster")
     unit = has_unit()
     words = ["systemctl", "start", UNIT] if unit else python_command("hashell.stack.hashelld")
     if unit and (seconds := sbd_delay()):
@@ -103,6 +104,7 @@ def start(tell: Tell) -> None:
             raise failed(
                 "cannot start the node: it requires sbd.service, which failed",
                 "journalctl -u sbd shows why; if this cluster does not use sbd: systemctl disable sbd",
+                reason="service-start-failed",
             )
         reason = (said.strip().splitlines() or ["no reason was given"])[-1]
         hint = (
@@ -112,7 +114,11 @@ def start(tell: Tell) -> None:
         )
         number = result.returncode
         raise HashellError(
-            CommandFailed(message=reason.removeprefix("hashelld: ").removeprefix("error: "), hint=hint),
+            CommandFailed(
+                message=reason.removeprefix("hashelld: ").removeprefix("error: "),
+                hint=hint,
+                reason="service-start-failed",
+            ),
             exit_code=ExitCode(number) if number in ExitCode._value2member_map_ else ExitCode.ERROR,
         )
     note(tell, "the cluster is started on this machine")
@@ -129,7 +135,11 @@ def stop(tell: Tell) -> None:
     settings = NodeSettings()
     pid = running_pid(settings)
     if not pid and is_running(settings):
-        raise failed("what runs on this machine is not hashelld but Pacemaker", "systemctl stop pacemaker corosync")
+        raise failed(
+            "what runs on this machine is not hashelld but Pacemaker",
+            "systemctl stop pacemaker corosync",
+            reason="unsupported-on-pacemaker",
+        )
     if not pid:
         _break_off_start()
         note(tell, "no cluster runs on this machine")
@@ -137,12 +147,16 @@ def stop(tell: Tell) -> None:
     try:
         os.kill(pid, signal.SIGTERM)
     except PermissionError:
-        raise failed("stopping the cluster: permission denied", "run as root") from None
+        raise failed("stopping the cluster: permission denied", "run as root", reason="permission-denied") from None
     note(tell, f"waiting for the cluster to stop, at most {_STOP_SECONDS:.0f} s; what it manages is moved away first")
     deadline = time.monotonic() + _STOP_SECONDS
     while running_pid(settings) == pid:
         if time.monotonic() > deadline:
-            raise failed(f"the cluster still runs after {_STOP_SECONDS:.0f} s", f"see {settings.log_dir}")
+            raise failed(
+                f"the cluster still runs after {_STOP_SECONDS:.0f} s",
+                f"see {settings.log_dir}",
+                reason="service-stop-failed",
+            )
         time.sleep(_POLL_SECONDS)
     if has_unit():  # what belongs to the node ends with it, such as sbd
         subprocess.run(["systemctl", "stop", UNIT], capture_output=True)
@@ -159,4 +173,8 @@ def _break_off_start() -> None:
     result = subprocess.run(["systemctl", "--no-ask-password", "stop", UNIT], capture_output=True, text=True)
     state = subprocess.run(["systemctl", "is-active", UNIT], capture_output=True, text=True).stdout.strip()
     if result.returncode and state not in ("inactive", "failed"):
-        raise failed(f"the start of the cluster goes on: {result.stderr.strip()}", f"as root: systemctl stop {UNIT}")
+        raise failed(
+            f"the start of the cluster goes on: {result.stderr.strip()}",
+            f"as root: systemctl stop {UNIT}",
+            reason="service-stop-failed",
+        )

@@ -61,28 +61,41 @@ class Options:
             raise failed(
                 f"the ring of hashell does not speak multicast ({self.transport})",
                 "-t udpu needs none; the default, knet, is encrypted as well",
+                reason="unsupported-feature",
             )
         self.heuristics = _heuristics(self.heuristics.get("commands", ""), self.heuristics.get("mode", ""))
         if self.heuristics and not self.device:
-            raise failed("heuristics of a quorum device without its server", "name it: --qnetd-hostname HOST")
+            raise failed(
+                "heuristics of a quorum device without its server",
+                "name it: --qnetd-hostname HOST",
+                reason="missing-argument",
+            )
         _settle_device(self.device)
         if self.stage == "qdevice" and not self.device:
-            raise failed("which quorum server?", "cluster init qdevice --qnetd-hostname HOST")
+            raise failed(
+                "which quorum server?", "cluster init qdevice --qnetd-hostname HOST", reason="missing-argument"
+            )
         if self.stage == "admin" and not self.admin:
-            raise failed("which address is the cluster to have?", "cluster init admin -A ADDRESS")
+            raise failed(
+                "which address is the cluster to have?", "cluster init admin -A ADDRESS", reason="missing-argument"
+            )
         if self.stage == "sbd" and not self.disks:
-            raise failed("which disk?", "one that all nodes share: cluster init sbd -s DEVICE")
+            raise failed(
+                "which disk?", "one that all nodes share: cluster init sbd -s DEVICE", reason="missing-argument"
+            )
         self.disks = list(chosen_devices(self.disks))
         try:
             ip_address(self.admin or "::")
         except ValueError:
-            raise failed(f"-A {self.admin} is not an address", "for example: -A 192.0.2.100") from None
+            raise failed(
+                f"-A {self.admin} is not an address", "for example: -A 192.0.2.100", reason="invalid-address"
+            ) from None
 
 
 def check_name(name: str) -> None:
     """Raise HashellError for what cannot be the name of a cluster."""
     if not name or any(c.isspace() or c in "{}:#" for c in name):
-        raise failed(f"'{name}' cannot be the name of a cluster", "use letters, digits, . _ -")
+        raise failed(f"'{name}' cannot be the name of a cluster", "use letters, digits, . _ -", reason="invalid-name")
 
 
 def _heuristics(commands: str, mode: str) -> dict[str, str]:
@@ -91,14 +104,20 @@ def _heuristics(commands: str, mode: str) -> dict[str, str]:
     for number, command in enumerate(filter(None, map(str.strip, commands.split(";")))):
         if not command.startswith("/"):
             raise failed(
-                f"'{command}' has no absolute path", 'for example: --qdevice-heuristics "/usr/bin/ping -c 1 192.0.2.1"'
+                f"'{command}' has no absolute path",
+                'for example: --qdevice-heuristics "/usr/bin/ping -c 1 192.0.2.1"',
+                reason="invalid-value",
             )
         program = command.split()[0].rpartition("/")[2]
         found[f"exec_{''.join(c for c in program if c.isalnum())}{number}"] = command
     if mode not in ("", "on", "sync", "off"):
-        raise failed(f"'{mode}' is no mode of heuristics", "on, sync or off")
+        raise failed(f"'{mode}' is no mode of heuristics", "on, sync or off", reason="invalid-value")
     if mode and not found:
-        raise failed("a mode of heuristics without commands", "name them: --qdevice-heuristics COMMAND")
+        raise failed(
+            "a mode of heuristics without commands",
+            "name them: --qdevice-heuristics COMMAND",
+            reason="missing-argument",
+        )
     return {"mode": mode or "sync", **found} if found else {}
 
 
@@ -107,13 +126,19 @@ def _settle_device(device: dict[str, str]) -> None:
     if not device:
         return
     if "host" not in device:
-        raise failed("options of a quorum device without its server", "name it: --qnetd-hostname HOST")
+        raise failed(
+            "options of a quorum device without its server", "name it: --qnetd-hostname HOST", reason="missing-argument"
+        )
     for key, allowed in _DEVICE.items():
         if device.setdefault(key, allowed[0]) not in allowed:
-            raise failed(f"'{device[key]}' is no {key} of a quorum device", f"one of {', '.join(allowed)}")
+            raise failed(
+                f"'{device[key]}' is no {key} of a quorum device",
+                f"one of {', '.join(allowed)}",
+                reason="invalid-value",
+            )
     breaker = device.get("tie_breaker", "lowest")
     if breaker not in ("lowest", "highest") and not breaker.isdigit():
-        raise failed(f"'{breaker}' is no tie breaker of a quorum device", "lowest, highest or a node id")
+        raise failed(f"'{breaker}' is not a valid tie breaker", "lowest, highest or a node id", reason="invalid-value")
     port = device.get("port", "5403")
     if not port.isdigit() or not 0 < int(port) < 65536:
-        raise failed(f"'{port}' is not a port", "--qdevice-port 5403")
+        raise failed(f"'{port}' is not a port", "--qdevice-port 5403", reason="invalid-value")

@@ -42,12 +42,13 @@ def check(gone: Sequence[Host], hosts: Sequence[Host], *, force: bool) -> None:
         raise failed(
             "an embedded cluster keeps its number of nodes",
             f"stop one: cluster stop {gone[0].name}; another number: cluster destroy, then start",
+            reason="unsupported-on-embedded",
         )
     if (len(gone) == len(hosts) or any(host.local for host in gone)) and not force:
-        raise failed("this machine is among them", "remove it from another node, or use -F")
+        raise failed("this machine is among them", "remove it from another node, or use -F", reason="local-node-named")
     # Its corosync.conf is of the past, and would take the place of that of the others.
     if not all(host.local for host in gone) and (removed := removal(hosts)) is not None:
-        raise failed(removed.text(), removed.remedy())
+        raise failed(removed.text(), removed.remedy(), reason="not-in-cluster")
 
 
 def remove(tell: Tell, running: Running, hosts: Sequence[Host], names: Sequence[str], *, force: bool) -> None:
@@ -75,13 +76,14 @@ def _check_reached(
     for host in gone:
         try:
             if host.run(_BARE).stdout.strip() == b"yes":
-                raise failed(f"{host.name} has no hashell any more")
+                raise failed(f"{host.name} has no hashell any more", reason="not-installed")
         except HashellError as error:
             _check_off(running, left, host.name, error.diagnostics[0].text())
             if not force:
                 raise failed(
                     error.diagnostics[0].text(),
                     "do it when hashell answers there again; with -F it is not stopped, and keeps its files",
+                    reason="host-unreachable",
                 ) from None
             warn(
                 tell,
@@ -100,6 +102,7 @@ def _check_votes(gone: Sequence[Host], left: Sequence[Host]) -> None:
         raise failed(
             f"while {' '.join(stopped)} is stopped, this takes the quorum away: all services would stop",
             f"first: cluster start {' '.join(stopped)}; or use -F",
+            reason="quorum-at-risk",
         )
 
 
@@ -136,17 +139,20 @@ def _check_off(running: Running, left: Sequence[Host], name: str, trouble: str) 
                 raise failed(
                     f"this machine does not know whether services still run on {name}: {trouble}",
                     f"remove it on {host.name}, which does",
+                    reason="node-unclean",
                 ) from None
         return
     if state == "UNCLEAN":
         raise failed(
             f"{name} is lost and was not fenced: its services may still run there, and would be started elsewhere",
             f"switch it off, then: node clearstate {name}",
+            reason="node-unclean",
         )
     if state not in ("offline", "unknown"):
         raise failed(
             f"the cluster still runs on {name}, and cannot be stopped from here: {trouble}",
             "type `cluster stop` there, or switch it off; then remove it with -F",
+            reason="node-active",
         )
 
 
@@ -155,7 +161,9 @@ def _check_elsewhere(host: Host, left: CorosyncText) -> None:
     own = conffile.cluster_of(host)
     if own is not None and own.cluster != left.cluster:
         raise failed(
-            f"{host.name} is in cluster {own.cluster} by now", f"have this one forget it: node delete {host.name}"
+            f"{host.name} is in cluster {own.cluster} by now",
+            f"have this one forget it: node delete {host.name}",
+            reason="different-cluster",
         )
 
 
@@ -207,6 +215,7 @@ def _check_taken_over(
             f"the cluster answers on none of the nodes that stay ({' '.join(host.name for host in servers)}): "
             "no service could move, and nobody could forget a node",
             f"first: cluster start {servers[0].name}",
+            reason="cluster-not-running",
         )
     for host in gone:
         running.check_leaves_nothing(witness.cib, host.name)
@@ -218,7 +227,9 @@ def _stop(host: Host) -> Step:
     def do(_tell: Tell) -> None:
         if elsewhere(host, "-y cluster stop || ! hashell cluster status >/dev/null").returncode:
             raise failed(
-                f"{host.name}: the cluster does not stop", f"look there: cluster status, {host.settings.log_dir}"
+                f"{host.name}: the cluster does not stop",
+                f"look there: cluster status, {host.settings.log_dir}",
+                reason="service-stop-failed",
             )
 
     return Step(f"stop the cluster on {host.name}", do, partial(_start_again, host) if _runs(host) else None)
@@ -228,7 +239,11 @@ def _start_again(host: Host) -> None:
     """Start a node whose stop was asked for, and may still be going on. Raises HashellError."""
     result = elsewhere(host, "-y cluster stop && hashell cluster start")
     if result.returncode:
-        raise failed(f"{host.name} is stopped, and does not start: {last_line(result.stderr)}", "there: cluster start")
+        raise failed(
+            f"{host.name} is stopped, and does not start: {last_line(result.stderr)}",
+            "there: cluster start",
+            reason="service-start-failed",
+        )
 
 
 def _forget(manager: Host | None, name: str, tell: Tell) -> None:
@@ -243,7 +258,11 @@ def _forget(manager: Host | None, name: str, tell: Tell) -> None:
         if elsewhere(manager, unknown).returncode == 0:
             break  # it never came, or was forgotten before
         if time.monotonic() > deadline:
-            raise failed(f"node {name} is stopped, but still known: {last_line(result.stderr)}", f"node delete {name}")
+            raise failed(
+                f"node {name} is stopped, but still known: {last_line(result.stderr)}",
+                f"node delete {name}",
+                reason="node-not-removed",
+            )
         time.sleep(_POLL_SECONDS)
     note(tell, f"{name} is out of the cluster")
 
@@ -292,4 +311,4 @@ def _delete_files(host: Host, _tell: Tell) -> None:
     host.run(FORGET)  # passwords are in it
     result = host.run(f"{RELEASE_UNITS}; systemctl disable {UNIT} >/dev/null 2>&1; rm -f -- {files}")
     if result.returncode:
-        raise failed(f"{host.name}: {last_line(result.stderr)}", f"delete by hand: {files}")
+        raise failed(f"{host.name}: {last_line(result.stderr)}", f"delete by hand: {files}", reason="cannot-delete")

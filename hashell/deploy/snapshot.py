@@ -40,7 +40,9 @@ def set_state_aside(host: Host) -> None:
     result = host.run(f'test -z "$(ls -A {cib} 2>/dev/null)" || mv -- {cib} {cib}-{_stamp()}')
     if result.returncode:
         raise failed(
-            f"{host.name}: {host.settings.cib_dir} cannot be set aside: {last_line(result.stderr)}", "rename it by hand"
+            f"{host.name}: {host.settings.cib_dir} cannot be set aside: {last_line(result.stderr)}",
+            "rename it by hand",
+            reason="cannot-write",
         )
 
 
@@ -112,7 +114,11 @@ def _end(host: Host) -> None:
     program = shlex.join(python_command("hashell.cli")) if host.local else "hashell"
     result = replace(host, seconds=NODE_SECONDS).run(f"{program} -y cluster stop")
     if result.returncode:
-        raise failed(f"{host.name}: the cluster does not stop: {last_line(result.stderr)}", "there: cluster stop")
+        raise failed(
+            f"{host.name}: the cluster does not stop: {last_line(result.stderr)}",
+            "there: cluster stop",
+            reason="service-stop-failed",
+        )
 
 
 def _at_boot(host: Host) -> set[str]:

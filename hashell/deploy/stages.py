@@ -63,8 +63,9 @@ def first_start(running: Running, options: Options) -> Plan:
     own = own_cluster(settings)
     if own is None:
         raise failed(
-            f"{settings.corosync_conf} speaks of no cluster yet",
+            f"{settings.corosync_conf} does not define a cluster yet",
             "cluster init corosync writes it; `cluster init` does everything that is needed",
+            reason="not-in-cluster",
         )
     if runs(settings):
         return Plan([], [remark(f"cluster {own.cluster} runs on this machine")])
@@ -77,6 +78,7 @@ def address(running: Running, options: Options) -> Plan:
         raise failed(
             "the cluster has an address of its own already, admin-ip",
             f"to change it: resource param admin-ip set ip {options.admin}",
+            reason="already-configured",
         )
     own = own_cluster(NodeSettings())
     links = own.links().values() if own is not None else []

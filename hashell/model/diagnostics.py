@@ -93,12 +93,19 @@ class Diagnostic(Message):
         remedy = self.remedy()
         return f"{where}{self.severity}: {printable(self.text())}" + (f" ({printable(remedy)})" if remedy else "")
 
+    def stable_reason(self) -> str:
+        """Return the machine-readable cause. Unlike the wording, it never changes between releases."""
+        from hashell.model.reasons import derive_reason
+
+        return derive_reason(self.code, next(cls for cls in type(self).__mro__ if "code" in vars(cls)).__name__)
+
     def as_json(self) -> dict[str, Any]:
-        """The JSON form: code, severity, text, remedy, place and the fields of the class."""
+        """The JSON form: code, reason, severity, text, remedy, place and the fields of the class."""
         own = self.as_dict()
         own.pop("place")
         return {
             "code": self.code,
+            "reason": self.stable_reason(),
             "severity": str(self.severity),
             "text": self.text(),
             "remedy": self.remedy(),

@@ -310,7 +310,9 @@ def check_skill(session: Session, level: Level) -> None:
     own = session.preferences.get("core.skill_level")
     if order.index(own) < order.index(level.skill):
         raise failed(
-            f"{level.name}: skill level {level.skill} is needed, yours is {own}", f"options skill-level {level.skill}"
+            f"{level.name}: skill level {level.skill} is needed, yours is {own}",
+            f"options skill-level {level.skill}",
+            reason="skill-level-too-low",
         )
 
 

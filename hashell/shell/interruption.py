@@ -41,6 +41,7 @@ def _refuse_unclean(session: Session, gone: Collection[str]) -> None:
             raise failed(
                 f"node {node.name} is UNCLEAN: what runs there is not known, and would be started elsewhere",
                 f"make sure that it is off, then: node clearstate {node.name}",
+                reason="node-unclean",
             )
 
 
@@ -58,7 +59,9 @@ def refuse_interruption(session: Session, before: Element, forced: str = "", *, 
     if name:
         forced = forced or f"configure delete --force {name}"
         fault = failed(
-            f"resource {name} is running, can't delete it", f"stop it first: resource stop {name}; or: {forced}"
+            f"resource {name} is running, can't delete it",
+            f"stop it first: resource stop {name}; or: {forced}",
+            reason="resource-running",
         )
         raise WouldInterrupt(*fault.diagnostics)
 
@@ -66,4 +69,8 @@ def refuse_interruption(session: Session, before: Element, forced: str = "", *, 
 def refuse_nothing(statements: Collection[Statement]) -> None:
     """Raise HashellError when a text that is to replace others is empty: whatever should have written it has failed."""
     if not statements:
-        raise failed("there is nothing in it: nothing was changed", "`configure delete` and `configure erase` delete")
+        raise failed(
+            "there is nothing in it: nothing was changed",
+            "`configure delete` and `configure erase` delete",
+            reason="empty-configuration",
+        )

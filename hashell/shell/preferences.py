@@ -29,14 +29,22 @@ class Preference:
             # crm has a sixth, for scores, and a colour `normal`.
             names = value.replace("normal", "white").split(",")
             if len(names) not in (5, 6) or any(name not in COLOURS for name in names):
-                raise failed(f"'{value}' is not a colour scheme", f"five of {', '.join(COLOURS)}, joined by commas")
+                raise failed(
+                    f"'{value}' is not a colour scheme",
+                    f"five of {', '.join(COLOURS)}, joined by commas",
+                    reason="invalid-value",
+                )
             return ",".join(names[:5])
         if self.choices == ("yes", "no"):
             if (chosen := boolean(value)) is not None:
                 return "yes" if chosen else "no"
         elif not self.choices or value in self.choices:
             return value
-        raise failed(f"'{value}' is not a value of {self.name}", f"it is one of {', '.join(self.choices)}")
+        raise failed(
+            f"'{value}' is not a value of {self.name}",
+            f"it is one of {', '.join(self.choices)}",
+            reason="invalid-value",
+        )
 
 
 _BOOLEAN = ("yes", "no")
@@ -102,7 +110,7 @@ def known(name: str) -> Preference:
     found = PREFERENCES.get(name) or PREFERENCES.get(_SHORT.get(name.replace("_", "-"), ""))
     if found is None:
         names = " ".join(PREFERENCES)
-        raise failed(f"there is no option {name}", f"options: {names}")
+        raise failed(f"there is no option {name}", f"options: {names}", reason="no-such-preference")
     return found
 
 
@@ -170,5 +178,5 @@ class Preferences:
             path.parent.mkdir(parents=True, exist_ok=True)
             write_atomically(path, "\n".join(lines) + ("\n" if lines else ""))
         except OSError as error:
-            raise failed(f"cannot write {path}: {error.strerror}") from None
+            raise failed(f"cannot write {path}: {error.strerror}", reason="cannot-write") from None
         return path

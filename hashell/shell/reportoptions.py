@@ -91,7 +91,9 @@ def read_options(words: list[str], now: float) -> ReportOptions:
     except PatternError as error:
         raise _wrong(f"-p: {error}") from None
     if found.start >= found.end:
-        raise failed("the report would end before it begins", "-f is the earlier time, -t the later one")
+        raise failed(
+            "the report would end before it begins", "-f is the earlier time, -t the later one", reason="invalid-period"
+        )
     _place(found, now)
     return found
 

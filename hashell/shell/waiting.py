@@ -86,7 +86,10 @@ def wait_for_transition(
             _refuse_losses(session, baseline.board, board)
             _refuse_new_failures(baseline.board, board)
         if unmet:
-            errors = (failed(each.message, f"`why {each.name}` shows the reason") for each in unmet)
+            errors = (
+                failed(each.message, f"`why {each.name}` shows the reason", reason="state-not-reached")
+                for each in unmet
+            )
             raise HashellError(*(error.diagnostics[0] for error in errors))
         return ExitCode.OK
     session.tell(Warned(message=f"the cluster was still busy after {seconds:.0f} s", hint="`status` shows with what"))
@@ -100,7 +103,10 @@ def _refuse_stalled_transition(cib: Cib) -> None:
     cycles = list_order_cycles(cib)
     if cycles and (remaining := plan_of(cib.root).possible):
         names = ", ".join(dict.fromkeys(change.id for change in remaining))
-        raise HashellError(*failed(f"the cluster cannot finish its actions for {names}").diagnostics, *cycles)
+        raise HashellError(
+            *failed(f"the cluster cannot finish its actions for {names}", reason="transition-stalled").diagnostics,
+            *cycles,
+        )
 
 
 def _refuse_losses(session: Session, before: Board, after: Board) -> None:
@@ -122,7 +128,9 @@ def _refuse_new_failures(before: Board, after: Board) -> None:
     known = {problem.what for problem in problems_of(before)}
     new = [problem for problem in problems_of(after) if problem.down and problem.what not in known]
     if new:
-        raise HashellError(*(one for each in new for one in failed(each.what, f"`{each.remedy}`").diagnostics))
+        raise HashellError(
+            *(one for each in new for one in failed(each.what, f"`{each.remedy}`", reason="action-failed").diagnostics)
+        )
 
 
 def wait_for_startup(session: Session, seconds: float) -> ExitCode:

@@ -154,7 +154,9 @@ def lost(what: str, events: Iterable[FencingEvent]) -> list[Diagnostic]:
         )
         said.setdefault(event.target, why)
     hint = f"`why {next(iter(said), '')}` tells more; know the cause before you do the same again"
-    return list(failed(f"{what}: {'; '.join(said.values())}", hint).diagnostics) if said else []
+    return (
+        list(failed(f"{what}: {'; '.join(said.values())}", hint, reason="fencing-failed").diagnostics) if said else []
+    )
 
 
 async def _history(cluster: Cluster) -> list[FencingEvent]:

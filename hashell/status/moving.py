@@ -100,6 +100,7 @@ class Move:
             raise failed(
                 f"{self._name} is still on its way {self.goal}, so {_named(made)}",
                 f"`resource clear {self._name}` once it is there",
+                reason="timed-out",
             )
         if not self._is_there(nodes):
             place = f"{'promoted on' if self._is_led else 'on'} {' '.join(nodes) or 'no node'}"
@@ -107,6 +108,7 @@ class Move:
             raise failed(
                 f"{self._name} did not move {goal}: it is {place}; the constraint is removed",
                 f"`why {self._name}{' ' + self._node if self._node else ''}` tells the reason",
+                reason="resource-not-moved",
             )
         arrived = Note(message=f"{self._name} {'is promoted' if self._is_led else 'runs'} on {' '.join(nodes)}")
         cib = Cib(await self._cluster.cib())

@@ -62,6 +62,7 @@ def parse_time(text: str, now: float) -> float:
                 hint="write +01:00 for the zone, or leave it out"
                 if zone
                 else 'write 2H, 1d or 30M for so long ago, 14:30, 20260131, or "2026-01-31 14:30"',
+                reason="invalid-time",
             )
         ) from None
 

@@ -59,10 +59,12 @@ async def settle(cluster: Cluster, action: Action, tell: Tell) -> None:
         return is_done(action, board) and arrived
 
     if not await at_rest(cluster, tell, is_over):
-        raise failed(f"{action} is not done after {SECONDS:.0f} s", "the cluster goes on with it")
+        raise failed(f"{action} is not done after {SECONDS:.0f} s", "the cluster goes on with it", reason="timed-out")
     problem = await asyncio.to_thread(shortfall, action, await cluster.newest())
     if problem:
-        raise failed(problem, "key z takes the change back" if edit_of(action) is not None else "")
+        raise failed(
+            problem, "key z takes the change back" if edit_of(action) is not None else "", reason="action-failed"
+        )
 
 
 def _to_come(cib: _Element) -> dict[str, dict[str, bool]]:

@@ -52,7 +52,7 @@ def serve(options: argparse.Namespace, argv: list[str], source: Source) -> int:
         server.serve()
     except OSError as error:
         problem = f"cannot listen on {options.host}:{options.port}: {error.strerror}"
-        raise failed(problem, "choose another --host or --port") from None
+        raise failed(problem, "choose another --host or --port", reason="port-unavailable") from None
     return 0
 
 
@@ -94,6 +94,7 @@ def guarded_server(command: str, host: str, port: int, token: str, public_url: s
             raise failed(
                 "cannot serve the monitor: this version of textual-serve does not install the token check",
                 f"install a supported one: {install_command(shlex.quote(_REQUIREMENT))}",
+                reason="unsupported-version",
             )
 
     class GuardedServer(PlainServer):

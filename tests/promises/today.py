@@ -31,6 +31,7 @@ from hashell.stack.wire.lrmd.messages import PROTOCOL_VERSION
 from hashell.tui.main import build_parser as monitor
 from tests.status.clusters import cluster
 from tests.tui.stage import RING
+from tools.pages.errorcodes import list_reasons
 from tools.pages.exitcodes import EXIT_CODES
 from tools.pages.metrics import build_storage_families
 
@@ -111,6 +112,7 @@ def xml_answers() -> set[str]:
 
 TODAY: Mapping[str, Callable[[], set[str]]] = {
     "exit-codes": exit_codes,
+    "reasons": list_reasons,
     "commands": commands,
     "options": options,
     "metrics": metrics,

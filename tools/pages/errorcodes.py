@@ -9,15 +9,16 @@ from pathlib import Path
 
 import hashell
 from hashell.model.diagnostics import Diagnostic
+from hashell.model.reasons import REASONS, derive_reason
 from tools.pages.markdown import GENERATED, table
 
 _HEAD = f"""# Error codes
 
 {GENERATED}
 
-With `--output-as=json`, errors, warnings and notes have the fields `code`, `severity`, `text`, `remedy`, `place` and
-`fields`. Codes are stable, but wording is not. **Some codes are general:** H106 alone covers hundreds of different
-failures. The process's [exit code](compatibility.md#exit-codes) is separate.
+With `--output-as=json`, errors, warnings and notes have the fields `code`, `reason`, `severity`, `text`, `remedy`,
+`place` and `fields`. `code` and `reason` are stable, but wording is not. Scripts should test `reason`, because H106
+covers [many different failures](#reasons-of-h106). The process's [exit code](compatibility.md#exit-codes) is separate.
 """
 _AREAS = {
     "H1": "Shell",
@@ -79,9 +80,25 @@ def page() -> str:
     """Return the page with one table per code range."""
     parts = [_HEAD]
     for prefix, classes in groupby(_find_diagnostics(), key=lambda diagnostic: diagnostic.code[:2]):
-        rows = [(diagnostic.code, str(diagnostic.severity), _describe(diagnostic)) for diagnostic in classes]
-        parts += [f"## {_AREAS[prefix]}\n", table(("Code", "Severity", "Message or meaning"), rows)]
+        rows = [(cls.code, _format_reason(cls), str(cls.severity), _describe(cls)) for cls in classes]
+        parts += [f"## {_AREAS[prefix]}\n", table(("Code", "Reason", "Severity", "Message or meaning"), rows)]
+    parts.append("## Reasons of H106\n")
+    for topic, reasons in REASONS.items():
+        meanings = [(f"`{reason}`", meaning) for reason, meaning in reasons.items()]
+        parts += [f"### {topic}\n", table(("Reason", "Meaning"), meanings)]
     return "\n".join(parts)
+
+
+def list_reasons() -> set[str]:
+    """Return every pair of code and reason, as `CODE reason`."""
+    derived = {f"{cls.code} {derive_reason(cls.code, cls.__name__)}" for cls in _find_diagnostics()}
+    return derived | {f"H106 {reason}" for reasons in REASONS.values() for reason in reasons}
+
+
+def _format_reason(diagnostic: type[Diagnostic]) -> str:
+    if diagnostic.code == "H106":
+        return "[see below](#reasons-of-h106)"
+    return f"`{derive_reason(diagnostic.code, diagnostic.__name__)}`"
 
 
 def _find_diagnostics() -> list[type[Diagnostic]]:

@@ -126,7 +126,9 @@ class Draft:
         if clashes and not settled:
             return overlap_of(instead, [str(clash) for clash in clashes], self.config, trial)
         if renamed and instead in self._active(self.config.root):
-            raise failed(f"{instead} runs and cannot be renamed", "stop it first, and commit that")
+            raise failed(
+                f"{instead} runs and cannot be renamed", "stop it first, and commit that", reason="resource-running"
+            )
         with self._space.change() as before:
             self.config.root = trial.root
             self.config.notes += trial.notes
@@ -159,7 +161,11 @@ class Draft:
         with self._space.change() as before:
             objects.delete(self.config, list(ids))
             if not force and (running := self._stopping(before)):
-                raise failed(f"{', '.join(running)} would be stopped", "stop it first, or delete it all the same")
+                raise failed(
+                    f"{', '.join(running)} would be stopped",
+                    "stop it first, or force the deletion",
+                    reason="resource-running",
+                )
         self._note(f"configure delete {'--force ' if force else ''}{' '.join(ids)}")
 
     def switch_fencing_on(self) -> None:

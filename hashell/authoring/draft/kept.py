@@ -70,7 +70,9 @@ class Kept:
             path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             write_atomically(path, compact(element_of(change)), mode=0o600)
         except OSError as error:
-            raise failed(f"the draft cannot be kept: {path}: {error.strerror or error}") from None
+            raise failed(
+                f"the draft cannot be kept: {path}: {error.strerror or error}", reason="cannot-write"
+            ) from None
 
     def add(self, before: Element, after: Element, command: str) -> None:
         """The same beside what another monitor has left here meanwhile; of what both change this is the later word.

@@ -23,7 +23,7 @@ _INCLUDE = re.compile(r"include[rmwba]?\s+(.+)")
 
 
 def input_error(place: Place, message: str, hint: str) -> HashellError:
-    return HashellError(CommandFailed(message=message, hint=hint, place=place))
+    return HashellError(CommandFailed(message=message, hint=hint, place=place, reason="invalid-file"))
 
 
 class Preprocessor:

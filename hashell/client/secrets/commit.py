@@ -104,5 +104,9 @@ class SecretDelivery:
     def _object(self, message: str, secret: Secret, remedy: str = "set", *, allow: bool) -> None:
         """Refuse the commit, or only warn if it is allowed or forced."""
         if not (allow or self._force):
-            raise failed(f"{message}; nothing was committed", f"{secret.command(remedy)}; or: commit force")
+            raise failed(
+                f"{message}; nothing was committed",
+                f"{secret.command(remedy)}; or: commit force",
+                reason="secret-missing",
+            )
         self._tell(Warned(message=message, hint=secret.command(remedy)))

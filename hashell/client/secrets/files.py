@@ -63,7 +63,11 @@ def read_copies(host: Host, secrets: Collection[Secret]) -> dict[Secret, Copy]:
     output = _run_script(host, "read", [_READ, *(shlex.join(["get", path]) for path in paths)])
     answers = [line.removeprefix(_TAG) for line in output.splitlines() if line.startswith(_TAG)]
     if len(answers) != len(paths):
-        raise failed(f"cannot read secrets on {host.name}: incomplete answer", f"check the login: ssh {host.name} true")
+        raise failed(
+            f"cannot read secrets on {host.name}: incomplete answer",
+            f"check the login: ssh {host.name} true",
+            reason="secret-inaccessible",
+        )
     files = [None if answer == "-" else base64.b64decode(answer) for answer in answers]
     return dict(zip(secrets, map(Copy, files[::2], files[1::2]), strict=True))
 
@@ -89,5 +93,6 @@ def _run_script(host: Host, verb: str, lines: list[str], payload: bytes = b"") -
         raise failed(
             f"cannot {verb} secrets on {host.name}: {last_line(result.stderr).rpartition(': ')[2]}",
             f"run as root, and check {secrets_folder(state)} there",
+            reason="secret-inaccessible",
         )
     return result.stdout.decode(errors="replace")

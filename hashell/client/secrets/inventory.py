@@ -68,6 +68,7 @@ class Inventory:
             raise failed(
                 f"secret {secret} differs between the nodes",
                 f"name the node with the right value: {secret.command('sync')} --from NODE",
+                reason="secret-differs",
             )
         if values:
             return values.pop()
@@ -75,7 +76,9 @@ class Inventory:
             return self.choose_value(secret.base, source)
         where = f"{source} has no" if source else f"no node{' that answers' if self.errors else ''} has a"
         raise failed(
-            "; ".join([f"{where} current copy of secret {secret}", *self.errors.values()]), secret.command("set")
+            "; ".join([f"{where} current copy of secret {secret}", *self.errors.values()]),
+            secret.command("set"),
+            reason="secret-missing",
         )
 
     def states(self, secret: Secret) -> dict[str, str]:

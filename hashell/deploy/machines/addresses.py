@@ -31,14 +31,16 @@ def check_free(address: str, nodes: Mapping[str, str]) -> None:
     other = "choose one of the same network that nobody uses: -A ADDRESS"
     holder = next((name for name, own in nodes.items() if own == address), "")
     if holder or is_own(address):
-        raise failed(f"-A {address} is an address of {holder or 'this machine'} itself", other)
+        raise failed(f"-A {address} is an address of {holder or 'this machine'} itself", other, reason="address-in-use")
     networks = _networks()
     if networks and ":" not in address and not any(ip_address(address) in network for network in networks):
         raise failed(
-            f"-A {address} is in no network of this machine", f"choose one of {', '.join(str(n) for n in networks)}"
+            f"-A {address} is in no network of this machine",
+            f"choose one of {', '.join(str(n) for n in networks)}",
+            reason="wrong-network",
         )
     if is_used(address):
-        raise failed(f"-A {address} is in use: somebody answers there", other)
+        raise failed(f"-A {address} is in use: another host answers at that address", other, reason="address-in-use")
 
 
 def address_of(word: str = "", towards: str = "", *, ipv6: bool = False) -> str:
@@ -50,7 +52,11 @@ def address_of(word: str = "", towards: str = "", *, ipv6: bool = False) -> str:
     if word and (word[0].isdigit() or ":" in word):
         _check_own(word)
         if ipv6 and ":" not in word:
-            raise failed(f"{word} is not an IPv6 address", "leave -I out, or name another: -i 2001:db8::1")
+            raise failed(
+                f"{word} is not an IPv6 address",
+                "leave -I out, or name another: -i 2001:db8::1",
+                reason="invalid-address",
+            )
         return word
     if word:
         return _ipv6_address(word) if ipv6 else _interface_address(word)
@@ -67,6 +73,7 @@ def address_of(word: str = "", towards: str = "", *, ipv6: bool = False) -> str:
         raise failed(
             "this machine has no route, so its address is not known",
             f"name it: -i {'|'.join(own) or 'ADDRESS|INTERFACE'}",
+            reason="no-address",
         ) from None
 
 
@@ -86,7 +93,9 @@ def _interface_address(name: str) -> str:
             answer = fcntl.ioctl(probe.fileno(), 0x8915, struct.pack("256s", name.encode()[:15]))
         except OSError as error:
             raise failed(
-                f"interface {name} has no address: {error.strerror}", "name an address: -i 192.0.2.1"
+                f"interface {name} has no address: {error.strerror}",
+                "name an address: -i 192.0.2.1",
+                reason="no-address",
             ) from None
     return socket.inet_ntoa(answer[20:24])
 
@@ -96,7 +105,11 @@ def _ipv6_address(name: str) -> str:
     for words in _table(_IPV6, skip=0):
         if words[5] == name and int(words[3], 16) == 0:
             return str(ip_address(int(words[0], 16).to_bytes(16, "big")))
-    raise failed(f"interface {name} has no IPv6 address", "`ip -6 addr` lists them; name one: -i 2001:db8::1")
+    raise failed(
+        f"interface {name} has no IPv6 address",
+        "`ip -6 addr` lists them; name one: -i 2001:db8::1",
+        reason="no-address",
+    )
 
 
 def beside_of(own: str, host: Host) -> str:
@@ -157,10 +170,12 @@ def _check_own(address: str) -> None:
         ip_address(address)
     except ValueError:
         raise failed(
-            f"'{address}' is not an address", "an address or an interface of this machine: -i 192.0.2.1"
+            f"'{address}' is not an address",
+            "an address or an interface of this machine: -i 192.0.2.1",
+            reason="invalid-address",
         ) from None
     if not is_own(address):
-        raise failed(f"{address} is not an address of this machine", "`ip addr` lists them")
+        raise failed(f"{address} is not an address of this machine", "`ip addr` lists them", reason="wrong-network")
 
 
 def is_used(address: str) -> bool:

@@ -51,6 +51,7 @@ def repository() -> Repository:
         raise failed(
             "apt of this machine knows no repository with hashell's packages",
             "install hashell on the other machines by hand, or name a repository here: docs/start/installation.md",
+            reason="installation-failed",
         )
     path = Path(entry.rpartition(":")[0])
     text = _naming(path.read_text(), uri.partition(":")[2].strip("/"), stanzas=path.suffix == ".sources")
@@ -89,7 +90,11 @@ def renew(tell: Tell, host: Host) -> None:
     """Have our packages on a machine in the release of this one; they restart its node. Raises HashellError."""
     program = host.run(_INSTALLED).stdout.decode().strip()
     if not program:
-        raise failed(f"{host.name}: hashell there is no package", "`cluster upgrade FILE` installs a wheel with pip")
+        raise failed(
+            f"{host.name}: hashell there is no package",
+            "`cluster upgrade FILE` installs a wheel with pip",
+            reason="different-installer",
+        )
     note(tell, f"installing {program} {VERSION} on {host.name}, which may take some minutes")
     _install(replace(host, seconds=_SECONDS), repository(), program)
 
@@ -131,4 +136,8 @@ def _must(host: Host, command: str, data: bytes | None = None) -> None:
     result = host.run(f"{{ {command}; }} 2>&1", data)
     if result.returncode:
         said = last_line(result.stdout)
-        raise failed(f"{host.name}: hashell is not installed: {said}", "see there: apt-get install hashelld")
+        raise failed(
+            f"{host.name}: hashell is not installed: {said}",
+            "see there: apt-get install hashelld",
+            reason="installation-failed",
+        )

@@ -77,6 +77,7 @@ def ensure_login(tell: Tell, host: Host, *, terminal: bool) -> None:
     raise failed(
         f"{host.name} cannot be reached: {last_line(reached.stderr, 'no answer')}",
         f"check that this works without a password: ssh {host.name} true; {_way_in(host.name)}",
+        reason="host-unreachable",
     )
 
 
@@ -152,11 +153,13 @@ def _meet(host: Host, keys: list[str], known: list[str], through: Host | None = 
                 f"{host.name} cannot be reached, nor from {through.name}: {last_line(result.stderr, 'no answer')}",
                 f"if it is off, start it, or take it out of the cluster (on {through.name}: hashell cluster remove -F "
                 f"{host.name}); if it is on, check that this works without a password: ssh {host.name} true",
+                reason="host-unreachable",
             ) from None
     if result.returncode:
         raise failed(
             f"{host.name}: no keys for ssh: {last_line(result.stderr)}",
             f"make them by hand: ssh-keygen, and ssh-copy-id {host.name}",
+            reason="program-failed",
         )
     lines = result.stdout.decode("utf-8", "replace").splitlines()
     cut = lines.index(_MARK)

@@ -56,6 +56,7 @@ def elsewhere(host: Host, words: str) -> subprocess.CompletedProcess[bytes]:
         raise failed(
             f"{host.name}: there is no hashell in the path of ssh",
             f"install it there, so that this works: ssh {host.name} hashell --version",
+            reason="not-installed",
         )
     return result
 
@@ -97,6 +98,7 @@ def _program(host: Host) -> str:
         raise failed(
             f"{host.name}: there is no hashelld in the path",
             "install the package hashelld, which runs a node; init and join do so with --install",
+            reason="not-installed",
         )
     return result.stdout.decode().strip()
 
@@ -117,13 +119,18 @@ def prepare(tell: Tell, host: Host) -> None:
         raise failed(
             f"{host.name}: user {settings.user} cannot be made: {last_line(result.stderr)}",
             f"there: groupadd -r {group}; useradd -r -g {group} -s /usr/sbin/nologin {user}",
+            reason="program-failed",
         )
     made = result.stdout.decode().split("\n")[:-1]
     if host.run(f"test -d /run/systemd/system && ! {{ {_UNIT_THERE}; }}").returncode == 0:
         _write_node_unit(host)
         reload = host.run("systemctl daemon-reload")
         if reload.returncode:
-            raise failed(f"{host.name}: systemctl daemon-reload: {last_line(reload.stderr)}", "see there: journalctl")
+            raise failed(
+                f"{host.name}: systemctl daemon-reload: {last_line(reload.stderr)}",
+                "see there: journalctl",
+                reason="systemctl-failed",
+            )
         made.append(f"unit {UNIT}")
         folder = shlex.quote(str(_MANUAL))
         # A node runs without them, too.
@@ -157,8 +164,9 @@ def open_firewall(host: Host) -> bool:
     result = host.run(_FIREWALL)
     if result.returncode:
         raise failed(
-            f"{host.name}: firewalld does not let the cluster through: {last_line(result.stderr)}",
+            f"{host.name}: cannot open the cluster's ports in firewalld: {last_line(result.stderr)}",
             "there: firewall-cmd --permanent --add-service=high-availability; firewall-cmd --reload",
+            reason="firewall-failed",
         )
     return bool(result.stdout.strip())
 
@@ -211,5 +219,7 @@ def set_at_boot(tell: Tell, hosts: Sequence[Host], *, wanted: bool) -> None:
 
 def _not_enabled(host: Host, verb: str, said: bytes) -> HashellError:
     return failed(
-        f"{host.name}: systemctl {verb} {UNIT}: {last_line(said, 'no systemd')}", "root and systemd are needed for that"
+        f"{host.name}: systemctl {verb} {UNIT}: {last_line(said, 'no systemd')}",
+        "root and systemd are needed for that",
+        reason="systemctl-failed",
     )

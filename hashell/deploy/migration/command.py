@@ -53,7 +53,9 @@ class Command:
             if result.returncode:
                 said = last_line(result.stderr or result.stdout)
                 raise failed(
-                    f"{host.name}: the command ended with {result.returncode}: {said}", "repeat it there by hand"
+                    f"{host.name}: the command ended with {result.returncode}: {said}",
+                    "repeat it there by hand",
+                    reason="program-failed",
                 )
             self._note(host, boot)
             ran = boot
@@ -79,7 +81,7 @@ class Command:
         place = self._place(host)
         result = stacks.alone(host, f"mkdir -p $(dirname {place}) && echo {boot} >{place} && sync {place}")
         if result.returncode:
-            raise failed(f"{host.name}: {last_line(result.stderr)}", "free some space in /var")
+            raise failed(f"{host.name}: {last_line(result.stderr)}", "free some space in /var", reason="cannot-write")
 
 
 def _reboot(host: Host, boot: str) -> None:
@@ -97,5 +99,9 @@ def _reboot(host: Host, boot: str) -> None:
         except HashellError:
             pass  # it is on its way
         if time.monotonic() > deadline:
-            raise failed(f"{host.name} has not come back after {_BOOT_SECONDS / 60:.0f} minutes", "look at its console")
+            raise failed(
+                f"{host.name} has not come back after {_BOOT_SECONDS / 60:.0f} minutes",
+                "look at its console",
+                reason="timed-out",
+            )
         time.sleep(_POLL_SECONDS)

@@ -41,9 +41,13 @@ def digest_of(wheel: Path) -> str:
             names = sorted(name for name in archive.namelist() if name.startswith("hashell/") and name.endswith(".py"))
             lines = [f"{hashlib.sha256(archive.read(name)).hexdigest()}  {name}\n" for name in names]
     except (OSError, zipfile.BadZipFile) as error:
-        raise failed(f"{wheel} is no wheel: {error}", "name a wheel of hashell, or a checkout") from None
+        raise failed(
+            f"{wheel} is no wheel: {error}", "name a wheel of hashell, or a checkout", reason="invalid-package"
+        ) from None
     if not lines:
-        raise failed(f"{wheel} has no hashell in it", "name a wheel of hashell, or a checkout")
+        raise failed(
+            f"{wheel} has no hashell in it", "name a wheel of hashell, or a checkout", reason="invalid-package"
+        )
     return hashlib.sha256("".join(lines).encode()).hexdigest()
 
 
@@ -52,7 +56,11 @@ def runs_installed(host: Host) -> bool:
     since = "systemctl show -p ActiveEnterTimestamp --value hashelld.service"
     newer = stacks.alone(host, f'{_FIND}find hashell -name "*.py" -newerct "$({since})" | head -n 1')
     if newer.returncode == 9:
-        raise failed(f"{host.name}: the program behind hashelld is not found", "see there: command -v hashelld")
+        raise failed(
+            f"{host.name}: cannot locate the hashelld executable",
+            "see there: command -v hashelld",
+            reason="not-installed",
+        )
     return not newer.stdout
 
 
@@ -121,10 +129,13 @@ class Install:
             raise failed(
                 f"{host.name}: hashelld there was not installed by pip",
                 "where it is a package: cluster upgrade --run 'apt-get install --yes hashelld'",
+                reason="different-installer",
             )
         if result.returncode:
             raise failed(
-                f"{host.name}: {problem}: {last_line(result.stdout or result.stderr)}", "see there: pip --version"
+                f"{host.name}: {problem}: {last_line(result.stdout or result.stderr)}",
+                "see there: pip --version",
+                reason="installation-failed",
             )
 
 

@@ -60,7 +60,9 @@ def write(settings: NodeSettings, order: Order) -> None:
         folder(settings).mkdir(mode=0o700, parents=True, exist_ok=True)
         write_atomically(_path(settings), json.dumps(asdict(order), indent=2), mode=0o600)
     except OSError as error:
-        raise failed(f"{_path(settings)} cannot be written: {error.strerror}", "free some space there") from None
+        raise failed(
+            f"{_path(settings)} cannot be written: {error.strerror}", "free some space there", reason="cannot-write"
+        ) from None
 
 
 def end(settings: NodeSettings) -> None:
@@ -78,14 +80,17 @@ def held(settings: NodeSettings) -> Iterator[None]:
         folder(settings).mkdir(mode=0o700, parents=True, exist_ok=True)
         lock = path.open("w")
     except OSError as error:
-        raise failed(f"{path} cannot be written: {error.strerror}", "free some space there") from None
+        raise failed(
+            f"{path} cannot be written: {error.strerror}", "free some space there", reason="cannot-write"
+        ) from None
     with lock:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             raise failed(
                 "the nodes are being changed already, from another terminal of this machine",
-                "wait for it, or break it off there with ctrl-c",
+                "wait for it, or interrupt it there with ctrl-c",
+                reason="operation-in-progress",
             ) from None
         yield
 
@@ -97,7 +102,9 @@ def save_cib(settings: NodeSettings, cib: etree._Element) -> Path:
         folder(settings).mkdir(mode=0o700, parents=True, exist_ok=True)
         write_atomically(path, etree.tostring(cib, pretty_print=True), mode=0o600)
     except OSError as error:
-        raise failed(f"{path} cannot be written: {error.strerror}", "free some space there") from None
+        raise failed(
+            f"{path} cannot be written: {error.strerror}", "free some space there", reason="cannot-write"
+        ) from None
     return path
 
 

@@ -73,7 +73,9 @@ def look(host: Host) -> Services:
     """Raises HashellError when the machine is not reached, or has no systemd."""
     result = alone(host, f"systemctl show -p Id -p ActiveState -p UnitFileState -p SyslogIdentifier {' '.join(_UNITS)}")
     if result.returncode:
-        raise failed(f"{host.name}: {last_line(result.stderr)}", "nodes are changed with the help of systemd")
+        raise failed(
+            f"{host.name}: {last_line(result.stderr)}", "rolling operations require systemd", reason="systemd-required"
+        )
     return read(result.stdout.decode("utf-8", "replace"))
 
 
@@ -165,7 +167,11 @@ def _do(host: Host, parts: Sequence[_Part]) -> None:
     result = alone(host, script)
     if result.returncode:
         failing = parts[min(max(result.returncode - _FIRST, 0), len(parts) - 1)]
-        raise failed(f"{host.name}: {failing.problem}: {last_line(result.stdout)}", "see there: journalctl -e")
+        raise failed(
+            f"{host.name}: {failing.problem}: {last_line(result.stdout)}",
+            "see there: journalctl -e",
+            reason="systemctl-failed",
+        )
 
 
 def alone(host: Host, command: str, seconds: float = NODE_SECONDS) -> subprocess.CompletedProcess[bytes]:

@@ -245,4 +245,4 @@ def _to_pacemaker(cib: Cib, machines: Sequence[Facts]) -> Iterator[Diagnostic]:
 
 
 def _obstacle(message: str, hint: str) -> CommandFailed:
-    return CommandFailed(message=message, hint=hint)
+    return CommandFailed(message=message, hint=hint, reason="migration-blocked")

@@ -49,7 +49,11 @@ def wait_well(tell: Tell, cluster: Watched, services: Collection[str]) -> None:
         if not left:
             return
         if waited > _WELL_SECONDS:
-            raise failed(f"the cluster is not well: {'; '.join(left)}", "`cluster health` tells more")
+            raise failed(
+                f"the cluster is not healthy: {'; '.join(left)}",
+                "`cluster health` tells more",
+                reason="cluster-unhealthy",
+            )
         if waited > _SILENT_SECONDS and left != told:
             note(tell, f"waiting until all is well: {'; '.join(left)}")
             told = left
@@ -77,7 +81,11 @@ def wait_online(cluster: Watched, name: str) -> None:
         if state in _MEMBERS:
             return
         if time.monotonic() > deadline:
-            raise failed(f"{name} has not come back into the cluster: {state}", f"there: journalctl -e; why {name}")
+            raise failed(
+                f"{name} has not rejoined the cluster: {state}",
+                f"there: journalctl -e; why {name}",
+                reason="node-not-online",
+            )
         time.sleep(_POLL_SECONDS)
 
 
@@ -89,5 +97,9 @@ def wait_left(cluster: Watched, name: str) -> None:
         now = time.monotonic()
         idle_since = (idle_since or now) if settled else None
         if idle_since is not None and now - idle_since > _LEAVE_SECONDS:
-            raise failed(f"{' '.join(sorted(left))} did not leave {name}", f"`why {min(left)}` tells what holds it")
+            raise failed(
+                f"{' '.join(sorted(left))} did not leave {name}",
+                f"`why {min(left)}` shows the reason",
+                reason="resource-not-moved",
+            )
         time.sleep(_POLL_SECONDS)

@@ -108,31 +108,37 @@ def _check_no_member(config: Cib, host: Host, name: str) -> None:
         raise failed(
             f"{name} is a member of the ring, and a remote node needs a name of its own",
             f"name it: -n NAME; if {name} has left the ring for good: cluster remove {name}",
+            reason="node-exists",
         )
     text = cluster_of(host)
     if text is not None:
         raise failed(
             f"{host.name} has files of a member of cluster {text.cluster}",
             f"take it out there first: cluster remove {host.name}; or delete {host.settings.corosync_conf} on it",
+            reason="already-in-cluster",
         )
 
 
 def _check_name(config: Cib, known: RemoteNode | None, name: str, address: str, port: str) -> None:
     """Raise HashellError for a name or an address that something else has."""
     if known is not None and known.kind is not NodeKind.REMOTE:
-        raise failed(f"{name} is a {known.words} already", "take another name: -n NAME")
+        raise failed(f"{name} is a {known.words} already", "take another name: -n NAME", reason="node-exists")
     if known is None and config.find(name) is not None:
-        raise failed(f"the configuration has something else called {name}", "take another name: -n NAME")
+        raise failed(
+            f"the configuration has something else called {name}", "take another name: -n NAME", reason="id-in-use"
+        )
     if known is not None and (resolved(known.address), known.port) != (resolved(address), port):
         raise failed(
             f"{name} is a remote node already, at {known.address}, port {known.port}",
             f"take another name: -n NAME; or take that one out first: cluster remove-remote {name}",
+            reason="node-exists",
         )
     for other in remote_nodes(config.configuration):
         if other.name != name and other.address and (resolved(other.address), other.port) == (resolved(address), port):
             raise failed(
                 f"{address}, port {port}, is remote node {other.name} already",
                 f"take that one out first: cluster remove-remote {other.name}; or another machine",
+                reason="node-exists",
             )
 
 
@@ -140,7 +146,7 @@ def _address(name: str) -> str:
     """The address under which this member knows a machine. Raises HashellError."""
     found = resolved(name)
     if not found:
-        raise failed(f"{name} has no address that this machine knows", "name it: -i ADDRESS")
+        raise failed(f"{name} has no address that this machine knows", "name it: -i ADDRESS", reason="no-address")
     return found
 
 
@@ -209,6 +215,7 @@ def _equip(adding: Adding, tell: Tell) -> None:
             raise failed(
                 f"nothing answers at {adding.address}, port {adding.port}",
                 f"on {host.name}: journalctl -u {found.service}; a firewall between may be closed",
+                reason="host-unreachable",
             )
         time.sleep(_POLL_SECONDS)
 

@@ -39,7 +39,11 @@ def wait_online(running: Running, name: str) -> None:
     while (state := running.node_state(name)) not in ("online", "standby", "maintenance"):
         reason = running.ask(_fault_of(name))
         if reason or time.monotonic() > deadline:
-            raise failed(f"the cluster does not reach {name}: {reason or f'it is {state}'}", f"why {name} tells more")
+            raise failed(
+                f"the cluster does not reach {name}: {reason or f'it is {state}'}",
+                f"why {name} tells more",
+                reason="node-not-online",
+            )
         time.sleep(_POLL_SECONDS)
 
 
@@ -72,7 +76,7 @@ def stop(running: Running, name: str, *, came: bool = True) -> None:
     running.settle()
     state = running.node_state(name)
     if state not in ("offline", "unknown") and (came or state != "UNCLEAN"):
-        raise failed(f"{name} is still {state}", f"why {name} tells what it waits for")
+        raise failed(f"{name} is still {state}", f"why {name} tells what it waits for", reason="timed-out")
 
 
 def start(running: Running, name: str) -> None:

@@ -56,6 +56,7 @@ def of_cluster(members: Sequence[Host]) -> Credentials:
             raise failed(
                 f"{path} of {host.name} is another key than that of {having[0][0].name}",
                 f"copy the one that the remote nodes have to all members: cluster copy {path}",
+                reason="secret-differs",
             )
     key = having[0][1] if having else os.urandom(_KEY_BYTES)
     return Credentials({path: key}, {}, [host for host, known in zip(members, keys) if not known], new=not having)

@@ -101,19 +101,27 @@ def check(machine: Machine, host: Host, port: str, *, connected_to_us: bool) -> 
     name = host.name
     if not machine.program:
         raise failed(
-            f"{name} has no daemon of a remote node",
+            f"{name} has no remote node daemon installed",
             "there: install hashell, or Debian's daemon: apt install pacemaker-remote",
+            reason="not-installed",
         )
     if machine.ours and not machine.gnutls:
         raise failed(
-            f"{name}: GnuTLS is not installed", "there: apt install libgnutls30 (in Debian 13: libgnutls30t64)"
+            f"{name}: GnuTLS is not installed",
+            "there: apt install libgnutls30 (in Debian 13: libgnutls30t64)",
+            reason="not-installed",
         )
     if port in machine.listening and not machine.running:
-        raise failed(f"{name}: port {port} is in use by something else", "end that, or take another port: -p PORT")
+        raise failed(
+            f"{name}: port {port} is in use by something else",
+            "end that, or take another port: -p PORT",
+            reason="port-unavailable",
+        )
     if port in machine.connected and not connected_to_us:
         raise failed(
             f"{name} is a remote node of another cluster, which would fence it if this one connected",
             "take it out there first: cluster remove-remote, or delete its resource",
+            reason="different-cluster",
         )
 
 
@@ -159,4 +167,8 @@ def _end(host: Host, machine: Machine) -> None:
 def _systemctl(host: Host, words: str) -> None:
     result = host.run(f"systemctl {words}")
     if result.returncode:
-        raise failed(f"{host.name}: systemctl {words}: {last_line(result.stderr)}", "there: journalctl -e")
+        raise failed(
+            f"{host.name}: systemctl {words}: {last_line(result.stderr)}",
+            "there: journalctl -e",
+            reason="systemctl-failed",
+        )

@@ -31,12 +31,13 @@ def find(running: Running, name: str) -> RemoteNode:
         way = (
             f"cluster remove {name}" if name in config.member_names() else f"remote nodes: {' '.join(known) or 'none'}"
         )
-        raise failed(f"{name} is no remote node", way)
+        raise failed(f"{name} is no remote node", way, reason="wrong-node-type")
     if node.kind is not NodeKind.REMOTE:
         way = f"resource meta {node.resource} delete remote-node"
         raise failed(
             f"{name} is a {node.words}, and leaves with it",
             way if node.kind is NodeKind.GUEST else f"configure delete {node.resource}",
+            reason="wrong-node-type",
         )
     return node
 
@@ -56,6 +57,7 @@ def reach(node: RemoteNode, host: Host, *, force: bool) -> Machine | None:
         raise failed(
             error.diagnostics[0].text(),
             f"name its machine: cluster remove-remote {node.name} HOST; with -F its daemon and key stay there",
+            reason="host-unreachable",
         ) from None
 
 
@@ -72,6 +74,7 @@ def check_absent(running: Running, node: RemoteNode, services: Sequence[str]) ->
             f"{node.name} is not reached, and nothing can fence it: {' '.join(services)} may still run there, and "
             "would be started elsewhere",
             f"switch it off, then: node clearstate {node.name}",
+            reason="node-unclean",
         )
 
 
@@ -101,7 +104,7 @@ def _clean(host: Host, found: Machine, _tell: Tell) -> None:
     machine.stop(host, found)
     result = host.run(f"rm -f -- {shlex.quote(found.settings.get(KEY) or str(DEFAULT_KEY))}")
     if result.returncode:
-        raise failed(f"{host.name}: {last_line(result.stderr)}", f"delete {DEFAULT_KEY} there")
+        raise failed(f"{host.name}: {last_line(result.stderr)}", f"delete {DEFAULT_KEY} there", reason="cannot-delete")
 
 
 def _tell_left(host: Host, tell: Tell) -> None:

@@ -31,19 +31,28 @@ def issue(server: Host, cluster: str) -> bytes:
     found = server.run(f"cat -- {path}")
     if found.returncode:
         raise failed(
-            f"{server.name} has nothing to sign with: {path} is missing",
+            f"{server.name} has no certificate authority: {path} is missing",
             f"install corosync-qnetd there, or make it with corosync-qnetd-certutil -i; {_WITHOUT}",
+            reason="certificate-failed",
         )
     try:
         authority = x509.load_pem_x509_certificate(_pem(found.stdout))
     except ValueError as error:
-        raise failed(f"{server.name}: {path}: {error}", "make it anew there: corosync-qnetd-certutil -i") from None
+        raise failed(
+            f"{server.name}: {path}: {error}",
+            "recreate it there: corosync-qnetd-certutil -i",
+            reason="certificate-failed",
+        ) from None
     key = rsa.generate_private_key(65537, _KEY_BITS)
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, cluster)])
     request = x509.CertificateSigningRequestBuilder().subject_name(name).sign(key, hashes.SHA256())
     own = x509.load_der_x509_certificate(_signed(server, cluster, request.public_bytes(Encoding.DER)))
     if own.public_key() != key.public_key():
-        raise failed(f"{server.name} gave a certificate for another key", "try again; somebody else asked as well")
+        raise failed(
+            f"{server.name} gave a certificate for another key",
+            "try again; another request ran at the same time",
+            reason="concurrent-change",
+        )
     return pkcs12.serialize_key_and_certificates(b"Cluster Cert", key, own, [authority], NoEncryption())
 
 
@@ -64,6 +73,7 @@ def _signed(server: Host, cluster: str, request: bytes) -> bytes:
         raise failed(
             f"{server.name} does not sign the cluster's certificate: {lines[-1]}",
             f"corosync-qnetd has to be installed there; {_WITHOUT}",
+            reason="certificate-failed",
         )
     return result.stdout
 

@@ -176,6 +176,7 @@ def _missing(
                 CommandFailed(
                     message=f"{word} of {node.label} is no address, and no name of one",
                     hint="give a numeric address, or add the name to /etc/hosts",
+                    reason="no-address",
                 ),
             )
             continue
@@ -185,6 +186,7 @@ def _missing(
                 CommandFailed(
                     message=f"{node.label} does not have the address {word}",
                     hint=f"`ip addr` on {node.label} lists those it has",
+                    reason="wrong-network",
                 ),
             )
 
@@ -198,10 +200,12 @@ def _keys(keys: dict[str, str], hosts: Sequence[Host]) -> Iterator[Diagnostic]:
                 message=f"the ring is to be encrypted, and {name} has no key in {place}",
                 hint=f"make one: (umask 077; head -c 256 /dev/urandom >{place}); then give it to "
                 f"every node: cluster copy {place}",
+                reason="secret-missing",
             )
     there = {key: name for name, key in keys.items() if key not in ("", _NO_KEY)}
     if len(there) > 1:
         yield CommandFailed(
             message=f"{' and '.join(there.values())} have different keys in {place}",
             hint=f"copy that of one to all: cluster copy {place}",
+            reason="secret-differs",
         )

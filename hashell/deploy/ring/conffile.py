@@ -30,7 +30,11 @@ def check_writable(settings: NodeSettings) -> None:
     """Raise HashellError for users who cannot write the files of the ring."""
     folder = settings.corosync_conf.parent
     if not os.access(folder if folder.exists() else folder.parent, os.W_OK):
-        raise failed(f"{folder} cannot be written", "run as root; without root: cluster start --embedded 3")
+        raise failed(
+            f"{folder} cannot be written",
+            "run as root; without root: cluster start --embedded 3",
+            reason="permission-denied",
+        )
 
 
 def cluster_of(host: Host) -> CorosyncText | None:
@@ -142,12 +146,14 @@ def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Coll
                 f"it gets no files of {origin}",
                 f"if {origin} was removed, use a node of that cluster; if {host.name} has left: "
                 f"cluster remove {host.name}",
+                reason="different-cluster",
             )
         if lost := [name for name in theirs.names() if name not in (*names, *leaving)]:
             raise failed(
                 f"corosync.conf of {origin} lacks {' '.join(lost)}, which {host.name} has in the cluster",
                 f"on {origin}: corosync pull {host.name}; or on {host.name}: cluster remove {' '.join(lost)}; "
                 "if it is meant so: hashell -F corosync push",
+                reason="corosync-config-outdated",
             )
 
 
@@ -203,6 +209,7 @@ def reload(host: Host) -> None:
     result = host.run(_RELOAD)
     if result.returncode:
         raise failed(
-            f"{host.name}: the ring did not take the new corosync.conf: {last_line(result.stderr)}",
+            f"{host.name}: cannot reload corosync.conf: {last_line(result.stderr)}",
             "once that is repaired: corosync reload there, then type the command again",
+            reason="corosync-config-rejected",
         )

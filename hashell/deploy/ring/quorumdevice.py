@@ -46,7 +46,11 @@ def remove(tell: Tell, running: Running, hosts: Sequence[Host]) -> ExitCode:
 
 def _machines(hosts: Sequence[Host]) -> Sequence[Host]:
     if hosts[0].settings.embedded:
-        raise failed("embedded nodes have no quorum device", "make a cluster of machines: cluster init")
+        raise failed(
+            "embedded nodes have no quorum device",
+            "make a cluster of machines: cluster init",
+            reason="unsupported-on-embedded",
+        )
     return hosts
 
 
@@ -78,7 +82,11 @@ def configured(hosts: Sequence[Host]) -> CorosyncText:
     """The corosync.conf of this node, which has a quorum device. Raises HashellError for one without."""
     text = CorosyncText(own_of(hosts).conf())
     if not text.get("quorum.device.model"):
-        raise failed("there is no quorum device", "cluster init qdevice --qnetd-hostname HOST adds one")
+        raise failed(
+            "there is no quorum device",
+            "cluster init qdevice --qnetd-hostname HOST adds one",
+            reason="no-quorum-device",
+        )
     return text
 
 
@@ -88,7 +96,11 @@ def server_status(hosts: Sequence[Host]) -> str:
     server = other_host(text.value("quorum.device.net.host"))
     result = server.run(f"corosync-qnetd-tool -lv -c {shlex.quote(text.cluster)}")
     if result.returncode:
-        raise failed(f"{server.name}: {last_line(result.stderr)}", f"see there: systemctl status {_SERVICE}")
+        raise failed(
+            f"{server.name}: {last_line(result.stderr)}",
+            f"see there: systemctl status {_SERVICE}",
+            reason="service-start-failed",
+        )
     return result.stdout.decode("utf-8", "replace").rstrip("\n")
 
 
@@ -117,5 +129,6 @@ def _serve(tell: Tell, server: Host, port: int) -> None:
         raise failed(
             f"{_SERVICE} does not run on {server.name}{reason}",
             f"there: apt-get install {_SERVICE}; systemctl enable --now {_SERVICE}",
+            reason="service-not-running",
         )
     note(tell, f"{server.name}: {_SERVICE} is started, now and at boot")

@@ -78,7 +78,9 @@ def look(host: Host, path: str) -> Disk:
     result = host.run(_LOOK.format(disk=shlex.quote(path)))
     if result.returncode == 9:
         raise failed(
-            f"{host.name}: {path} is no block device", "name a disk that every node sees, best by /dev/disk/by-id/…"
+            f"{host.name}: {path} is no block device",
+            "name a disk that every node sees, best by /dev/disk/by-id/…",
+            reason="sbd-disk-unusable",
         )
     text = result.stdout.decode("utf-8", "replace")
 
@@ -108,16 +110,25 @@ def check_programs(hosts: Sequence[Host]) -> None:
                 f"{host.name}: {' and '.join(missing)} {'is' if len(missing) == 1 else 'are'} not installed",
                 f"there: apt-get install {' '.join(missing)}"
                 + "; on Debian 12 the agent is in fence-agents" * (_PACKAGES["fence_sbd"] in missing),
+                reason="not-installed",
             )
         if host.run("test -d /run/systemd/system").returncode:
-            raise failed(f"{host.name}: sbd is started by systemd, which does not run there", "boot it with systemd")
+            raise failed(
+                f"{host.name}: sbd is started by systemd, which does not run there",
+                "boot it with systemd",
+                reason="systemd-required",
+            )
 
 
 def check_watchdog(host: Host, device: str, driver: str) -> str:
     """The driver to load for a machine without the watchdog, '' where it is there. Raises HashellError."""
     there = f"test -e {quoted(device)} -a ! -f {quoted(device)} -a ! -d {quoted(device)}"
     if device == "/dev/null":
-        raise failed("without a watchdog a node that hangs is not reset", f"name one: {WATCHDOG}, or {SOFTDOG}")
+        raise failed(
+            "without a watchdog a node that hangs is not reset",
+            f"name one: {WATCHDOG}, or {SOFTDOG}",
+            reason="no-watchdog",
+        )
     if not driver and host.run(there).returncode == 0:
         return ""
     wanted = driver or (SOFTDOG if device == WATCHDOG else "")
@@ -129,6 +140,7 @@ def check_watchdog(host: Host, device: str, driver: str) -> str:
         f"{host.name}: there is {what}",
         "load the driver of its hardware there, or the kernel's own: "
         f"modprobe {SOFTDOG}; then name it if it is not {WATCHDOG}: -w DEVICE",
+        reason="no-watchdog",
     )
 
 
@@ -136,7 +148,11 @@ def load_driver(host: Host, driver: str) -> None:
     """A watchdog's driver, now and at boot. Raises HashellError."""
     result = host.run(f"modprobe {quoted(driver)}")
     if result.returncode:
-        raise failed(f"{host.name}: modprobe {driver}: {last_line(result.stderr)}", "name another watchdog: -w DEVICE")
+        raise failed(
+            f"{host.name}: modprobe {driver}: {last_line(result.stderr)}",
+            "name another watchdog: -w DEVICE",
+            reason="no-watchdog",
+        )
     host.write(_MODULE, f"{driver}\n".encode())
 
 
@@ -148,7 +164,11 @@ def create(host: Host, path: str, timeouts: Timeouts) -> str:
     result = host.run(f"PATH=$PATH:/usr/sbin; sbd -d {quoted(path)} {timeouts.options()} create")
     header = look(host, path).header if result.returncode == 0 else None
     if header is None:
-        raise failed(f"{host.name}: {path} cannot be initialised: {last_line(result.stderr)}", "see there: journalctl")
+        raise failed(
+            f"{host.name}: {path} cannot be initialised: {last_line(result.stderr)}",
+            "see there: journalctl",
+            reason="sbd-disk-unusable",
+        )
     return header.uuid
 
 
@@ -222,7 +242,11 @@ def install(host: Host, settings: str, delay: int) -> None:
     host.write(_SBD_PART, _SBD_TEXT.format(seconds=unit_seconds(delay)).encode())
     result = host.run("systemctl daemon-reload && systemctl enable sbd.service")
     if result.returncode:
-        raise failed(f"{host.name}: systemctl enable sbd: {last_line(result.stderr)}", "see there: journalctl")
+        raise failed(
+            f"{host.name}: systemctl enable sbd: {last_line(result.stderr)}",
+            "see there: journalctl",
+            reason="systemctl-failed",
+        )
 
 
 def disable_if_unconfigured(tell: Tell, host: Host) -> None:
@@ -269,7 +293,7 @@ def stop(host: Host) -> None:
     deadline = time.monotonic() + _STOP_SECONDS
     while host.run(_ENDED).returncode:
         if time.monotonic() > deadline:
-            raise failed(f"{host.name}: sbd does not end", "see there: journalctl -u sbd")
+            raise failed(f"{host.name}: sbd did not stop", "see there: journalctl -u sbd", reason="service-stop-failed")
         time.sleep(_POLL_SECONDS)
 
 
@@ -289,6 +313,8 @@ def start(host: Host) -> None:
         if time.monotonic() > deadline:
             said = host.run(f"journalctl -q -u sbd -p err -S @{began} -n 1 -o cat").stdout
             raise failed(
-                f"{host.name}: sbd does not start: {last_line(said or result.stderr)}", "see there: journalctl -u sbd"
+                f"{host.name}: sbd does not start: {last_line(said or result.stderr)}",
+                "see there: journalctl -u sbd",
+                reason="service-start-failed",
             )
         time.sleep(1.0)

@@ -100,10 +100,17 @@ def chosen_devices(words: list[str]) -> tuple[str, ...]:
         raise failed(
             f"sbd takes at most {MAX_DEVICES} devices, and {len(devices)} are named",
             "one is enough; of three, two must be readable",
+            reason="invalid-value",
         )
     for device in devices:
         if not device.startswith("/"):
-            raise failed(f"'{device}' is not the path of a device", "for example: -s /dev/disk/by-id/…")
+            raise failed(
+                f"'{device}' is not the path of a device", "for example: -s /dev/disk/by-id/…", reason="invalid-value"
+            )
     if twice := sorted({d for d in devices if devices.count(d) > 1}):
-        raise failed(f"{twice[0]} is named twice", "several devices help only if they are different disks")
+        raise failed(
+            f"{twice[0]} is named twice",
+            "several devices help only if they are different disks",
+            reason="conflicting-arguments",
+        )
     return devices

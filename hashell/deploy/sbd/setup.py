@@ -64,6 +64,7 @@ def new_of_running(
         raise failed(
             f"this cluster uses sbd with {', '.join(old)} already",
             "sbd device add DEVICE adds one; `hashell -F cluster init sbd -s DEVICE` takes other disks",
+            reason="already-configured",
         )
     return new(tell, hosts, devices, watchdog, quorum_device=has_quorum_device(hosts[0]))
 
@@ -92,12 +93,20 @@ def look_at(tell: Tell, hosts: Sequence[Host], devices: Sequence[str], setup: Se
         seen = {host.name: machine.look(host, path) for host in hosts}
         own = seen[hosts[0].name]
         if own.number in numbers:
-            raise failed(f"{numbers[own.number]} and {path} are the same disk", "several help only if they are several")
+            raise failed(
+                f"{numbers[own.number]} and {path} are the same disk",
+                "redundancy requires different disks",
+                reason="conflicting-arguments",
+            )
         numbers[own.number] = path
         _check_shared(seen)
         for name, disk in seen.items():
             if disk.user:
-                raise failed(f"{name}: {path} is in use by {disk.user}", "name a disk, or a partition, for sbd alone")
+                raise failed(
+                    f"{name}: {path} is in use by {disk.user}",
+                    "name a disk, or a partition, for sbd alone",
+                    reason="sbd-disk-in-use",
+                )
         if own.content:
             erased[path] = own.content
         others = [slot for slot in own.slots if slot.lower() not in names]
@@ -107,12 +116,17 @@ def look_at(tell: Tell, hosts: Sequence[Host], devices: Sequence[str], setup: Se
             raise failed(
                 f"{path} is in use by {', '.join(others)}, and {own.header.timeouts.fault()}",
                 "name another disk, or set it right where those nodes are: sbd configure watchdog-timeout=15",
+                reason="sbd-timeouts-invalid",
             )
         else:
             note(tell, f"{path} is used by {', '.join(others)} too, and keeps its timeouts")
             kept[path] = own.header.timeouts
     if len(set(kept.values())) > 1:
-        raise failed(f"{' and '.join(kept)} have different timeouts, and other nodes use them", "name other disks")
+        raise failed(
+            f"{' and '.join(kept)} have different timeouts, and other nodes use them",
+            "name other disks",
+            reason="sbd-timeouts-invalid",
+        )
     timeouts = next(iter(kept.values()), setup.timeouts)
     return replace(setup, timeouts=timeouts, fresh=tuple(fresh), erased=erased)
 
@@ -130,6 +144,7 @@ def not_shared(path: str, one: str, other: str) -> HashellError:
     return failed(
         f"{path} is not the same disk on {one} and {other}",
         "name it by a path that means the same everywhere: /dev/disk/by-id/…",
+        reason="sbd-disk-differs",
     )
 
 
@@ -155,7 +170,11 @@ def of_joining(contact: Host, here: Host) -> Setup | None:
     for path in Variables(settings).devices:
         theirs = machine.look(contact, path)
         if theirs.header is None:
-            raise failed(f"{contact.name}: {path} is not readable for sbd", "repair it first: sbd status there")
+            raise failed(
+                f"{contact.name}: {path} is not readable for sbd",
+                "repair it first: sbd status there",
+                reason="sbd-disk-unusable",
+            )
         _check_shared({contact.name: theirs, here.name: machine.look(here, path)})
         timeouts = theirs.header.timeouts
     return with_watchdog([here], Setup(settings, timeouts), "")
@@ -166,7 +185,9 @@ def settings_of(hosts: Sequence[Host]) -> Variables:
     settings = Variables((machine.read_settings(hosts[0]) or b"").decode("utf-8", "replace"))
     if not settings.devices:
         raise failed(
-            "this cluster does not use sbd", "set it up with a disk that all nodes share: cluster init sbd -s DEVICE"
+            "this cluster does not use sbd",
+            "set it up with a disk that all nodes share: cluster init sbd -s DEVICE",
+            reason="sbd-not-configured",
         )
     return settings
 
@@ -187,6 +208,7 @@ def present(hosts: Sequence[Host]) -> Setup:
     raise failed(
         f"{hosts[0].name}: no disk of sbd can be read: {' '.join(settings.devices)}",
         "take others: hashell -F cluster init sbd -s DEVICE",
+        reason="sbd-disk-unusable",
     )
 
 
@@ -208,7 +230,11 @@ def with_timeouts(tell: Tell, hosts: Sequence[Host], setup: Setup, seconds: Mapp
     """
     timeouts = setup.timeouts.changed(seconds)
     if (fault := timeouts.fault()) and not force:
-        raise failed(fault, f"for example: sbd configure watchdog-timeout={max(5, timeouts.watchdog)}")
+        raise failed(
+            fault,
+            f"for example: sbd configure watchdog-timeout={max(5, timeouts.watchdog)}",
+            reason="sbd-timeouts-invalid",
+        )
     if timeouts.msgwait < 2 * timeouts.watchdog:
         warn(
             tell,
@@ -221,7 +247,8 @@ def with_timeouts(tell: Tell, hosts: Sequence[Host], setup: Setup, seconds: Mapp
         if others and not force:
             raise failed(
                 f"{path} is used by {', '.join(others)} too, whose sbd would lose it for some seconds",
-                "`hashell -F …` does it all the same; nodes that have left for good count too",
+                "`hashell -F …` proceeds anyway; nodes that were removed count too",
+                reason="sbd-disk-in-use",
             )
     return replace(setup, timeouts=timeouts, fresh=setup.devices)
 
@@ -231,13 +258,18 @@ def with_disks(tell: Tell, hosts: Sequence[Host], setup: Setup, added: Sequence[
     known = {_number(hosts[0], path): path for path in setup.devices}
     for path in added:
         if twice := known.get(machine.look(hosts[0], path).number):
-            raise failed(f"sbd uses {path} already{f', as {twice}' * (twice != path)}", "name another disk")
+            raise failed(
+                f"sbd uses {path} already{f', as {twice}' * (twice != path)}",
+                "name another disk",
+                reason="already-configured",
+            )
     devices = chosen_devices([*setup.devices, *added])
     seen = look_at(tell, hosts, added, setup)
     if seen.timeouts != setup.timeouts:
         raise failed(
             "that disk is used by other nodes with other timeouts",
             f"name another one, or set these first: sbd configure watchdog-timeout={seen.timeouts.watchdog}",
+            reason="sbd-timeouts-invalid",
         )
     return _with_devices(tell, seen, devices)
 
@@ -252,10 +284,16 @@ def _number(host: Host, path: str) -> str:
 def without_disks(tell: Tell, setup: Setup, removed: Sequence[str]) -> Setup:
     """Some disks less. Raises HashellError."""
     if unknown := [path for path in removed if path not in setup.devices]:
-        raise failed(f"sbd does not use {unknown[0]}", f"it uses {' '.join(setup.devices)}")
+        raise failed(
+            f"sbd does not use {unknown[0]}", f"it uses {' '.join(setup.devices)}", reason="sbd-not-configured"
+        )
     devices = [path for path in setup.devices if path not in removed]
     if not devices:
-        raise failed("the last disk is not removed, for it fences the nodes", "`sbd purge` ends the use of sbd")
+        raise failed(
+            "cannot remove the last disk: fencing depends on it",
+            "`sbd purge` ends the use of sbd",
+            reason="sbd-last-disk",
+        )
     return _with_devices(tell, setup, devices)
 
 
@@ -279,6 +317,7 @@ def with_crashdump(hosts: Sequence[Host], setup: Setup, seconds: int) -> Setup:
             raise failed(
                 f"{host.name}: kdump does not run, which would write the dump",
                 "there: apt-get install kdump-tools, and restart the machine",
+                reason="service-not-running",
             )
     options = f"{_other_options(setup)} -C {seconds}".strip()
     return _with_values(setup, SBD_TIMEOUT_ACTION="flush,crashdump", SBD_OPTS=options)

@@ -71,7 +71,11 @@ class ClusterSecrets:
             parameter.assign(planned, PLACEHOLDER)
             secrets = parameter.find_secrets(planned.root)
             if not secrets:
-                raise failed(f"no primitive inherits {parameter}", "name the primitive that needs the secret")
+                raise failed(
+                    f"no primitive inherits {parameter}",
+                    "name the primitive that needs the secret",
+                    reason="not-a-primitive",
+                )
             _refuse_fencing_newline(planned, secrets, value)
             inventory = self.inspect(cib, secrets)
             self._require_reachable(inventory)
@@ -84,7 +88,11 @@ class ClusterSecrets:
                 is_unchanged = parameter.plain_values(current.root) == parameter.plain_values(seen)
                 parameter.assign(current, PLACEHOLDER)
                 if not is_unchanged or parameter.find_secrets(current.root) != secrets:
-                    raise failed(f"{parameter} was changed by another client meanwhile", "repeat the command")
+                    raise failed(
+                        f"{parameter} was changed by another client meanwhile",
+                        "repeat the command",
+                        reason="concurrent-change",
+                    )
                 for secret, nodes in inventory.holders.items():
                     for node in nodes:
                         mark = cibsecrets.add_ban if node in inventory.errors else cibsecrets.remove_ban
@@ -104,7 +112,7 @@ class ClusterSecrets:
             self._require_reachable(inventory)
             has_files = any(one != Copy() for copies in inventory.copies.values() for one in copies.values())
             if not in_cib and not has_files:
-                raise failed(f"{parameter} is not a secret", parameter.secret.command("stash"))
+                raise failed(f"{parameter} is not a secret", parameter.secret.command("stash"), reason="not-a-secret")
             value = choose_shared_value(inventory) if unstash else None
 
             def edit(current: Cib) -> None:
@@ -116,6 +124,7 @@ class ClusterSecrets:
                         raise failed(
                             f"without its own value, {parameter} would inherit another secret",
                             f"give it that value instead: {parameter.secret.command('set')}",
+                            reason="secret-inherited",
                         )
                 cibsecrets.remove_obsolete_bans(current.root)
 
@@ -133,13 +142,17 @@ class ClusterSecrets:
             self._require_quorum(cib)
             secrets = list(cibsecrets.required_secrets(cib)) if parameter is None else parameter.find_secrets(cib)
             if parameter is not None and not secrets:
-                raise failed(f"{parameter} is not a secret", parameter.secret.command("stash"))
+                raise failed(f"{parameter} is not a secret", parameter.secret.command("stash"), reason="not-a-secret")
             inventory = self.inspect(cib, secrets)
             if source:  # this replaces intact values, so an absent node could be left with the losing one
                 self._require_reachable(inventory)
                 self._require_safe_bans(inventory)
             hint = "repeat the command when the node is back"
-            problems = [] if source else [failed(reason, hint) for reason in inventory.errors.values()]
+            problems = (
+                []
+                if source
+                else [failed(reason, hint, reason="secret-inaccessible") for reason in inventory.errors.values()]
+            )
             update, repaired = Update(self._connection, inventory, self._tell), []
             for secret in secrets:
                 try:
@@ -199,6 +212,7 @@ class ClusterSecrets:
             raise failed(
                 f"{'; '.join(inventory.errors.values())}; nothing was changed",
                 "run as root, with ssh to each node without a password; if a node is down, add --skip-unreachable",
+                reason="secret-inaccessible",
             )
 
     def _require_safe_bans(self, inventory: Inventory) -> None:
@@ -209,6 +223,7 @@ class ClusterSecrets:
             raise failed(
                 f"{inventory.errors[online[0]]}; the node is online, and skipping it would stop the resource there",
                 "repair the access to the node; hashell -F skips it anyway",
+                reason="secret-inaccessible",
             )
 
     def _require_quorum(self, cib: Element) -> None:
@@ -217,6 +232,7 @@ class ClusterSecrets:
             raise failed(
                 "this partition has no quorum, so its CIB may be out of date; nothing was changed",
                 "run the command in the partition with quorum; hashell -F proceeds anyway",
+                reason="no-quorum",
             )
 
     def _delete_files(self, inventory: Inventory) -> None:
@@ -242,6 +258,7 @@ def _refuse_fencing_newline(cib: Cib, secrets: Collection[Secret], value: str) -
             raise failed(
                 f"cannot store {secret}: the value has a line break, and fence agents read one line per parameter",
                 "use a single-line value; pass a key or certificate by its file name",
+                reason="invalid-secret",
             )
 
 
@@ -249,5 +266,9 @@ def choose_shared_value(inventory: Inventory) -> str:
     """Return the single value of all secrets in the inventory. Raises HashellError."""
     values = {inventory.choose_value(secret) for secret in inventory.holders}
     if len(values) > 1:
-        raise failed(f"{', '.join(map(str, inventory.holders))} have different values", "name one of the primitives")
+        raise failed(
+            f"{', '.join(map(str, inventory.holders))} have different values",
+            "name one of the primitives",
+            reason="ambiguous-target",
+        )
     return values.pop()

@@ -65,25 +65,31 @@ class Parameter:
         for primitive in self._primitives(cib):
             for pair in effective_pairs(query.parameters(primitive), self.name):
                 there = Secret(str(pair.xpath("string(../../@id)")), pair.get("name", ""))
-                raise failed(f"{self} is configured on {there.resource}", there.command(verb))
-        raise failed(f"{self} is not set", self.secret.command("set"))
+                raise failed(
+                    f"{self} is configured on {there.resource}", there.command(verb), reason="secret-inherited"
+                )
+        raise failed(f"{self} is not set", self.secret.command("set"), reason="value-not-set")
 
     def require_plain_value(self, cib: Element) -> str:
         """Return the value that is to be stashed. Raises HashellError."""
         self.require_own(cib, "stash")
         if self.is_secret(cib):
-            raise failed(f"{self} is a secret already", self.secret.command("set"))
+            raise failed(f"{self} is a secret already", self.secret.command("set"), reason="already-a-secret")
         return min(self.plain_values(cib))  # `assign` refuses several
 
     def assign(self, cib: Cib, value: str) -> None:
         """Set the value on the owner. Raises HashellError."""
         owner, pairs = self.require_owner(cib), self.find_pairs(cib.root)
         if representable(value) != value:
-            raise failed(f"{self} has characters that XML cannot hold", "keep it as a secret")
+            raise failed(f"{self} has characters that XML cannot hold", "keep it as a secret", reason="invalid-secret")
         if pairs and self.is_secret(cib.root):  # plain values under other rules stay
             pairs = [pair for pair in pairs if pair.get("value") == PLACEHOLDER]
         if len({pair.get("value") for pair in pairs}) > 1:
-            raise failed(f"{self} has several values, and a secret has only one", f"configure edit {self.owner}")
+            raise failed(
+                f"{self} has several values, and a secret has only one",
+                f"configure edit {self.owner}",
+                reason="ambiguous-target",
+            )
         for pair in pairs:
             pair.set("value", value)
         if not pairs:

@@ -26,7 +26,9 @@ def fetch_cib(member: Host) -> etree._Element:
         return parse(result.stdout[result.stdout.find(b"<cib") :])
     except etree.XMLSyntaxError:
         raise failed(
-            f"cannot read the CIB of {member.name}: {last_line(result.stderr, 'not XML')}", "see there: cluster status"
+            f"cannot read the CIB of {member.name}: {last_line(result.stderr, 'not XML')}",
+            "see there: cluster status",
+            reason="program-failed",
         ) from None
 
 

@@ -16,5 +16,5 @@ def form_in(words: list[str], usage: str, form: str = "text") -> tuple[list[str]
             continue
         form = word.removeprefix(_OPTION)
         if form not in ("text", "json", "xml"):
-            raise failed(f"there is no form '{form}'", usage)
+            raise failed(f"there is no form '{form}'", usage, reason="invalid-value")
     return rest, form

@@ -34,7 +34,9 @@ from hashell.shell.session import Session
 def shadow_path(session: Session, name: str) -> Path:
     """The file of a shadow CIB. Raises HashellError for a name that cannot be one."""
     if not re.fullmatch(r"[A-Za-z0-9_][\w.-]*", name):
-        raise failed(f"'{name}' cannot be the name of a shadow CIB", "use letters, digits, . _ -")
+        raise failed(
+            f"'{name}' cannot be the name of a shadow CIB", "use letters, digits, . _ -", reason="invalid-name"
+        )
     return shadow_folder(session.environ()) / f"shadow.{name}"
 
 
@@ -42,7 +44,11 @@ def _existing(session: Session, name: str) -> Path:
     path = shadow_path(session, name)
     if not path.is_file():
         known = shadows(session)
-        raise failed(f"there is no shadow CIB {name}", f"there are: {' '.join(known)}" if known else "see: cib new")
+        raise failed(
+            f"there is no shadow CIB {name}",
+            f"there are: {' '.join(known)}" if known else "see: cib new",
+            reason="no-such-shadow",
+        )
     return path
 
 
@@ -108,7 +114,7 @@ def _write(path: Path, cib: etree._Element, with_status: bool) -> None:
         path.parent.mkdir(mode=0o700, exist_ok=True)
         write_atomically(path, pretty(cib))
     except OSError as error:
-        raise failed(f"cannot write {path}: {error.strerror}") from None
+        raise failed(f"cannot write {path}: {error.strerror}", reason="cannot-write") from None
 
 
 def new(session: Session, words: list[str]) -> None:
@@ -126,7 +132,9 @@ def new(session: Session, words: list[str]) -> None:
     path = shadow_path(session, name)
     if path.exists() and names and "force" not in options and not session.options.force:
         raise failed(
-            f"there is a shadow CIB {name} already", f"use it: cib use {name}; or start anew: cib new {name} force"
+            f"there is a shadow CIB {name} already",
+            f"use it: cib use {name}; or replace it: cib new {name} force",
+            reason="shadow-exists",
         )
     try:
         cib = _empty() if "empty" in options else _read_origin(session)
@@ -156,7 +164,7 @@ def _switch(session: Session, name: str, made: str = "") -> None:
 
 def use(session: Session, words: list[str]) -> None:
     if session.pending:
-        raise failed("there are uncommitted changes", "commit or refresh first")
+        raise failed("there are uncommitted changes", "commit or refresh first", reason="uncommitted-changes")
     names = [word for word in words if word != "withstatus"]
     name = names[0] if names else "live"
     if name != "live":
@@ -179,7 +187,7 @@ def _current(session: Session, words: list[str]) -> str:
     name = words[0] if words else session.options.shadow or session.environ().get("CIB_shadow", "")
     if not name:
         how = f"name one: hashell -c NAME {session.command}" if session.one_line else "cib use NAME"
-        raise failed("no shadow CIB is in use", f"{how}; `cib list` has the names")
+        raise failed("no shadow CIB is in use", f"{how}; `cib list` has the names", reason="no-shadow-in-use")
     return name
 
 
@@ -228,6 +236,7 @@ async def _lost(session: Session, path: Path) -> list[str]:
         raise failed(
             f"there are no resources in {path.name}, and in the cluster {lost[0]} runs: nothing was changed",
             "`configure erase --force` deletes everything",
+            reason="empty-configuration",
         )
     return lost
 
@@ -236,7 +245,7 @@ def _taking(path: Path, wanted: etree._Element) -> Callable[[Cib], None]:
     """The change that gives a CIB the configuration of a shadow. Raises HashellError when that has none."""
     configuration = wanted.find("configuration")
     if configuration is None:
-        raise failed(f"{path} has no configuration")
+        raise failed(f"{path} has no configuration", reason="invalid-file")
 
     def take(cib: Cib) -> None:
         present = cib.root.find("configuration")
@@ -270,11 +279,11 @@ def reset(session: Session, words: list[str]) -> None:
 def delete(session: Session, words: list[str]) -> None:
     path = _existing(session, words[0])
     if session.options.shadow == words[0]:
-        raise failed(f"{words[0]} is in use", "leave it first: cib use live")
+        raise failed(f"{words[0]} is in use", "leave it first: cib use live", reason="shadow-in-use")
     try:
         path.unlink()
     except OSError as error:
-        raise failed(f"cannot delete {path}: {error.strerror}") from None
+        raise failed(f"cannot delete {path}: {error.strerror}", reason="cannot-delete") from None
     session.note(f"{words[0]} shadow CIB deleted")
 
 

@@ -66,19 +66,23 @@ def save(session: Session, words: list[str]) -> None:
     trial = _trial(session)
     path = _file(session, words[0] if words else trial.origin)
     if not words and (trial.live or not path.exists()):
-        raise failed(f"the state came from {trial.origin}, which is no file", "name one: cibstatus save FILE")
+        raise failed(
+            f"the state came from {trial.origin}, which is not a file",
+            "name one: cibstatus save FILE",
+            reason="no-such-file",
+        )
     try:
         there = parse(path.read_bytes()) if path.exists() else None
     except (OSError, ValueError, etree.XMLSyntaxError):
         there = None
     whole = there is not None and there.tag == "cib" and there.find("configuration") is not None
     if path.exists() and not whole:
-        raise failed(f"{path} is there already and is not a CIB", "name another file")
+        raise failed(f"{path} is there already and is not a CIB", "name another file", reason="file-exists")
     base = there if there is not None else session.workspace.config.root if trial.live else trial.cib
     try:
         write_atomically(path, pretty(trial.given_to(base)))
     except OSError as error:
-        raise failed(f"cannot write {path}: {error.strerror}") from None
+        raise failed(f"cannot write {path}: {error.strerror}", reason="cannot-write") from None
     session.note(f"{path} written")
 
 
@@ -119,7 +123,7 @@ def _inject(session: Session, **changes: object) -> None:
 
 def quorum(session: Session, words: list[str]) -> None:
     if boolean(words[0]) is None:
-        raise failed(f"'{words[0]}' is not a truth value", "quorum true|false")
+        raise failed(f"'{words[0]}' is not a boolean", "quorum true|false", reason="invalid-value")
     _inject(session, quorum=str(is_true(words[0])).lower())
 
 
@@ -135,7 +139,9 @@ def node(session: Session, words: list[str]) -> None:
         )
     known = [n.get("uname") for n in _trial(session).cib.iterfind("configuration/nodes/node")]
     if words[0] not in known:
-        raise failed(f"node {words[0]} does not exist", f"nodes: {' '.join(str(n) for n in known)}")
+        raise failed(
+            f"node {words[0]} does not exist", f"nodes: {' '.join(str(n) for n in known)}", reason="no-such-node"
+        )
     _inject(session, **{kinds[words[1]]: (words[0],)})
 
 
@@ -158,19 +164,21 @@ def op(session: Session, words: list[str]) -> None:
 
     name, _, interval = words[0].partition(":")
     if name not in OPERATIONS:
-        raise failed(f"'{name}' is no operation", f"operations: {' '.join(OPERATIONS)}")
+        raise failed(f"'{name}' is no operation", f"operations: {' '.join(OPERATIONS)}", reason="invalid-value")
     resource = words[1]
     cib = _trial(session).cib
     element = next((e for e in cib.iter("primitive") if e.get("id") == resource), None)
     if element is None:
-        raise failed(f"primitive {resource} does not exist", "`resource status` lists all")
+        raise failed(f"primitive {resource} does not exist", "`resource status` lists all", reason="no-such-resource")
     rc, state, target = _outcome(words[2:], [n.get("uname", "") for n in cib.iterfind("configuration/nodes/node")])
     configured = next((o.get("interval") for o in CibQuery(cib).operations(element) if o.get("name") == name), "0")
     span = 0 if name == "probe" else milliseconds(interval or configured or "0") or 0
     task = "monitor" if name == "probe" else name
     injection = parse_injection(f"{resource}_{task}_{span}@{target}={rc}")
     if injection is None:
-        raise failed(f"'{words[0]}' is no operation", "OPERATION[:INTERVAL], such as monitor:10s")
+        raise failed(
+            f"'{words[0]}' is no operation", "OPERATION[:INTERVAL], such as monitor:10s", reason="invalid-value"
+        )
     _inject(session, operations=(injection,))
     if state is not None:
         _trial(session).set_operation_status(target, resource, task, str(span), str(state))
@@ -188,10 +196,16 @@ def _outcome(words: list[str], nodes: list[str]) -> tuple[int, int | None, str]:
         elif state is None and word in _STATUS:
             state = _STATUS[word]
         elif rc is None:
-            raise failed(f"'{word}' is no result of an operation", f"results: {' '.join(_RCS)}, or a number")
+            raise failed(
+                f"'{word}' is not an operation result",
+                f"results: {' '.join(_RCS)}, or a number",
+                reason="invalid-value",
+            )
         else:
             raise failed(
-                f"'{word}' is neither a node nor a status", f"nodes: {' '.join(nodes)}; status: {' '.join(_STATUS)}"
+                f"'{word}' is neither a node nor a status",
+                f"nodes: {' '.join(nodes)}; status: {' '.join(_STATUS)}",
+                reason="invalid-value",
             )
     if not target and len(nodes) == 1:
         target = nodes[0]
@@ -199,6 +213,7 @@ def _outcome(words: list[str], nodes: list[str]) -> tuple[int, int | None, str]:
         raise failed(
             "on which node?" if rc is not None else "with which result?",
             f"nodes: {' '.join(nodes)}" if rc is not None else f"results: {' '.join(_RCS)}",
+            reason="missing-argument",
         )
     return rc, state, target
 

@@ -266,7 +266,9 @@ def kill(session: Session, words: list[str]) -> None:
     cluster = embedded(session)
     if cluster is None:
         raise failed(
-            "cluster kill is for embedded nodes, and there are none", "a real node is cut off with: node fence NODE"
+            "cluster kill is for embedded nodes, and there are none",
+            "a real node is cut off with: node fence NODE",
+            reason="embedded-cluster-required",
         )
     session.end_line()
     session.run(cluster.kill_node(words[0]))
@@ -279,7 +281,9 @@ def destroy(session: Session, words: list[str]) -> ExitCode:
     if cluster is None:
         node = NodeSettings().corosync_conf.exists()
         leave = "a real node leaves with: hashell cluster remove NODE, typed on another one"
-        raise failed("there is no embedded cluster", leave if node else "nothing to delete")
+        raise failed(
+            "there is no embedded cluster", leave if node else "nothing to delete", reason="embedded-cluster-required"
+        )
     session.end_line()
     session.confirm(f"Delete the embedded cluster in {cluster.base} with its configuration")
     session.run(cluster.stop())
@@ -356,9 +360,15 @@ def _at_boot(session: Session, words: list[str], verb: str) -> ExitCode:
     if not words:
         hosts = [host for host in hosts if host.local]
     if not hosts:
-        raise failed("this machine is not a node of the cluster", f"name a node: cluster {verb} NODE")
+        raise failed(
+            "this machine is not a node of the cluster", f"name a node: cluster {verb} NODE", reason="not-in-cluster"
+        )
     if hosts[0].settings.embedded:
-        raise failed("embedded nodes are not started at boot", "start them by hand: cluster start --embedded")
+        raise failed(
+            "embedded nodes are not started at boot",
+            "start them by hand: cluster start --embedded",
+            reason="unsupported-on-embedded",
+        )
     set_at_boot(session.tell, hosts, wanted=verb == "enable")
     return ExitCode.OK
 

@@ -81,7 +81,9 @@ def get_property(session: Session, words: list[str]) -> None:
             value = option.default
         if value is None and not truth:
             raise failed(
-                f"configure.get_property: {name}: property not set", "`configure show type:property` lists what is set"
+                f"configure.get_property: {name}: property not set",
+                "`configure show type:property` lists what is set",
+                reason="value-not-set",
             )
         if truth:
             value = "true" if is_true(value) else "false"
@@ -93,7 +95,9 @@ def validate_all(session: Session, words: list[str]) -> ExitCode:
 
     element = session.workspace.config.get(words[0])
     if element.tag != "primitive":
-        raise failed(f"{words[0]} is not a primitive", "validate-all asks the agent of a primitive")
+        raise failed(
+            f"{words[0]} is not a primitive", "validate-all asks the agent of a primitive", reason="not-a-primitive"
+        )
     job = build_local_job(element, "validate-all", 60.0)
     result = session.run(session.workspace.agents.registry.run(job))
     if int(result.rc) == 0:
@@ -102,6 +106,7 @@ def validate_all(session: Session, words: list[str]) -> ExitCode:
     raise failed(
         f"{job.agent} refuses {words[0]}: {result.reason or result.output.strip() or f'rc={int(result.rc)}'}",
         f"see: ra info {job.agent}",
+        reason="parameters-rejected",
     )
 
 
@@ -116,7 +121,9 @@ def schema(session: Session, words: list[str]) -> None:
         session.note(f"already using schema {words[0]}")
         return
     if words[0] not in schema_names():
-        raise failed(f"schema {words[0]} does not exist", f"the newest is {schema_names()[-1]}")
+        raise failed(
+            f"schema {words[0]} does not exist", f"the newest is {schema_names()[-1]}", reason="no-such-schema"
+        )
     _edit(session, lambda cib: cib.root.set("validate-with", words[0]))
 
 
@@ -124,7 +131,11 @@ def upgrade(session: Session, words: list[str]) -> None:
     from hashell.model.schema import schema_names
 
     if words != ["force"] and not session.options.force:
-        raise failed("configure.upgrade: the word 'force' is required", "an upgrade cannot be undone: upgrade force")
+        raise failed(
+            "configure.upgrade: the word 'force' is required",
+            "an upgrade cannot be undone: upgrade force",
+            reason="force-required",
+        )
     newest = schema_names()[-1]
     _edit(session, lambda cib: cib.root.set("validate-with", newest))
     session.note(f"Current schema version is {newest}")
@@ -179,6 +190,7 @@ def rename(session: Session, words: list[str]) -> None:
         raise failed(
             f"resource {words[0]} is running, can't rename it",
             f"stop it first: resource stop {words[0]}; or: hashell -F configure rename {' '.join(words)}",
+            reason="resource-running",
         )
     _edit(session, lambda cib: objects.rename(cib, *words))
 
@@ -203,7 +215,7 @@ def default_timeouts(session: Session, words: list[str]) -> None:
 
 def erase(session: Session, words: list[str]) -> None:
     if words not in ([], ["nodes"], ["--force"]):
-        raise failed(f"configure.erase: expected 'nodes' (found '{words[0]}')")
+        raise failed(f"configure.erase: expected 'nodes' (found '{words[0]}')", reason="unexpected-argument")
     forced = "" if words else "configure erase --force"
     _edit(session, lambda cib: objects.erase(cib, nodes=words == ["nodes"]), forced=forced)
 
@@ -221,7 +233,11 @@ def refresh(session: Session, words: list[str]) -> None:
 
 def undo(session: Session, words: list[str]) -> None:
     if not session.workspace.undo():
-        raise failed("there is no change to take back", "`configure rollback` takes back what was committed")
+        raise failed(
+            "there is no change to take back",
+            "`configure rollback` takes back what was committed",
+            reason="nothing-to-undo",
+        )
     left = session.workspace.diff()
     session.note("undone; `diff` shows what is still pending" if left else "undone; nothing is pending any more")
 

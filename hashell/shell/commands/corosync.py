@@ -31,7 +31,11 @@ def own_host(session: Session) -> Host:
     named = [h for h in hosts if h.name == session.options.node]
     local = [h for h in hosts if h.local]
     if not named and not local:
-        raise failed("this machine is not a node of the cluster", f"nodes: {' '.join(h.name for h in hosts)}")
+        raise failed(
+            "this machine is not a node of the cluster",
+            f"nodes: {' '.join(h.name for h in hosts)}",
+            reason="not-in-cluster",
+        )
     return (named or local)[0]
 
 
@@ -52,14 +56,20 @@ def answer(session: Session, work: Coroutine[Any, Any, T]) -> T:
     except IpcError as error:
         raise _unreachable(error) from None
     except (CorosyncError, TimeoutError) as error:
-        raise failed(f"the ring refused: {error}", "see the log of the ring") from None
+        raise failed(
+            f"the membership daemon refused the request: {error}",
+            "see: corosync log",
+            reason="corosync-config-rejected",
+        ) from None
 
 
 def _unreachable(error: IpcError) -> HashellError:
     """What to say when the ring of this node takes no connection."""
     if error.errno in (errno.EACCES, errno.EPERM):
         hint = "run as root, or with haclient as the primary group: newgrp haclient"
-        refused = CommandFailed(message="the ring of this node: permission denied", hint=hint)
+        refused = CommandFailed(
+            message="the ring of this node: permission denied", hint=hint, reason="permission-denied"
+        )
         return HashellError(refused, exit_code=ExitCode.INSUFFICIENT_PRIV)
     return HashellError(NotConnected(where="the ring of this node", reason=str(error.strerror or error)))
 
@@ -96,7 +106,7 @@ def status(session: Session, words: list[str]) -> None:
     kind = words[0] if words else "ring"
     parts = {"quorum": _quorum, "cpg": _cpg, "qdevice": _device, "qnetd": _server}
     if kind not in ("ring", *parts):
-        raise failed(f"'{kind}' is not part of the ring's status", usage)
+        raise failed(f"'{kind}' is not part of the ring's status", usage, reason="unexpected-argument")
     if kind == "ring":
         from hashell.status.ring import forms
 
@@ -191,7 +201,7 @@ def get(session: Session, words: list[str]) -> None:
 
     found = answer(session, read_map(_settings(session), prefix=words[0]))
     if not found:
-        raise failed(f"no key begins with {words[0]}", "try: corosync get nodelist.")
+        raise failed(f"no key begins with {words[0]}", "try: corosync get nodelist.", reason="no-such-key")
     session.out("\n".join(f"{key} = {value}" for key, value in found.items()))
 
 

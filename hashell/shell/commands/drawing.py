@@ -39,7 +39,7 @@ def draw(session: Session, text: str, path: Path, form: str = "") -> None:
         try:
             write_atomically(path, text)
         except OSError as error:
-            raise failed(f"cannot write {path}: {error.strerror}") from None
+            raise failed(f"cannot write {path}: {error.strerror}", reason="cannot-write") from None
         session.note(f"{path} written")
         return
     program = shutil.which("dot")
@@ -47,9 +47,10 @@ def draw(session: Session, text: str, path: Path, form: str = "") -> None:
         raise failed(
             f"a {form} picture needs the program dot, which is not installed",
             f"install graphviz, or write the text: graph dot {path.stem}.dot",
+            reason="not-installed",
         )
     result = subprocess.run([program, f"-T{form}", "-o", str(path)], input=text, capture_output=True, text=True)
     if result.returncode != 0:
         reason = (result.stderr.strip().splitlines() or [f"exit status {result.returncode}"])[0]
-        raise failed(f"dot: {reason}", "formats are those of graphviz: svg, png, pdf")
+        raise failed(f"dot: {reason}", "formats are those of graphviz: svg, png, pdf", reason="program-failed")
     session.note(f"{path} written")

@@ -41,13 +41,13 @@ def editor_command(preferred: str = "") -> list[str]:
     for name in ("vim", "vi", "emacs", "nano"):
         if shutil.which(name):
             return [name]
-    raise failed("no editor found", "set EDITOR, or: options set editor PROGRAM")
+    raise failed("no editor found", "set EDITOR, or: options set editor PROGRAM", reason="not-installed")
 
 
 def edit(session: Session, words: list[str]) -> None:
     """`edit [xml] [SPEC…]`: again and again until the text is in order or discarded."""
     if not session.terminal:
-        raise failed("edit needs a terminal", "use load, filter or set in scripts")
+        raise failed("edit needs a terminal", "use load, filter or set in scripts", reason="terminal-required")
     as_xml, elements, text = _selection(session, words)
     command = editor_command(session.preferences.get("core.editor"))
     current = text
@@ -78,13 +78,15 @@ def filter_(session: Session, words: list[str]) -> None:
     try:
         result = subprocess.run(words[0], shell=True, input=text + "\n", capture_output=True, text=True)  # noqa: S602
     except OSError as error:
-        raise failed(f"filter: {words[0]}: {error.strerror}") from None
+        raise failed(f"filter: {words[0]}: {error.strerror}", reason="program-failed") from None
     if result.returncode != 0:
         reason = (result.stderr.strip().splitlines() or [f"exit status {result.returncode}"])[-1]
-        raise failed(f"filter: {words[0]}: {reason}")
+        raise failed(f"filter: {words[0]}: {reason}", reason="program-failed")
     if elements and not result.stdout.strip():
         raise failed(
-            f"filter: {words[0]} printed nothing, so nothing was changed", "`configure delete` deletes objects"
+            f"filter: {words[0]} printed nothing, so nothing was changed",
+            "`configure delete` deletes objects",
+            reason="empty-configuration",
         )
     if result.stdout.strip() != text.strip():
         replace_selection(session, elements, result.stdout, as_xml)
@@ -105,9 +107,11 @@ def run_editor(command: list[str], path: str) -> None:
     try:
         status = subprocess.run([*command, path]).returncode
     except OSError as error:
-        raise failed(f"{command[0]}: {error.strerror}", "set the environment variable EDITOR") from None
+        raise failed(
+            f"{command[0]}: {error.strerror}", "set the environment variable EDITOR", reason="program-failed"
+        ) from None
     if status != 0:
-        raise failed(f"{command[0]} ended with status {status}; nothing was changed")
+        raise failed(f"{command[0]} ended with status {status}; nothing was changed", reason="program-failed")
 
 
 def _edited(command: list[str], text: str, as_xml: bool) -> str:
@@ -154,4 +158,6 @@ def _refuse_outsiders(session: Session, known: list[tuple[bool, str]], statement
         and (config.find_node(s.id) if s.is_node else config.find(s.id)) is not None
     ]
     if outside:
-        raise failed(f"elements {', '.join(outside)} already exist", "select them too, or use other ids")
+        raise failed(
+            f"elements {', '.join(outside)} already exist", "select them too, or use other ids", reason="id-in-use"
+        )

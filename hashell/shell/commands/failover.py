@@ -25,7 +25,9 @@ def failover(session: Session, words: list[str]) -> None:
     configuration = last.find("configuration") if last is not None else None
     name = wanted[0] if wanted else ""
     if configuration is not None and name in {node.name for node in remote_nodes(configuration)}:
-        raise failed(f"{name} is no member, and losses are told of members", f"history node {name}")
+        raise failed(
+            f"{name} is no member, and losses are told of members", f"history node {name}", reason="wrong-node-type"
+        )
     loss, resources = _chosen(found, names, name)
     if (as_it_was := _names_at(loss, found, names)) != names:
         loss, resources = _chosen(found, as_it_was, name)
@@ -67,5 +69,5 @@ def _chosen(found: Records, names: Names, name: str) -> tuple[Loss, frozenset[st
     if loss is None:
         unheard = [node for node in names.nodes.values() if node not in found.nodes()]
         known_of = f", as far as is known without the logs of {', '.join(unheard)}," if unheard else ""
-        raise failed(f"{missing}{known_of} {period(found)}", found.more())
+        raise failed(f"{missing}{known_of} {period(found)}", found.more(), reason="no-history")
     return loss, resources

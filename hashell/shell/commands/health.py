@@ -262,9 +262,11 @@ def _asked_instead(session: Session) -> tuple[str, ...]:
 def health(session: Session, words: list[str]) -> ExitCode:
     """All checks; OK if all are good."""
     if words and words[0] in _ELSEWHERE:
-        raise failed(*_ELSEWHERE[words[0]])
+        raise failed(*_ELSEWHERE[words[0]], reason="unsupported-feature")
     if words and words != ["--fix"]:
-        raise failed(f"there are no checks of '{words[0]}' here", "cluster health checks the whole")
+        raise failed(
+            f"there are no checks of '{words[0]}' here", "cluster health checks the whole", reason="unexpected-argument"
+        )
     ask = _asked_instead(session)
     checks = _of_voter(session) if ask else findings(session)
     for one in checks:
@@ -315,7 +317,7 @@ def _split(session: Session) -> None:
     links = text.links().values() if text is not None else []
     others = [address for of_link in links for name, address in of_link.items() if name != this_machine()]
     if not others:
-        raise failed("this machine is in no cluster with others", "cluster status")
+        raise failed("this machine is in no cluster with others", "cluster status", reason="not-in-cluster")
     ways = [(f"ip {'-6 ' * (':' in address)}route", f"unreachable {address}") for address in others]
     close, open_ = ("; ".join(f"{ip} {verb} {way}" for ip, way in ways) for verb in ("add", "del"))
     result = subprocess.run(["sh", "-c", f"set -e; {close}"], capture_output=True)
@@ -327,7 +329,11 @@ def _split(session: Session) -> None:
         stderr=subprocess.DEVNULL,
     )
     if result.returncode:
-        raise failed(f"the ways to {', '.join(others)} stay open: {last_line(result.stderr)}", "run as root")
+        raise failed(
+            f"the ways to {', '.join(others)} stay open: {last_line(result.stderr)}",
+            "run as root",
+            reason="firewall-failed",
+        )
     session.note(f"for {_SPLIT_SECONDS} s this machine does not reach {', '.join(others)}")
 
 
@@ -340,15 +346,19 @@ def _kill(session: Session, option: str, names: list[str]) -> None:
     source = find_source(session.base_environ())
     settings = host.settings if host is not None else source.settings if isinstance(source, LiveSource) else None
     if settings is None:
-        raise failed("a CIB file has no daemons", "crash_test needs a running cluster")
+        raise failed("a CIB file has no daemons", "crash_test needs a running cluster", reason="live-cluster-required")
     if host is not None and not host.local:
-        raise failed(f"{host.name} is another machine", f"run crash_test there: ssh {host.name}")
+        raise failed(
+            f"{host.name} is another machine", f"run crash_test there: ssh {host.name}", reason="local-node-required"
+        )
     marker = settings.ipc_prefix.removesuffix("-")
     everybody = marked_processes(marker) if settings.embedded else [int(p) for p in os.listdir("/proc") if p.isdigit()]
     wanted = tuple(name[:15] for name in _DAEMONS[option])
     found = [pid for pid in everybody if _name(pid) in wanted]
     if not found:
-        raise failed(f"no process of {', '.join(_DAEMONS[option])} runs here", "cluster status")
+        raise failed(
+            f"no process of {', '.join(_DAEMONS[option])} runs here", "cluster status", reason="cluster-not-running"
+        )
     killed = " ".join(f"{_name(pid) or option[7:]} ({pid})" for pid in found)
     for pid in found:
         os.kill(pid, signal.SIGKILL)

@@ -114,7 +114,11 @@ def limit(session: Session, words: list[str]) -> None:
     start = parse_time(words[0], now) if words else 0.0
     end = parse_time(words[1], now) if len(words) > 1 else float("inf")
     if start >= end:
-        raise failed(f"nothing lies {period_between(start, end)}", "the earlier time comes first: limit FROM TO")
+        raise failed(
+            f"nothing lies {period_between(start, end)}",
+            "the earlier time comes first: limit FROM TO",
+            reason="invalid-period",
+        )
     if start > now:
         session.tell(Warned(message=f"{words[0]} is still to come", hint='name the day too: "2026-01-31 14:30"'))
     found = records(session)
@@ -172,7 +176,7 @@ def _pattern(text: str) -> patterns.Pattern:
     try:
         return patterns.general(text)
     except patterns.PatternError as error:
-        raise failed(f"'{text}' is not a regular expression: {error}") from None
+        raise failed(f"'{text}' is not a regular expression: {error}", reason="invalid-pattern") from None
 
 
 # -- logs --------------------------------------------------------------------------------------------------------
@@ -186,9 +190,11 @@ def _print(session: Session, lines: list[LogLine]) -> None:
 def _nodes(found: Records, words: list[str]) -> list[str]:
     for word in words:
         if isinstance(found, LiveRecords) and word in found.silent:
-            raise failed(f"{word} has not answered", "history refresh asks again")
+            raise failed(f"{word} has not answered", "history refresh asks again", reason="host-unreachable")
         if word not in found.nodes():
-            raise failed(f"no records of node {word}", f"there are those of {', '.join(found.nodes())}")
+            raise failed(
+                f"no records of node {word}", f"there are those of {', '.join(found.nodes())}", reason="no-history"
+            )
     return words
 
 

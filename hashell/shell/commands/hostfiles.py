@@ -40,7 +40,11 @@ def run(session: Session, words: list[str]) -> ExitCode:
 def _others(session: Session, names: list[str], what: str) -> list[Host]:
     hosts = [h for h in chosen_hosts(session.environ(), names) if not h.local]
     if not hosts:
-        raise failed(f"there is no other machine to {what}", "embedded nodes and this machine share their files")
+        raise failed(
+            f"there is no other machine to {what}",
+            "embedded nodes and this machine share their files",
+            reason="local-node-named",
+        )
     return hosts
 
 
@@ -50,7 +54,7 @@ def copy(session: Session, words: list[str]) -> None:
     try:
         data, mode = path.read_bytes(), path.stat().st_mode & 0o777
     except OSError as error:
-        raise failed(f"{path}: {error.strerror}") from None
+        raise failed(f"{path}: {error.strerror}", reason="cannot-read") from None
     others = _others(session, words[1:], "copy to")
     ring = others[0].settings
     if path.resolve() in (ring.corosync_conf.resolve(), ring.authkey.resolve()) and not session.options.force:
@@ -65,7 +69,7 @@ def diff(session: Session, words: list[str]) -> None:
     """`diff FILE [--checksum] [NODE…]`: a file on all nodes, or on those named, beside the one here."""
     name, *names = [w for w in words if w != "--checksum"] or [""]
     if not name:
-        raise failed("which file?", "cluster diff FILE [--checksum] [NODE…]")
+        raise failed("which file?", "cluster diff FILE [--checksum] [NODE…]", reason="missing-argument")
     path = Path(name).absolute()
     hosts = chosen_hosts(session.environ(), names)
     if names and "--checksum" not in words and not any(h.local for h in hosts):

@@ -181,10 +181,14 @@ def xml_statements(text: str, path: str) -> list[Statement]:
     try:
         root = parse(text)
     except (etree.XMLSyntaxError, ValueError) as error:
-        raise failed(f"{path}: not well-formed XML: {error}") from None
+        raise failed(f"{path}: not well-formed XML: {error}", reason="invalid-file") from None
     configuration = root.find("configuration")
     if configuration is None:
-        raise failed(f"{path}: the CIB has no configuration element", "the root is <cib>, with <configuration> inside")
+        raise failed(
+            f"{path}: the CIB has no configuration element",
+            "the root is <cib>, with <configuration> inside",
+            reason="invalid-file",
+        )
     out: list[Statement] = []
     for section in list(configuration):
         if not isinstance(section.tag, str):

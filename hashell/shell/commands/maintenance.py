@@ -50,9 +50,11 @@ def action(session: Session, words: list[str]) -> ExitCode:
         return _everywhere(session, name, what)
     element = session.workspace.config.get(name)
     if element.tag != "primitive":
-        raise failed(f"{name} is not a primitive", "actions are run for primitives")
+        raise failed(f"{name} is not a primitive", "actions are run for primitives", reason="not-a-primitive")
     if not session.options.force and what not in ("monitor", "validate-all") and not _in_maintenance(session, element):
-        raise failed("not in maintenance mode", f"maintenance on {name}; or force it with -F")
+        raise failed(
+            "not in maintenance mode", f"maintenance on {name}; or force it with -F", reason="maintenance-required"
+        )
     job = build_local_job(element, what, 60.0)
     result = session.run(session.workspace.agents.registry.run(job))
     for text in (result.output.strip(), result.reason):
@@ -69,7 +71,11 @@ def _everywhere(session: Session, name: str, what: str) -> ExitCode:
 
     nodes = where(session, name)
     if not nodes:
-        raise failed(f"{name} is not running", f"on this machine: maintenance action {name} {what}")
+        raise failed(
+            f"{name} is not running",
+            f"on this machine: maintenance action {name} {what}",
+            reason="resource-not-running",
+        )
     force = "-F " if session.options.force else ""
     # Another machine has its program elsewhere; embedded nodes share this one.
     embedded = all_hosts(session.environ())[0].settings.embedded

@@ -55,7 +55,7 @@ def migrate(session: Session, words: list[str]) -> ExitCode:
 def _finish(session: Session, begun: Order | None) -> ExitCode:
     """Use all that hashell can: until then the cluster keeps to what an older Pacemaker knows, which can come back."""
     if begun is not None:
-        raise failed("the nodes have not all had their turn", begun.words)
+        raise failed("some nodes have not been migrated yet", begun.words, reason="operation-unfinished")
     held = held_feature_set(session.cib().root)
     if not held:
         session.note("the cluster uses all that its nodes can already")
@@ -93,7 +93,7 @@ def _wrong(problem: str) -> HashellError:
 def _ordered(typed: _Words, begun: Order | None, hosts: Sequence[Host]) -> Order:
     """What is to be done: anew, or what was begun, which may be turned round. Raises HashellError."""
     if begun is not None and begun.work not in STACKS:
-        raise failed("an upgrade was broken off, and comes first", begun.words)
+        raise failed("an upgrade was broken off, and comes first", begun.words, reason="operation-unfinished")
     known = [host.name for host in hosts]
     to = typed.to or (begun.work if begun is not None else "")
     if not to:
@@ -102,5 +102,9 @@ def _ordered(typed: _Words, begun: Order | None, hosts: Sequence[Host]) -> Order
         return Order(to, typed.names or known, standby=_MAINTENANCE not in typed.flags)
     names = typed.names or (list(begun.nodes) if to == begun.work else known)
     if begun.turn in known and begun.turn not in names:
-        raise failed(f"the turn of {begun.turn} was broken off, and is to be finished first", f"name {begun.turn}, too")
+        raise failed(
+            f"the turn of {begun.turn} was broken off, and is to be finished first",
+            f"name {begun.turn}, too",
+            reason="operation-unfinished",
+        )
     return replace(begun, work=to, nodes=names, standby=begun.standby and _MAINTENANCE not in typed.flags)

@@ -42,7 +42,7 @@ class Target:
             elif word.startswith("--lifetime"):
                 _, equals, value = word.partition("=")
                 if not equals and not rest:
-                    raise failed("--lifetime needs a duration", "PT10M is ten minutes")
+                    raise failed("--lifetime needs a duration", "PT10M is ten minutes", reason="missing-argument")
                 self.lifetime = value if equals else rest.pop(0)
             elif word in nodes:
                 self.node = word
@@ -63,13 +63,16 @@ def move(session: Session, words: list[str]) -> None:
     current, is_led = _origins(session, words[0]) if cib.root.find("status/node_state") is not None else ([], False)
     if not target.node and not current:
         raise failed(
-            f"{words[0]} is not running, so there is nowhere to move it from", f"name a node: move {words[0]} NODE"
+            f"{words[0]} is not running, so there is nowhere to move it from",
+            f"name a node: move {words[0]} NODE",
+            reason="resource-not-running",
         )
     if current == [target.node] or (is_led and target.node in current):
         if not target.force and not target.stays:
             raise failed(
                 f"{words[0]} is already {'promoted' if is_led else 'running'} on {target.node}",
-                f"have it held there: move {words[0]} {target.node} --keep",
+                f"to keep it there: move {words[0]} {target.node} --keep",
+                reason="resource-already-there",
             )
         change(session, lambda cib: placement.prefer(cib, words[0], target.node, target.lifetime))
         return
@@ -77,6 +80,7 @@ def move(session: Session, words: list[str]) -> None:
         raise failed(
             f"{words[0]} has several primaries, on {' '.join(current)}, and all of them would be demoted",
             f"name the node that is to have one, without force: move {words[0]} NODE",
+            reason="ambiguous-target",
         )
 
     def work(cib: Cib) -> None:
@@ -133,7 +137,11 @@ def ban(session: Session, words: list[str]) -> None:
     current = where(session, words[0]) if cib.root.find("status/node_state") is not None else []
     if not target.node:
         if len(current) != 1:
-            raise failed(f"{words[0]} runs on {len(current)} nodes", f"name the node: ban {words[0]} NODE")
+            raise failed(
+                f"{words[0]} runs on {len(current)} nodes",
+                f"name the node: ban {words[0]} NODE",
+                reason="ambiguous-target",
+            )
         target.node = current[0]
 
     def work(cib: Cib) -> None:
@@ -205,7 +213,11 @@ def _stop_and_wait(session: Session, before: dict[str, dict[str, str]], places: 
         left = [f"{name} on {' '.join(nodes)}" for name in before if (nodes := _left(session, name, places[name]))]
     if code is not ExitCode.OK or left:
         _quietly(session, lambda cib: _restore(cib, before))
-        raise failed(f"not everything stopped: {', '.join(left) or ' '.join(before)}", "`status` shows failed actions")
+        raise failed(
+            f"not everything stopped: {', '.join(left) or ' '.join(before)}",
+            "`status` shows failed actions",
+            reason="resource-not-stopped",
+        )
 
 
 def _left(session: Session, name: str, before: list[str]) -> list[str]:

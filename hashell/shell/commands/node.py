@@ -41,7 +41,9 @@ def _names(session: Session, words: list[str]) -> list[str]:
     for name in (here, here.split(".")[0]):
         if name in known:
             return [name]
-    raise failed("which node? this machine is not one of the cluster", f"nodes: {' '.join(known)}")
+    raise failed(
+        "which node? this machine is not one of the cluster", f"nodes: {' '.join(known)}", reason="missing-argument"
+    )
 
 
 def show(session: Session, words: list[str]) -> None:
@@ -146,7 +148,8 @@ def _refuse_inside(session: Session, name: str, what: str) -> None:
     if remote is not None and remote.kind is not NodeKind.REMOTE:
         raise failed(
             f"{name} is a {remote.words}, and no fence device {what}",
-            f"start it anew: resource restart {remote.resource}",
+            f"restart it: resource restart {remote.resource}",
+            reason="wrong-node-type",
         )
 
 
@@ -155,7 +158,11 @@ def fence(session: Session, words: list[str]) -> None:
     _refuse_inside(session, words[0], "is needed to end it")
     answered = session.options.yes or session.options.force
     if not answered and not session.is_file and not has_fencing_method(session.cib().query):
-        raise failed(f"there is no fencing device, so nothing can fence {words[0]}", "`help Fencing` tells more")
+        raise failed(
+            f"there is no fencing device, so nothing can fence {words[0]}",
+            "`help Fencing` tells more",
+            reason="no-fence-device",
+        )
     asked = None if answered else time.time()  # nobody who was not asked means a fencing of before
     if not session.is_file:
         session.confirm(f"Fencing {words[0]} cuts it off or restarts it{also_lost(session, words[:1])}. Do it")
@@ -198,9 +205,10 @@ def delete(session: Session, words: list[str]) -> None:
             raise failed(
                 f"node {name} is UNCLEAN: what runs there is not known",
                 f"make sure that it is off, then: node clearstate {name}",
+                reason="node-unclean",
             )
         if state not in ("", "offline"):
-            raise failed(f"node {name} is {state}", "stop the cluster on it first")
+            raise failed(f"node {name} is {state}", "stop the cluster on it first", reason="node-active")
         check_nothing_left(session.cib().root, name)
     gone: list[str] = []
 
@@ -227,6 +235,7 @@ def _refuse_needed(remote: RemoteNode | None) -> None:
     raise failed(
         f"node {remote.name} comes with resource {remote.resource}",
         ways.get(remote.kind, f"configure delete {remote.resource}"),
+        reason="wrong-node-type",
     )
 
 
@@ -263,7 +272,7 @@ def _attribute(session: Session, words: list[str], tag: str, label: str) -> None
     elif verb == "show" and len(words) == 3:
         value = nodes.node_attribute(Cib(session.connection.read_cib()), name, attribute, tag=tag)
         if value is None:
-            raise failed(f"{label} '{attribute}' of {name} is not set")
+            raise failed(f"{label} '{attribute}' of {name} is not set", reason="value-not-set")
         session.out(f"scope=nodes name={attribute} value={value}")
     else:
         raise HashellError(
@@ -300,7 +309,7 @@ def status_attr(session: Session, words: list[str]) -> None:
         values = session.run(session.cluster().attributes(attribute))
         value = next((text for node, text in values.items() if node.lower() == name.lower()), None)
         if value is None:
-            raise failed(f"status attribute '{attribute}' of {name} is not set")
+            raise failed(f"status attribute '{attribute}' of {name} is not set", reason="value-not-set")
         session.out(f"scope=status name={attribute} value={value}")
         return
     if (verb == "set" and len(words) == 4) or verb == "delete":

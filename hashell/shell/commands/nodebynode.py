@@ -57,7 +57,11 @@ def members(session: Session) -> list[Host]:
     """The machines that run resources. Raises HashellError on an embedded cluster."""
     hosts = all_hosts(session.environ())
     if hosts[0].settings.embedded:
-        raise failed("embedded nodes share this machine and its hashell", "cluster restart starts them anew")
+        raise failed(
+            "embedded nodes share this machine and its hashell",
+            "`cluster restart` restarts them",
+            reason="unsupported-on-embedded",
+        )
     return resource_hosts(hosts)
 
 
@@ -66,7 +70,7 @@ def check_names(names: Sequence[str], hosts: Sequence[Host]) -> None:
     known = [host.name for host in hosts]
     for name in names:
         if name not in known:
-            raise failed(f"{name} is not a node of the cluster", f"nodes: {' '.join(known)}")
+            raise failed(f"{name} is not a node of the cluster", f"nodes: {' '.join(known)}", reason="no-such-node")
 
 
 def look(session: Session, hosts: list[Host], job: Job, form: str) -> ExitCode:
@@ -105,7 +109,11 @@ def _go(session: Session, hosts: list[Host], job: Job, *, begun: bool) -> ExitCo
         return ExitCode.OK
     _show(session, found, job, "text")
     if found.obstacles:
-        raise failed("nothing is changed while that is so", f"{ordered.words} --check looks again")
+        raise failed(
+            "the checks failed, so nothing was changed",
+            f"{ordered.words} --check repeats them",
+            reason="cluster-unhealthy",
+        )
     if not begun:
         session.confirm(f"Begin with {len(found.waiting)} node{'s' * (len(found.waiting) != 1)}")
         ordered = replace(ordered, services=sorted(cluster.services()))
@@ -147,7 +155,11 @@ def _of_services(cib: Cib, waiting: Sequence[Host]) -> Iterator[Diagnostic]:
     for host in waiting:
         words = in_standby(cib.root, [host.name]).words()
         if words:
-            yield CommandFailed(message=f"{host.name}: {words}", hint="with --maintenance services go on meanwhile")
+            yield CommandFailed(
+                message=f"{host.name}: {words}",
+                hint="with --maintenance services go on meanwhile",
+                reason="services-would-stop",
+            )
 
 
 def _of_state(cluster: WatchedCluster, cib: Cib, ordered: Order) -> Iterator[Diagnostic]:
@@ -161,7 +173,7 @@ def _of_state(cluster: WatchedCluster, cib: Cib, ordered: Order) -> Iterator[Dia
     except HashellError as error:
         troubles = [error.diagnostics[0].text()]
     for trouble in troubles:
-        yield CommandFailed(message=trouble, hint="`cluster health` tells more")
+        yield CommandFailed(message=trouble, hint="`cluster health` tells more", reason="cluster-unhealthy")
 
 
 # -- showing -----------------------------------------------------------------------------------------------------

@@ -36,7 +36,7 @@ def list_(session: Session, words: list[str]) -> None:
     providers = [words[1]] if len(words) > 1 else (agents.registry.providers(standard) or [""])
     names = sorted({name for provider in providers for name in agents.types(standard, provider)})
     if not names:
-        raise failed(f"no agents of class {' '.join(words)}", "see: ra classes")
+        raise failed(f"no agents of class {' '.join(words)}", "see: ra classes", reason="no-such-agent")
     _columns(session, names)
 
 
@@ -44,7 +44,7 @@ def providers(session: Session, words: list[str]) -> None:
     agents = ClusterAgents(session.connection)
     found = [p for p in agents.registry.providers("ocf") if words[0] in agents.types("ocf", p)]
     if not found:
-        raise failed(f"no provider has an agent {words[0]}", "see: ra list ocf")
+        raise failed(f"no provider has an agent {words[0]}", "see: ra list ocf", reason="no-such-agent")
     session.out(" ".join(found))
 
 
@@ -83,7 +83,7 @@ def property_help(session: Session, words: list[str]) -> None:
     for word in words:
         option = PROPERTIES.get(word.partition("=")[0])
         if option is None:
-            raise failed(f"there is no property {word}", "see: ra info cluster")
+            raise failed(f"there is no property {word}", "see: ra info cluster", reason="no-such-property")
         session.out(_explained(option))
 
 
@@ -111,7 +111,7 @@ def validate(session: Session, words: list[str]) -> ExitCode:
     known = {p.name for p in agents.metadata(*named_agent(agents, words[0])).parameters}
     for name in params:
         if name not in known:
-            raise failed(f"{agent} has no parameter {name}", f"ra info {words[0]}")
+            raise failed(f"{agent} has no parameter {name}", f"ra info {words[0]}", reason="no-such-parameter")
     job = AgentJob(agent, "hashell-validate", "validate-all", 60.0, params=params)
     result = session.run(agents.registry.run(job))
     for text in (result.output.strip(), result.reason):
@@ -120,7 +120,11 @@ def validate(session: Session, words: list[str]) -> ExitCode:
     if int(result.rc) == 0:
         session.note(f"{agent} accepts these parameters")
         return ExitCode.OK
-    raise failed(f"{agent} refuses these parameters: rc={int(result.rc)}", f"see: ra info {words[0]}")
+    raise failed(
+        f"{agent} refuses these parameters: rc={int(result.rc)}",
+        f"see: ra info {words[0]}",
+        reason="parameters-rejected",
+    )
 
 
 def info_lines(name: str, metadata: AgentMetadata) -> list[str]:

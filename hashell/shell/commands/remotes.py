@@ -55,7 +55,9 @@ def _members(session: Session, command: str, embedded: str) -> list[Host]:
     for_members(session, command)
     hosts = all_hosts(session.environ())
     if hosts[0].settings.embedded:
-        raise failed("an embedded cluster has its remote nodes on this machine", embedded)
+        raise failed(
+            "an embedded cluster has its remote nodes on this machine", embedded, reason="unsupported-on-embedded"
+        )
     return resource_hosts(hosts)
 
 

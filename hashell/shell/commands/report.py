@@ -70,7 +70,11 @@ def report(session: Session, words: list[str]) -> None:
         tell_gaps(session, answers)
         there = [a for a in answers if not a.problem]
         if not there:
-            raise failed("no node answered, so there is no report", "name nodes that can be reached: report -n NODE")
+            raise failed(
+                "no node answered, so there is no report",
+                "name nodes that can be reached: report -n NODE",
+                reason="host-unreachable",
+            )
         for pattern in options.extra:
             name = re.sub(r"\.(gz|bz2|xz)$", "", Path(pattern).name)  # packed ones are unpacked
             if not any(list(answer.folder.glob(name)) for answer in there):
@@ -85,7 +89,9 @@ def report(session: Session, words: list[str]) -> None:
                 session.out(f"{path.stat().st_size:>10} {path.relative_to(work)}")
         _put(top, options)
     except OSError as error:
-        raise failed(f"cannot write {options.path}: {error.strerror}", "name another place") from None
+        raise failed(
+            f"cannot write {options.path}: {error.strerror}", "name another place", reason="cannot-write"
+        ) from None
     finally:
         shutil.rmtree(work, ignore_errors=True)
     session.note(f"the report is {options.path}; look into it with: history source {options.path}")
@@ -109,17 +115,25 @@ def _check_place(options: ReportOptions) -> None:
     """Raises HashellError before anything is collected for a place that cannot be taken."""
     path = options.path
     if not path.parent.is_dir():
-        raise failed(f"there is no folder {path.parent}", "make it, or name another place")
+        raise failed(f"there is no folder {path.parent}", "make it, or name another place", reason="no-such-file")
     if not os.access(path.parent, os.W_OK):
-        raise failed(f"cannot write {path}: {os.strerror(13)}", "name another place: report /tmp/NAME")
+        raise failed(
+            f"cannot write {path}: {os.strerror(13)}",
+            "name another place: report /tmp/NAME",
+            reason="permission-denied",
+        )
     if path.exists() and "Z" not in options.flags:
-        raise failed(f"{path} exists already", "name another file, or overwrite it with -Z")
+        raise failed(f"{path} exists already", "name another file, or overwrite it with -Z", reason="file-exists")
     if (
         path.is_dir()
         and any(path.iterdir())
         and not (any(path.glob("*/collected.json")) or (path / "members.txt").is_file())
     ):
-        raise failed(f"{path} is a folder that is not a report, so -Z leaves it", "name another place")
+        raise failed(
+            f"{path} is a directory that is not a report, so -Z does not overwrite it",
+            "name another place",
+            reason="file-exists",
+        )
 
 
 def _put(top: Path, options: ReportOptions) -> None:

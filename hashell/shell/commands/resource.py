@@ -242,7 +242,9 @@ def failcount(session: Session, words: list[str]) -> None:
         session.run(session.cluster().cleanup(name, node, *words[4:6]))
     elif verb == "set" and len(words) > 3:
         if words[3] != "INFINITY" and not words[3].isdigit():
-            raise failed(f"'{words[3]}' is not a number of failures", "it is a number or INFINITY")
+            raise failed(
+                f"'{words[3]}' is not a number of failures", "it is a number or INFINITY", reason="invalid-value"
+            )
         operation = words[4] if len(words) > 4 else "monitor"
         configured = next(
             (op.get("interval") for op in cib.query.operations(element) if op.get("name") == operation), None

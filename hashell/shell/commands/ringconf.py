@@ -73,6 +73,7 @@ def edit(session: Session, words: list[str]) -> None:
         raise failed(
             "edit needs a terminal, or a program that edits by itself",
             "name one: EDITOR='sed -i s/A/B/'; or use: corosync set PATH VALUE",
+            reason="terminal-required",
         )
     own = own_host(session)
     before = current = own.conf()
@@ -117,7 +118,7 @@ def pull(session: Session, words: list[str]) -> None:
     own = own_host(session)
     other = chosen_hosts(session.environ(), words[:1])[0]
     if other.name == own.name:
-        raise failed(f"{own.name} is this node", "name another one")
+        raise failed(f"{own.name} is this node", "name another one", reason="local-node-named")
     text, before = _usable(session, own, other), own.conf()
     carry_out(conffile.copying(text, other, [own], force=True), session.tell)
     session.note(f"corosync.conf copied from {other.name}; {conffile.next_step(text, before)}")
@@ -149,7 +150,11 @@ def log(session: Session, words: list[str]) -> None:
     path = CorosyncText(own.conf()).value("logging.logfile")
     places = [Path(path)] if path and (not own.local or Path(path).is_file()) else logs_of(own.settings)
     if not places:
-        raise failed("there is no log file of the ring", "see the system's journal: journalctl -u corosync")
+        raise failed(
+            "there is no log file of the ring",
+            "see the system's journal: journalctl -u corosync",
+            reason="no-such-file",
+        )
     session.out(own.read(places[0]).decode("utf-8", "replace").rstrip("\n"))
 
 
@@ -199,5 +204,5 @@ def link_remove(session: Session, words: list[str]) -> None:
 
 def _number(word: str) -> int:
     if not word.isdigit():
-        raise failed(f"'{word}' is not the number of a link", "`corosync link show` lists them")
+        raise failed(f"'{word}' is not the number of a link", "`corosync link show` lists them", reason="invalid-value")
     return int(word)

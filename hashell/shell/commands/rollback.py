@@ -41,13 +41,21 @@ def rollback(session: Session, words: list[str]) -> None:
         return
     count = int(numbers[0]) if numbers else 1
     if not changes:
-        raise failed("there is nothing to roll back", "what you change on this machine is noted from now on")
+        raise failed(
+            "there is nothing to roll back", "only changes made on this host are recorded", reason="nothing-to-undo"
+        )
     if not 0 < count <= len(changes):
         raise failed(
-            f"rollback takes a number from 1 to {len(changes)}, or 'list'", "`configure rollback list` shows them"
+            f"rollback takes a number from 1 to {len(changes)}, or 'list'",
+            "`configure rollback list` shows them",
+            reason="invalid-value",
         )
     if session.pending:
-        raise failed("there are uncommitted changes", "`commit` or `refresh` first; `undo` takes them back one by one")
+        raise failed(
+            "there are uncommitted changes",
+            "`commit` or `refresh` first; `undo` takes them back one by one",
+            reason="uncommitted-changes",
+        )
     _take_back(session, changes[:count], plan_only="--plan" in words or "plan" in words, force="force" in words)
 
 
@@ -57,7 +65,7 @@ def recorded(session: Session) -> list[Change]:
     try:
         return cluster.record.changes(session.cib().root)
     except OSError as error:
-        raise failed(f"cannot read {cluster.record.path}: {error.strerror}") from None
+        raise failed(f"cannot read {cluster.record.path}: {error.strerror}", reason="cannot-read") from None
 
 
 def line_of(change: Change) -> str:

@@ -30,7 +30,7 @@ def rsctest(session: Session, words: list[str]) -> ExitCode:
         element = config.get(name)
         primitives += [p for p in element.iter("primitive") if p not in primitives]
     if not primitives:
-        raise failed("no primitive named", "rsctest RESOURCE… [NODE…]")
+        raise failed("no primitive named", "rsctest RESOURCE… [NODE…]", reason="missing-argument")
     _refuse_running(session, primitives)
     code = ExitCode.OK
     for name, registry in _places(session, nodes):
@@ -48,7 +48,9 @@ def _refuse_running(session: Session, primitives: list[Element]) -> None:
     for element in primitives:
         name = element.get("id", "")
         if name in active:
-            raise failed(f"{name} is running in the cluster", f"stop it first: resource stop {name}")
+            raise failed(
+                f"{name} is running in the cluster", f"stop it first: resource stop {name}", reason="resource-running"
+            )
 
 
 def _places(session: Session, nodes: list[str]) -> list[tuple[str, AgentRegistry]]:
@@ -65,6 +67,7 @@ def _places(session: Session, nodes: list[str]) -> list[tuple[str, AgentRegistry
             raise failed(
                 f"{name} is not this machine and not an embedded node, so its agents cannot be run from here",
                 f"run it there: hashell configure rsctest … on {name}",
+                reason="local-node-required",
             )
         places.append((name, AgentRegistry.of(settings)))
     return places

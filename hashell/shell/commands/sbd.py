@@ -41,7 +41,11 @@ def _hosts(session: Session, *, all_reached: bool = True) -> list[Host]:
     """
     hosts = all_hosts(session.environ())
     if hosts[0].settings.embedded:
-        raise failed("embedded nodes are fenced without a disk", "make a cluster of machines: cluster init -s DEVICE")
+        raise failed(
+            "embedded nodes are fenced without a disk",
+            "make a cluster of machines: cluster init -s DEVICE",
+            reason="unsupported-on-embedded",
+        )
     session.cluster()
     if all_reached:
         check_one_cluster(hosts)
@@ -64,7 +68,11 @@ def agreed(session: Session, wanted: Setup) -> Setup:
         question = f"{path} has data on it ({content}): overwrite it"
         asked = session.terminal and not session.options.yes
         if not (session.options.force or (asked and session.ask(question))):
-            raise failed(f"{path} has data on it: {content}", "name another disk; `hashell -F …` overwrites it")
+            raise failed(
+                f"{path} has data on it: {content}",
+                "name another disk; `hashell -F …` overwrites it",
+                reason="sbd-disk-in-use",
+            )
     return wanted
 
 

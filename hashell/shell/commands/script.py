@@ -64,7 +64,11 @@ _ABOUT_NODES = ("nodes", "node", "user", "sudo", "port", "timeout", "statefile")
 
 def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
     if session.pending:
-        raise failed("there are uncommitted changes in the configure level", "commit or refresh there first")
+        raise failed(
+            "there are uncommitted changes in the configure level",
+            "commit or refresh there first",
+            reason="uncommitted-changes",
+        )
     wizard = load_wizard(words[0])
     given = pairs(words[1:], "run SCRIPT NAME=VALUE…")
     for name in [name for name in given if name in _ABOUT_NODES and not wizard.has(name)]:

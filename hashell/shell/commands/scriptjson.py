@@ -30,7 +30,7 @@ def _answer(session: Session, request: str) -> ExitCode:
     try:
         verb, *rest = json.loads(request)
     except ValueError as error:
-        raise failed(f"the request is no JSON array: {error}", _USAGE) from None
+        raise failed(f"the request is no JSON array: {error}", _USAGE, reason="invalid-request") from None
     if verb == "list" and not rest:
         for name in wizard_names():
             _line(session, _head(load_wizard(name)))
@@ -39,7 +39,7 @@ def _answer(session: Session, request: str) -> ExitCode:
     elif verb in ("verify", "run") and len(rest) == 2 and isinstance(rest[0], str) and isinstance(rest[1], dict):
         return _made(session, verb, rest[0], _flat(rest[1]))
     else:
-        raise failed(f"{request} is no request", _USAGE)
+        raise failed(f"{request} is not a valid request", _USAGE, reason="invalid-request")
     _line(session, "end")
     return ExitCode.OK
 

@@ -55,6 +55,7 @@ def secret(session: Session, words: list[str]) -> ExitCode | None:
         raise failed(
             "secrets are files of the nodes, and this is a CIB file",
             "unset CIB_file, or leave the shadow CIB with: cib use live",
+            reason="live-cluster-required",
         )
     skip, force = _SKIP in request.options, session.options.force
     secrets = ClusterSecrets(session.connection, source.settings, session.tell, skip_unreachable=skip, force=force)
@@ -108,6 +109,7 @@ def _parse(words: list[str]) -> _Request:
         raise failed(
             "there can be no secret of that resource or parameter name",
             "names have no / or =, and do not begin with a dot; a parameter does not end in .sign",
+            reason="invalid-name",
         )
     return request
 
@@ -119,6 +121,7 @@ def _store(session: Session, secrets: ClusterSecrets, cib: etree._Element, param
         raise failed(
             "Pacemaker cannot read this value, and not every node is known to run hashell",
             "use one line of 1 to 254 bytes without white space at its end",
+            reason="unsupported-on-pacemaker",
         )
     exposed = parameter.plain_values(cib)
     before = secrets.store(parameter, value, cib)

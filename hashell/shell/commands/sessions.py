@@ -28,11 +28,15 @@ def folder() -> Path:
 
 def _path(name: str, *, there: bool = True) -> Path:
     if not _NAME.match(name):
-        raise failed(f"'{name}' cannot be the name of a session", "use letters, digits, . _ -")
+        raise failed(f"'{name}' cannot be the name of a session", "use letters, digits, . _ -", reason="invalid-name")
     path = folder() / name
     if there and not (path / "session.json").is_file():
         known = names()
-        raise failed(f"there is no session {name}", f"there are: {' '.join(known)}" if known else "session save NAME")
+        raise failed(
+            f"there is no session {name}",
+            f"there are: {' '.join(known)}" if known else "session save NAME",
+            reason="no-such-session",
+        )
     return path
 
 
@@ -63,12 +67,16 @@ def session(session_: Session, words: list[str]) -> None:
     elif verb == "pack":
         _pack(session_, _path(name or current or _needed("")))
     else:
-        raise failed(f"session knows no '{verb}'", "session [save|load|delete NAME | pack [NAME] | update | list]")
+        raise failed(
+            f"unknown session command '{verb}'",
+            "session [save|load|delete NAME | pack [NAME] | update | list]",
+            reason="unexpected-argument",
+        )
 
 
 def _needed(name: str) -> str:
     if not name:
-        raise failed("which session?", "name it; `history session list` lists them")
+        raise failed("which session?", "name it; `history session list` lists them", reason="missing-argument")
     return name
 
 
@@ -91,7 +99,7 @@ def _save(session_: Session, found: Records, name: str) -> None:
         }
         write_atomically(path / "session.json", json.dumps(values, indent=2) + "\n")
     except OSError as error:
-        raise failed(f"cannot write {path}: {error.strerror}") from None
+        raise failed(f"cannot write {path}: {error.strerror}", reason="cannot-write") from None
     found.view = name
     session_.note(f"session {name} saved")
 
@@ -118,7 +126,9 @@ def _load(path: Path) -> Records:
         found.end = float("inf") if values["end"] is None else float(values["end"])
         found.exclude, found.detail = [str(e) for e in values["exclude"]], int(values.get("detail", 0))
     except (OSError, ValueError, KeyError, TypeError) as error:
-        raise failed(f"{path} is not a session: {error}", f"history session delete {path.name}") from None
+        raise failed(
+            f"{path} is not a session: {error}", f"history session delete {path.name}", reason="invalid-file"
+        ) from None
     found.view = path.name
     return found
 
@@ -131,7 +141,7 @@ def _pack(session_: Session, path: Path) -> None:
         with os.fdopen(handle, "wb") as file, tarfile.open(fileobj=file, mode="w:gz") as tar:
             tar.add(path, path.name)
     except OSError as error:
-        raise failed(f"cannot write {target}: {error.strerror}") from None
+        raise failed(f"cannot write {target}: {error.strerror}", reason="cannot-write") from None
     session_.note(f"session {path.name} is in {target}; look into it with: history source {target}")
 
 
@@ -150,7 +160,9 @@ def setnodes(session_: Session, words: list[str]) -> None:
     found = records(session_)
     for word in words:
         if word not in found.nodes() and not isinstance(found, LiveRecords):
-            raise failed(f"no records of node {word}", f"there are those of {', '.join(found.nodes())}")
+            raise failed(
+                f"no records of node {word}", f"there are those of {', '.join(found.nodes())}", reason="no-history"
+            )
     found.places = [place for place in found.places if place[0] in words]
     session_.note(f"looking at {', '.join(found.nodes()) or 'no node'}; `history source` starts anew")
 
@@ -158,7 +170,7 @@ def setnodes(session_: Session, words: list[str]) -> None:
 def detail(session_: Session, words: list[str]) -> None:
     """0: events are told in short; 1: every line of the log around them."""
     if words[0] not in ("0", "1"):
-        raise failed(f"'{words[0]}' is not a level of detail", "0 or 1")
+        raise failed(f"'{words[0]}' is not a level of detail", "0 or 1", reason="invalid-value")
     records(session_).detail = int(words[0])
     tell_forgotten(session_)
 

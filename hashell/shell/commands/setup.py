@@ -57,6 +57,7 @@ def init(session: Session, words: list[str]) -> ExitCode:
         raise failed(
             f"{path} exists, so this machine is in a cluster already",
             "`cluster init -y` makes a new one and keeps the old file; `cluster start` starts it",
+            reason="already-in-cluster",
         )
     if old is not None and creating.is_made(old, options):
         return _again(session, options)
@@ -131,7 +132,11 @@ def join(session: Session, words: list[str]) -> ExitCode:
     if found.is_done(running):
         if options.voter and this_machine() not in found.text.voters():
             hint = f"`cluster remove {this_machine()}` on another node, then join it again"
-            raise failed(f"{this_machine()} is a full node of cluster {found.text.cluster}, and no mere voter", hint)
+            raise failed(
+                f"{this_machine()} is a full node of cluster {found.text.cluster}, not a voter",
+                hint,
+                reason="wrong-node-type",
+            )
         session.note(f"{this_machine()} is a node of cluster {found.text.cluster} already")
         if found.voter and not options.voter:
             session.note(

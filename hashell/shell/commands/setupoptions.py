@@ -81,7 +81,7 @@ def parse_options(words: list[str], command: str) -> Options:
     while rest:
         word, equals, value = rest.pop(0).partition("=")
         if word in refused and (command == "init" or word[0] == "-"):
-            raise failed(*refused[word])
+            raise failed(*refused[word], reason="unsupported-feature")
         if word and word[0] != "-" and not options.stage:
             options.stage = _stage(word, command)
         elif word not in fields:
@@ -128,5 +128,6 @@ def _stage(word: str, command: str) -> str:
         raise failed(
             f"{command} has no stage '{word}'",
             f"{meant} machine {word}: cluster {command} {option} {word}; stages: {' '.join(STAGES[command])}",
+            reason="unexpected-argument",
         )
     return word

@@ -35,10 +35,12 @@ def ticket(session: Session, words: list[str]) -> None:
         return
     used = [c.get("id", "") for c in cib.iterfind("configuration/constraints/rsc_ticket") if c.get("ticket") == name]
     if state is None and not used and verb != "grant" and not session.options.force:
-        raise failed(f"there is no ticket {name}", _known(cib))
+        raise failed(f"there is no ticket {name}", _known(cib), reason="no-such-ticket")
     if verb == "delete":
         if state is not None and is_true(state.get("granted")) and not session.options.force:
-            raise failed(f"ticket {name} is granted", f"revoke it first: site ticket revoke {name}")
+            raise failed(
+                f"ticket {name} is granted", f"revoke it first: site ticket revoke {name}", reason="ticket-granted"
+            )
         session.run(session.cluster().set_ticket(name, None))
         session.note(f"ticket {name} deleted")
         return
@@ -68,7 +70,7 @@ def _known(cib: etree._Element) -> str:
 
 def _look(session: Session, verb: str, name: str, state: etree._Element | None) -> None:
     if state is None:
-        raise failed(f"ticket {name} was never granted here", f"site ticket grant {name}")
+        raise failed(f"ticket {name} was never granted here", f"site ticket grant {name}", reason="ticket-not-granted")
     when = state.get("last-granted", "")
     shown = stamp(int(when)) if when.isdigit() else "never"
     if verb == "time":

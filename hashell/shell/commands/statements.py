@@ -69,4 +69,8 @@ def old_ms(session: Session, words: list[str]) -> None:
     """`ms` is text of files only; at the prompt say how it is written now."""
     name = words[0] if words else "ID"
     child = words[1] if len(words) > 1 else "RESOURCE"
-    raise failed("configure.ms: no such command", f"write: clone {name} {child} meta promotable=true")
+    raise failed(
+        "configure.ms: no such command",
+        f"write: clone {name} {child} meta promotable=true",
+        reason="unsupported-feature",
+    )

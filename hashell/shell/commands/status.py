@@ -112,7 +112,7 @@ def why(session: Session, words: list[str]) -> None:
         )
     cib = session.run(session.cluster().cib())
     if not session.is_file and not is_partial(cib) and cib.find("status/node_state[@in_ccm]") is None:
-        raise failed(STARTING, "ask again when `status` names a DC")
+        raise failed(STARTING, "ask again when `status` names a DC", reason="cluster-starting")
     for name in session.run(shut_out_of(session.cluster().source)) if not session.is_file else ():
         session.tell(Warned(message=IN_VAIN.format(name), hint="no start helps: `corosync status` shows the link"))
     if len(names) == 1 and is_node(cib, names[0]):

@@ -29,11 +29,15 @@ def saved_names() -> list[str]:
 
 def _path(name: str, *, there: bool = True) -> Path:
     if not re.fullmatch(r"[A-Za-z0-9_][\w.-]*", name):
-        raise failed(f"'{name}' cannot be the name of a template", "use letters, digits, . _ -")
+        raise failed(f"'{name}' cannot be the name of a template", "use letters, digits, . _ -", reason="invalid-name")
     path = template_folder() / f"{name}.conf"
     if there and not path.is_file():
         known = saved_names()
-        raise failed(f"there is no template {name}", f"there are: {' '.join(known)}" if known else "template new …")
+        raise failed(
+            f"there is no template {name}",
+            f"there are: {' '.join(known)}" if known else "template new …",
+            reason="no-such-template",
+        )
     return path
 
 
@@ -42,7 +46,7 @@ def _write(path: Path, text: str) -> None:
         path.parent.mkdir(parents=True, exist_ok=True)
         write_atomically(path, text)
     except OSError as error:
-        raise failed(f"cannot write {path}: {error.strerror}") from None
+        raise failed(f"cannot write {path}: {error.strerror}", reason="cannot-write") from None
 
 
 def new(session: Session, words: list[str]) -> None:
@@ -52,16 +56,24 @@ def new(session: Session, words: list[str]) -> None:
     alone = len(head) == 1 and is_wizard(head[0])
     name, scripts = (_free_name(head[0]), head) if alone else ("".join(head[:1]), head[1:])
     if not scripts:
-        raise failed(f"{name}: no script named", f"scripts: {' '.join(wizard_names())}")
+        raise failed(f"{name}: no script named", f"scripts: {' '.join(wizard_names())}", reason="missing-argument")
     path = _path(name, there=False)
     if path.exists() and not session.options.force:
-        raise failed(f"there is a template {name} already", f"template edit {name}, or template delete {name}")
+        raise failed(
+            f"there is a template {name} already",
+            f"template edit {name}, or template delete {name}",
+            reason="template-exists",
+        )
     wizards = [load_wizard(script) for script in dict.fromkeys(scripts)]
     if len(wizards) == 1 and not alone and wizards[0].has("id"):
         given.setdefault("id", name)
     unknown = [key for key in given if not any(wizard.has(key) for wizard in wizards)]
     if unknown:
-        raise failed(f"no script has a parameter {' '.join(unknown)}", f"`script show {scripts[0]}` lists them")
+        raise failed(
+            f"no script has a parameter {' '.join(unknown)}",
+            f"`script show {scripts[0]}` lists them",
+            reason="no-such-parameter",
+        )
     _write(path, "\n".join(line for wizard in wizards for line in _section(wizard, given)))
     session.template = name
     session.note(f"template {name} made; `template edit {name}` to fill it in, `template apply {name}` to use it")
@@ -95,7 +107,7 @@ def _chosen(session: Session, words: list[str]) -> str:
     """The template that a command names, else the one in use. Raises HashellError when there is neither."""
     name = words[0] if words else session.template
     if not name:
-        raise failed("no template is named, and none is in use", "template load NAME")
+        raise failed("no template is named, and none is in use", "template load NAME", reason="missing-argument")
     return name
 
 
@@ -107,9 +119,11 @@ def generate(name: str) -> str:
     try:
         parser.read(path, encoding="utf-8")
     except (configparser.Error, UnicodeDecodeError, OSError) as error:
-        raise failed(f"{path}: {str(error).splitlines()[0]}", f"template edit {name}") from None
+        raise failed(f"{path}: {str(error).splitlines()[0]}", f"template edit {name}", reason="invalid-file") from None
     if not parser.sections():
-        raise failed(f"{path} has no section", f"template delete {name}, then template new {name} SCRIPT")
+        raise failed(
+            f"{path} has no section", f"template delete {name}, then template new {name} SCRIPT", reason="invalid-file"
+        )
     return "".join(load_wizard(section).generate(dict(parser.items(section))) for section in parser.sections())
 
 
@@ -131,7 +145,9 @@ def edit(session: Session, words: list[str]) -> None:
     path = _path(name)
     command = editor_command(session.preferences.get("core.editor"))
     if subprocess.run([*command, str(path)]).returncode != 0:
-        raise failed(f"{command[0]} ended with an error", "the template is as the editor left it")
+        raise failed(
+            f"{command[0]} ended with an error", "the template is as the editor left it", reason="program-failed"
+        )
     generate(name)
 
 
@@ -153,6 +169,6 @@ def delete(session: Session, words: list[str]) -> None:
     try:
         path.unlink()
     except OSError as error:
-        raise failed(f"cannot delete {path}: {error.strerror}") from None
+        raise failed(f"cannot delete {path}: {error.strerror}", reason="cannot-delete") from None
     session.template = "" if session.template == words[0] else session.template
     session.note(f"template {words[0]} deleted")

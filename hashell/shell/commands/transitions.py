@@ -24,7 +24,7 @@ def peinputs(session: Session, words: list[str]) -> None:
     numbers = [word for word in words if word.strip("v")]
     chosen = [one for word in numbers for one in found.several(word)] if numbers else found.inputs()
     if not chosen:
-        raise failed(f"no transitions in {found.source} {period(found)}", found.more())
+        raise failed(f"no transitions in {found.source} {period(found)}", found.more(), reason="no-such-transition")
     if len(numbers) == len(words):
         for one in chosen:
             session.out(str(one.path))
@@ -61,7 +61,9 @@ def transition(session: Session, words: list[str]) -> None:
     if words and words[0] in ("log", "tags", "save", "showdot"):
         verb, *rest = words
         if len(rest) > (2 if verb == "save" else 1):
-            raise failed(f"transition {verb}: '{rest[-1]}' is one word too many", "help transition")
+            raise failed(
+                f"transition {verb}: '{rest[-1]}' is one word too many", "help transition", reason="unexpected-argument"
+            )
         one = found.choose(rest[0] if rest else "")
         if verb == "save":
             _save(session, one, rest[1] if len(rest) > 1 else one.name)
@@ -76,7 +78,11 @@ def transition(session: Session, words: list[str]) -> None:
         return
     names = [w for w in words if w not in _WORDS and w.strip("v")]
     if len(names) > 1:
-        raise failed(f"'{names[1]}' is not known here", f"one transition, and any of {', '.join(_WORDS)}")
+        raise failed(
+            f"'{names[1]}' is not known here",
+            f"one transition, and any of {', '.join(_WORDS)}",
+            reason="unexpected-argument",
+        )
     _show_transition(session, found, found.choose(names[0] if names else ""), words)
 
 
@@ -102,7 +108,11 @@ def _save(session: Session, one: PeInput, name: str) -> None:
 
     path = shadow_path(session, name)
     if path.exists() and not session.options.force and pretty(read_input(path)) != pretty(read_input(one.path)):
-        raise failed(f"there is another shadow CIB {name} already", "name another, or overwrite it with -F")
+        raise failed(
+            f"there is another shadow CIB {name} already",
+            "name another, or overwrite it with -F",
+            reason="shadow-exists",
+        )
     take_in(session, one.path, name)
     session.note(f"transition {one.name} is saved as the shadow CIB {name}: cib use {name}")
 

@@ -96,6 +96,7 @@ def _from_repository(session: Session, names: Sequence[str]) -> ExitCode:
         raise failed(
             f"{newer[0].name} has hashell {newer[0].installed}, and this machine {VERSION}",
             f"type it on {newer[0].name}: cluster upgrade --install",
+            reason="unsupported-version",
         )
     former = [one.name for one in found if one.installed != VERSION]
     if former:
@@ -107,7 +108,11 @@ def _from_repository(session: Session, names: Sequence[str]) -> ExitCode:
     session.tell(*releases.apart(after))
     away = [host.name for host in chosen if host.name not in [one.name for one in after]]
     if away:
-        raise failed(f"{' '.join(away)}: not reached, and left as it is", "type the same again when it is back")
+        raise failed(
+            f"{' '.join(away)}: not reached, and left as it is",
+            "repeat the command when it is back",
+            reason="host-unreachable",
+        )
     session.note(f"{' '.join(one.name for one in after)}: hashell {VERSION} is installed")
     return ExitCode.OK
 
@@ -120,9 +125,9 @@ def _ordered(typed: _Words, begun: Order | None, hosts: Sequence[Host]) -> Order
     """What is to be done, or what was begun. Raises HashellError."""
     if begun is not None:
         if begun.work not in (INSTALL, RUN):
-            raise failed("a migration was broken off, and comes first", begun.words)
+            raise failed("a migration was broken off, and comes first", begun.words, reason="operation-unfinished")
         if typed.command or typed.names:
-            raise failed("an upgrade was broken off, and comes first", begun.words)
+            raise failed("an upgrade was broken off, and comes first", begun.words, reason="operation-unfinished")
         return begun
     standby, names = _MAINTENANCE not in typed.flags, list(typed.names)
     everybody = [host.name for host in hosts]
@@ -144,7 +149,7 @@ def _wheel(source: Path) -> Path:
     """The wheel in a place where it stays until all nodes have it. Raises HashellError."""
     folder = order.folder(NodeSettings()) / "new"
     if not source.exists():
-        raise failed(f"there is no {source}", "name a wheel of hashell, or a checkout")
+        raise failed(f"there is no {source}", "name a wheel of hashell, or a checkout", reason="no-such-file")
     for old in folder.glob("*.whl"):
         old.unlink()
     words = [
@@ -161,7 +166,9 @@ def _wheel(source: Path) -> Path:
     result = subprocess.run(words, capture_output=True)
     if result.returncode:
         raise failed(
-            f"{source} cannot be made a wheel: {last_line(result.stderr)}", "name a wheel of hashell, or a checkout"
+            f"{source} cannot be made a wheel: {last_line(result.stderr)}",
+            "name a wheel of hashell, or a checkout",
+            reason="invalid-package",
         )
     found = sorted(folder.glob("*.whl"))
     return found[0]
@@ -178,4 +185,5 @@ def _of_install(_cib: Cib, _conf: str, machines: Sequence[Facts]) -> Iterable[Di
             yield CommandFailed(
                 message=f"Pacemaker runs {one.name}, and hashell is only a tool there",
                 hint="install the new release there with pip: no node has to stop for it",
+                reason="unsupported-on-pacemaker",
             )

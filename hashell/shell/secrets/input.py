@@ -31,19 +31,27 @@ def read_value(path: str, label: str) -> str:
     except OSError as error:
         raise HashellError(UnreadableFile(path=name, reason=error.strerror or str(error))) from None
     if not value:
-        raise failed(f"{name} has no value for {label}", "pipe the value in, or use --file PATH")
+        raise failed(
+            f"{name} has no value for {label}", "pipe the value in, or use --file PATH", reason="missing-argument"
+        )
     if value != value.rstrip():
-        raise failed(f"the value in {name} ends in white space", "remove it; if it is intended, pass VALUE in quotes")
+        raise failed(
+            f"the value in {name} ends in white space",
+            "remove it; if it is intended, pass VALUE in quotes",
+            reason="invalid-secret",
+        )
     return value
 
 
 def validate_value(value: str) -> None:
     """Raise HashellError for a value that cannot be passed to an agent, or is only a stand-in."""
     if value in (PLACEHOLDER, HIDDEN):
-        raise failed(f"{value} only stands for a secret", "enter the real value")
+        raise failed(f"{value} only stands for a secret", "enter the real value", reason="invalid-secret")
     if any(character == "\0" or "\ud800" <= character <= "\udfff" for character in value):
         raise failed(
-            "the value is not UTF-8 text without NUL characters", "convert it, or encode it as the agent expects"
+            "the value is not UTF-8 text without NUL characters",
+            "convert it, or encode it as the agent expects",
+            reason="invalid-secret",
         )
 
 
@@ -60,7 +68,9 @@ def _prompt(label: str) -> str:
     try:
         value = getpass.getpass(f"{label}: ")
         if value and getpass.getpass("repeat it: ") != value:
-            raise failed("the two entries differ; nothing was changed", "repeat the command")
+            raise failed(
+                "the two entries differ; nothing was changed", "repeat the command", reason="conflicting-arguments"
+            )
     except EOFError:
         return ""
     return value

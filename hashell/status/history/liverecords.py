@@ -29,6 +29,7 @@ def hosts_with_records(source: Source, environ: Mapping[str, str]) -> list[Host]
         raise failed(
             "the past of a cluster is in its nodes' files, and this is a CIB file",
             "unset CIB_file, or name a report: hashell -H FILE history",
+            reason="live-cluster-required",
         )
     if source.settings.embedded:
         return [Host(s.name, s, local=True) for s in embedded_nodes(embedded_dir(environ))]
@@ -44,7 +45,7 @@ def named_hosts(names: Sequence[str], known: list[Host]) -> list[Host]:
     embedded = any(host.settings.embedded for host in known)
     for name in names:
         if name not in by_name and (embedded or not re.fullmatch(r"\w[\w.:-]*", name)):
-            raise failed(f"{name} is not a node of the cluster", f"nodes: {' '.join(by_name)}")
+            raise failed(f"{name} is not a node of the cluster", f"nodes: {' '.join(by_name)}", reason="no-such-node")
     return [by_name.get(name) or Host(name, NodeSettings(), local=name == this_machine()) for name in names]
 
 

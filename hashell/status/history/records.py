@@ -123,7 +123,11 @@ class Records:
         if word in ("", "0") or re.fullmatch(r"-\d+", word):
             back = 1 + int(word[1:] or 0)
             if back > len(inputs):
-                raise failed(f"there are only {len(inputs)} transitions in {self.source}", self.more())
+                raise failed(
+                    f"there are only {len(inputs)} transitions in {self.source}",
+                    self.more(),
+                    reason="no-such-transition",
+                )
             return inputs[-back]
         chosen = [i for i in inputs if word in (str(i.number), i.name, i.path.name)]
         if not chosen and "/" in word:
@@ -139,7 +143,11 @@ class Records:
                 int(match[2]) if match else 0,
                 Path(word).stat().st_mtime,
             )
-        raise failed(f"there is no transition {word} in {self.source}", "`history peinputs` lists them")
+        raise failed(
+            f"there is no transition {word} in {self.source}",
+            "`history peinputs` lists them",
+            reason="no-such-transition",
+        )
 
     def several(self, word: str) -> list[PeInput]:
         """Inputs by a range of numbers, both ends included, or one as `choose` finds it. Raises HashellError."""
@@ -148,7 +156,11 @@ class Records:
         first, last = sorted((int(match[1]), int(match[2])))
         found = [i for i in self.inputs() if first <= i.number <= last]
         if not found:
-            raise failed(f"there are no transitions {word} in {self.source}", "`history peinputs` lists them")
+            raise failed(
+                f"there are no transitions {word} in {self.source}",
+                "`history peinputs` lists them",
+                reason="no-such-transition",
+            )
         return found
 
     def lines(self, nodes: list[str] | None = None, *, agents: bool = False) -> list[LogLine]:
@@ -277,7 +289,9 @@ def stored_records(path: Path) -> Records:
     )
     places = [(top.name, [d for d in (top / "pengine", top) if d.is_dir()], logs_in(top)) for top in tops]
     if not places:
-        raise failed(f"{path} holds no scheduler inputs and no logs", "name a report of `hashell report`")
+        raise failed(
+            f"{path} holds no scheduler inputs and no logs", "name a report of `hashell report`", reason="no-history"
+        )
     return Records(str(path), places)
 
 

@@ -60,5 +60,5 @@ def replay_in(folder: Path) -> Replay:
     """A folder of inputs, or a report. Raises HashellError when there is nothing in it."""
     replay = Replay(stored_records(folder))
     if not replay.inputs:
-        raise failed(f"{folder} holds no saved policy inputs (pe-input-N, pe-warn-N, pe-error-N)")
+        raise failed(f"{folder} holds no saved policy inputs (pe-input-N, pe-warn-N, pe-error-N)", reason="no-history")
     return replay

@@ -122,6 +122,7 @@ def check_leaves_nothing(cib: Element, node: str) -> None:
         raise failed(
             f"{' '.join(kept)} would go on running on {node}, and be started elsewhere too",
             "have the cluster manage them first: `status` tells how",
+            reason="resource-unmanaged",
         )
 
 

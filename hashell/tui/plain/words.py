@@ -95,7 +95,11 @@ def action_of(
         known = {"NODE": nodes, "RESOURCE": resources, "TICKET": tickets}.get(kind, (*nodes, *resources))
         if name not in known:
             what = kind.strip("[]").lower().replace("name", "node or resource")
-            raise failed(f"there is no {what} {name}", "type nodes, resources or tickets to hear their names")
+            raise failed(
+                f"there is no {what} {name}",
+                "type nodes, resources or tickets to hear their names",
+                reason="no-such-object",
+            )
     subject = arguments[0] if arguments else ""
     match verb:
         case "standby" | "maintenance":

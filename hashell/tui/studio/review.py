@@ -398,7 +398,11 @@ class Review(Asking, Screen[None]):
         """Prepare the way back where the change touches the way by which the user came. Raises HashellError."""
         await self._give_up_way_back()  # of a try that nobody answered
         if self._back is not None:
-            raise failed("what came of the try before is being taken back", "try again when that is over")
+            raise failed(
+                "what came of the try before is being taken back",
+                "try again when that is over",
+                reason="operation-in-progress",
+            )
         source = self._place()
         assert self._forecast is not None
         if not isinstance(source, LiveSource):

@@ -9,7 +9,7 @@ BUILDS := $(VENV)/.builds
 # Tests start Python hundreds of times: without bytecode on the disk half of the time would go into compiling.
 PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest
 
-.PHONY: demo test test-scheduler-cases stalls check pages site wheel packages film fuzz lab lab-smoke lab-vm lab-vm-smoke \
+.PHONY: lock demo test test-scheduler-cases stalls check pages site wheel packages film fuzz lab lab-smoke lab-vm lab-vm-smoke \
     soak speakers noise bench conformance simulation simulation-noise simulation-portion simulation-ring planted setup clean help
 
 setup: $(STAMP)
@@ -25,7 +25,7 @@ help:
 $(STAMP): EXTRA := dev
 $(SITE): EXTRA := site
 $(BUILDS): EXTRA := build
-$(STAMP) $(RUNS) $(SITE) $(BUILDS): pyproject.toml
+$(STAMP) $(RUNS) $(SITE) $(BUILDS): pyproject.toml constraints.txt
 	@command -v $(PYTHON) >/dev/null || \
 	    { echo "there is no $(PYTHON) here; on Debian: apt-get install python3-venv" >&2; exit 5; }
 	@$(PYTHON) -c 'import sys; sys.exit(sys.platform != "linux")' || \
@@ -39,6 +39,11 @@ $(STAMP) $(RUNS) $(SITE) $(BUILDS): pyproject.toml
 demo: $(if $(wildcard $(STAMP)),$(STAMP),$(RUNS))
 	@$(BIN)/hashell demo
 	@! test -t 1 || echo 'hashell is in $(BIN); to type it: export PATH=$$PWD/$(BIN):$$PATH'
+
+# Update the lock file after a change of dependencies. Needs uv. To upgrade all of them: UV_FLAGS=--upgrade
+lock:
+	uv pip compile -q --universal --python-version 3.11 --all-extras --no-annotate --custom-compile-command 'make lock' \
+	    $(UV_FLAGS) pyproject.toml -o constraints.txt
 
 # The pages and completions that are made of tables in the code. CI only compares them.
 pages: setup
@@ -69,8 +74,8 @@ stalls: setup
 	$(PYTEST) -q -p tests.stalls -n $${HASHELL_JOBS:-8} $(or $(HASHELL_PARTS),tests/tui)
 
 check: setup
-	$(BIN)/ruff format --check hashell tests tools docs
-	$(BIN)/ruff check hashell tests tools docs
+	$(BIN)/ruff format --check hashell tests tools docs setup.py
+	$(BIN)/ruff check hashell tests tools docs setup.py
 	$(BIN)/mypy hashell
 	$(BIN)/lint-imports
 

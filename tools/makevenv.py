@@ -151,7 +151,11 @@ def main(argv: list[str]) -> int:
         progress.doing("waiting for another make that does it")
         fcntl.flock(os.open(folder, os.O_RDONLY), fcntl.LOCK_EX)
         # The tests install hashell with a pip in their environment.
-        failure = make(folder, [*_EDITABLE, *([f".[{extra}]", "pip"] if extra else ["."])], progress)
+        failure = make(
+            folder,
+            ["--constraint", "constraints.txt", *_EDITABLE, *([f".[{extra}]", "pip"] if extra else ["."])],
+            progress,
+        )
     finally:
         progress.end()
     if failure:

@@ -12,6 +12,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+from hashell.buildinfo import stamp_revision
 from tools import makevenv
 from tools.makevenv import Progress
 
@@ -24,6 +25,7 @@ def archives(folder: Path) -> tuple[Path, Path]:
     """The source archive of this tree, and the wheel made from it alone."""
     tree = folder / "tree"
     shutil.copytree(REPO, tree, ignore=shutil.ignore_patterns(*_NOT_OURS), symlinks=True)
+    stamp_revision(REPO / "hashell", tree / "hashell")
     source = _build("sdist", tree, folder)
     subprocess.run(["tar", "-C", folder, "--one-top-level=unpacked", "-xf", source], check=True)
     return source, _build("wheel", next((folder / "unpacked").iterdir()), folder)

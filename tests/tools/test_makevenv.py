@@ -48,7 +48,7 @@ def tree(tmp_path: Path) -> Path:
     """A source tree with an environment, and a demo that does nothing."""
     for folder in ("tools", ".venv/bin", "programs", "modules/pip"):
         (tmp_path / folder).mkdir(parents=True)
-    for name in ("Makefile", "pyproject.toml", "tools/makevenv.py"):
+    for name in ("Makefile", "pyproject.toml", "constraints.txt", "tools/makevenv.py"):
         shutil.copy(REPO / name, tmp_path / name)
     (tmp_path / "modules/pip/__init__.py").touch()
     (tmp_path / "modules/pip/__main__.py").write_text(PIP)

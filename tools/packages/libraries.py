@@ -54,6 +54,9 @@ def fetch(source: Path, release: Release, folder: Path) -> Libraries:
     """Have the wheels in a folder, where they stay until something else is wanted. Raises BuildError."""
     needs = wanted(source)
     pins = [f"{name}=={known}" for name, (known, _) in release.provided.items()]
+    lock = source / "constraints.txt"
+    locked = lock.read_text().splitlines() if lock.exists() else []  # release 1.0.0 has none
+    pins += [line for line in locked if line.partition("==")[0] not in {*release.provided, *release.needed_by_provided}]
     lines = [line for name, line in needs.items() if name not in release.provided]
     stamp, order = folder / "wanted", "\n".join([*lines, "", *pins, "", *_pip("download", release)[3:]])
     if not stamp.exists() or stamp.read_text() != order:

@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from email.parser import HeaderParser
 from pathlib import Path
 
+from hashell.buildinfo import stamp_revision
 from hashell.ra import systemtools
 from tools.packages.contents import Package, Release, project
 from tools.packages.libraries import Libraries, install
@@ -72,6 +73,7 @@ def _lay_code(source: Path, release: Release, libraries: Libraries, root: Path) 
     site.mkdir(parents=True)
     install(libraries, release, site)
     shutil.copytree(source / "hashell", site / "hashell", ignore=shutil.ignore_patterns("__pycache__"))
+    stamp_revision(source / "hashell", site / "hashell")
     if release.is_debian:
         write(site / "system.pth", f"{_SYSTEM_LIBRARIES}\n")
     write(root / HOME / "pyvenv.cfg", _ENVIRONMENT.format(python=release.python))

@@ -44,6 +44,8 @@ def tree(tmp_path_factory: pytest.TempPathFactory) -> Path:
     (tree / "wheels").mkdir()
     _make_wheel(tree / "wheels", "lxml", "5.1")
     _make_wheel(tree / "wheels", "tiny", "1.2")
+    _make_wheel(tree / "wheels", "tiny", "1.3")
+    (tree / "constraints.txt").write_text("tiny==1.2\n")
     return tree
 
 

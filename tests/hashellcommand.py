@@ -10,6 +10,8 @@ from pathlib import Path
 import pytest
 
 from hashell.cli import main
+from hashell.shell.commandoptions import Arguments
+from hashell.shell.commandtable.root import root_level
 
 CIB = """<cib crm_feature_set="3.20.0" validate-with="pacemaker-4.0" epoch="5" num_updates="0" admin_epoch="0">
   <configuration>
@@ -39,6 +41,14 @@ class Result:
 
 
 Hashell = Callable[..., Result]
+
+
+def parse_words(name: str, words: list[str]) -> Arguments:
+    """Return what the handler of a command, such as "cluster init", receives for these words."""
+    *path, last = name.split()
+    command = dict(root_level().walk())[tuple(path)].command(last)
+    assert command is not None
+    return command.parse(words, name)
 
 
 @pytest.fixture

@@ -5,31 +5,58 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
+from hashell.shell.commandoptions import (
+    FORM,
+    YES,
+    Arguments,
+    Option,
+    OptionError,
+    count_leading_options,
+    find_form,
+    parse_arguments,
+)
+from hashell.shell.programs import PROGRAMS
+
 if TYPE_CHECKING:
     from hashell.shell.session import Options
 
-USAGE = """\
+#: Each global option, with the field of `Options` that it sets, if any.
+_FIELDS = {
+    Option(
+        "-f --file",
+        "run the commands in FILE (- is standard input); its end commits what it configures",
+        "FILE",
+        completer="files",
+    ): "",
+    Option("-F --force", "answer questions with yes, commit in spite of semantic errors"): "force",
+    YES: "yes",
+    Option("-n --no", "answer questions with no"): "decline",
+    Option("-w --wait", "wait for a change to take effect; fail if it does not"): "wait",
+    Option("-c --cib", "work on the shadow CIB of that name", "NAME", completer="shadows"): "shadow",
+    Option("-N --node", "talk to this embedded node", "NAME", completer="nodes"): "node",
+    Option("-H --history", "a report or directory that `history` reads", "FILE", completer="files"): "history",
+    Option("-D --display", "plain, color or color-always", "STYLE", words=("plain", "color", "color-always")): "style",
+    Option("-o --opt --option", "set an option of the level `options` for this time", "NAME=VAL"): "",
+    Option("--scriptdir", "look for scripts there, too", "DIR", completer="files"): "scripts",
+    FORM: "form",
+    Option("-R --regression --regression-tests", "echo each line before it is run"): "echo",
+    Option("-d --debug", "more details"): "debug",
+    Option("-X", "write a Python profile to FILE", "FILE", completer="files"): "profile",
+    Option("--version", "print the version"): "",
+    Option("-h --help", "print this help; `hashell help` lists all commands"): "",
+}
+GLOBAL_OPTIONS = tuple(_FIELDS)
+_OPTION_TABLE = "\n".join(
+    f"  {'    ' * option.spellings.startswith('--') + option.usage():<19} {option.about}" for option in GLOBAL_OPTIONS
+)
+
+USAGE = f"""\
 usage: hashell [OPTIONS] [COMMAND …]
 
 Without a command hashell is an interactive shell; a command is done and hashell ends;
 the name of a level (configure, resource, node, cluster, ra) opens the shell at that level.
 
-  -f, --file FILE     run the commands in FILE (- is standard input); its end commits what it configures
-  -F, --force         answer questions with yes, commit in spite of semantic errors
-  -y, --yes           answer questions with yes
-  -n, --no            answer questions with no
-  -w, --wait          wait for a change to take effect; fail if it does not
-  -c, --cib NAME      work on the shadow CIB of that name
-  -N, --node NAME     talk to this embedded node
-  -H, --history FILE  a report or folder that `history` looks into
-  -D, --display STYLE plain, color or color-always
-  -o, --opt NAME=VAL  set an option of the level `options` for this time
-      --scriptdir DIR look for scripts there, too
-      --output-as F   text, json or xml for commands that show something
-  -R, --regression    echo each line before it is run
-  -d, --debug         more details
-      --version       print the version
-  -h, --help          print this help; `hashell help` lists all commands
+{_OPTION_TABLE}
 
 To begin:   hashell cluster start --embedded 3     three nodes on this machine, no root needed
             hashell status
@@ -37,71 +64,51 @@ To begin:   hashell cluster start --embedded 3     three nodes on this machine, 
             hashell monitor                            also: exporter (metrics), simulate, demo
 """
 
-_FLAGS = {"-F": "force", "--force": "force", "-y": "yes", "--yes": "yes", "-n": "decline", "--no": "decline",
-          "-w": "wait", "--wait": "wait", "-d": "debug", "--debug": "debug", "-R": "echo", "--regression": "echo",
-          "--regression-tests": "echo"}  # fmt: skip
-#: Options with a value -> the field of Options that it is.
-VALUES = {"-c": "shadow", "--cib": "shadow", "-N": "node", "--node": "node", "-D": "style", "--display": "style",
-           "-H": "history", "--history": "history", "-X": "profile", "--scriptdir": "scripts",
-           "--output-as": "form"}  # fmt: skip
-_SCRIPT = ("-f", "--file")
-_SETTING = ("-o", "--opt", "--option")
-OTHERS = (*_SCRIPT, *_SETTING)  #: with a value, too
-
 
 def option_names() -> list[str]:
-    """Every option of `hashell` itself."""
-    return [*_FLAGS, *VALUES, *OTHERS, "-h", "--help", "--version"]
+    """Return every spelling of the global options."""
+    return [name for option in GLOBAL_OPTIONS for name in option.names]
 
 
 def parse_options(arguments: list[str]) -> tuple[Options, str, list[str]] | int:
-    """Options, script file and words; or an exit code when there is nothing more to do."""
-    if arguments == ["--version"]:
+    """Return the options, the script file and the command's words, or an exit code if nothing is left to do."""
+    if arguments[:1] == ["--version"]:
         print(version_text())
         return 0
+    count = count_leading_options(GLOBAL_OPTIONS, arguments)
+    words = arguments[count:]
+    try:
+        given = parse_arguments(GLOBAL_OPTIONS, arguments[:count])
+        if given.has("--help") or given.has("--version"):
+            print(USAGE.rstrip("\n") if given.has("--help") else version_text())
+            return 0
+        form, used = find_form(words, argv=True)
+        if form is not None and words[0] not in PROGRAMS:
+            given.options.append((FORM.name, form))
+            words = [word for index, word in enumerate(words) if index not in used]
+        return _build_options(given), given.get("--file"), words
+    except OptionError as error:
+        return usage_error(str(error))
+
+
+def _build_options(given: Arguments) -> Options:
+    """Convert parsed global options to the settings of a session. Raises OptionError for an invalid value."""
     from hashell.shell.session import Options
 
-    options, script, rest = Options(), "", list(arguments)
-    while rest and rest[0].startswith("-") and rest[0] != "-":
-        name, equals, value = rest.pop(0).partition("=")
-        if name in ("-h", "--help"):
-            print(USAGE, end="")
-            return 0
-        if name == "--version":
-            print(version_text())
-            return 0
-        if name in _FLAGS:
-            setattr(options, _FLAGS[name], True)
-            continue
-        if name not in VALUES and name not in OTHERS:
-            return usage_error(f"unknown option {name}")
-        if not equals:
-            if not rest:
-                return usage_error(f"option {name} needs a value")
-            value = rest.pop(0)
-        if name in _SCRIPT:
-            script = value
-        elif name in _SETTING:
-            key, sign, setting = value.partition("=")
-            if not sign or "." not in key:
-                return usage_error(f"expected -o SECTION.NAME=VALUE, found {value}")
-            options.temporary[key] = setting
-        else:
-            setattr(options, VALUES[name], value)
-    return _checked(options, script, rest)
-
-
-def _checked(options: Options, script: str, words: list[str]) -> tuple[Options, str, list[str]] | int:
-    for index, word in enumerate(words):
-        if word.startswith("--output-as="):
-            options.form = word.partition("=")[2]
-            words = words[:index] + words[index + 1 :]
-            break
-    if options.form not in ("text", "json", "xml"):
-        return usage_error(f"--output-as is text, json or xml, not {options.form}")
+    options = Options()
+    for option, field in _FIELDS.items():
+        if field and given.has(option.name):
+            setattr(options, field, given.get(option.name) if option.value else True)
+    for assignment in given.values("--opt"):
+        key, equals, value = assignment.partition("=")
+        if not equals or "." not in key:
+            raise OptionError(f"expected -o SECTION.NAME=VALUE, found {assignment}")
+        options.temporary[key] = value
+    if options.form not in FORM.words:
+        raise OptionError(f"--output-as is text, json or xml, not {options.form or 'empty'}")
     if any(s not in ("", "plain", "color", "color-always", "uppercase") for s in options.style.split(",")):
-        return usage_error(f"-D is plain, color or color-always, not {options.style}")
-    return options, script, words
+        raise OptionError(f"-D is plain, color or color-always, not {options.style}")
+    return options
 
 
 def usage_error(message: str) -> int:

@@ -9,10 +9,12 @@ half of the table.
 from __future__ import annotations
 
 import importlib
-from collections.abc import Callable, Iterator
+import re
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from hashell.lightclass import dataclass, field
+from hashell.shell.commandoptions import CONFIRM, Arguments, Option, OptionError, parse_arguments
 
 
 @dataclass(frozen=True, eq=False)
@@ -34,7 +36,7 @@ class Argument:
 
 @dataclass(frozen=True, eq=False)
 class Command:
-    """One command. handler: `module:function` below `hashell.shell.commands`, called with (session, words)."""
+    """One command. handler: `module:function` below `hashell.shell.commands`, called with (session, Arguments)."""
 
     name: str
     handler: str
@@ -57,6 +59,41 @@ class Command:
     needs: str = ""
     #: what somebody who knows crmsh 5.0 is told: `same`, `better: WHAT`, `other: REASON`, `new` or `new: HOW THERE`
     crmsh: str = ""
+    options: tuple[Option, ...] = ()
+    #: Every word with a leading dash is an option, which may be abbreviated or combined. Otherwise only the exact
+    #: spellings are, and other words reach the handler as arguments.
+    strict: bool = False
+    parser: str = ""  #: a module whose `build_parser` defines the options instead, for a command shared with a program
+
+    def all_options(self) -> tuple[Option, ...]:
+        """Return the declared options and those implied by `confirmed`."""
+        return (*self.options, CONFIRM) if self.confirmed else self.options
+
+    def parse(self, words: Sequence[str], where: str) -> Arguments:
+        """Parse the options and check the number of arguments. Raises HashellError that names the command `where`."""
+        from hashell.model.diagnostics import HashellError
+        from hashell.shell.diagnostics import WrongArguments
+
+        usage = " | ".join(self.help.partition("\n\n")[0].splitlines()) if self.options else self.usage()
+        usage = usage.replace(" |  ", " ")  # an indented line continues the previous one
+        wrong = WrongArguments(command=where, usage=" ".join(usage.split()))
+        try:
+            given = parse_arguments(self.all_options(), words, strict=self.strict)
+        except OptionError as error:
+            raise HashellError(wrong.but(problem=str(error))) from None
+        most = self.most()
+        if len(given) < self.least() or (most is not None and len(given) > most):
+            raise HashellError(wrong.but(given=len(given)))
+        return given
+
+    def full_help(self) -> str:
+        """Return the help, followed by a table of the options that it does not mention."""
+        text = self.help or self.usage()
+        mentioned = set(re.findall(r"[\w-]+", text))
+        others = [option for option in self.options if not option.hidden and mentioned.isdisjoint(option.names)]
+        width = max((len(option.usage()) for option in others), default=0)
+        rows = "\n".join(f"    {option.usage():<{width}}  {option.about}" for option in others)
+        return f"{text}\n\n{rows}" if rows else text
 
     def usage(self) -> str:
         return " ".join([self.name, *(a.usage() for a in self.args)])

@@ -2,13 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import importlib
+from collections.abc import Iterator, Sequence
 
 from hashell.authoring.candidates import Candidate, Source
 from hashell.authoring.typed import split_partial
-from hashell.shell.commandline import OTHERS, VALUES, option_names
+from hashell.shell.commandline import GLOBAL_OPTIONS
+from hashell.shell.commandoptions import (
+    FORM,
+    Arguments,
+    Option,
+    OptionError,
+    awaits_value,
+    count_leading_options,
+    is_option,
+    parse_arguments,
+)
 from hashell.shell.commandtypes import Argument, Command, Level
 from hashell.shell.completionvalues import SessionValues
+from hashell.shell.programs import PROGRAMS
 
 _COMMON = (
     ("help", "explain a command"),
@@ -25,7 +37,10 @@ def complete(source: Source, here: Level, root: Level, text: str) -> list[Candid
     here: the level where it is typed.
     """
     words, current = split_partial(text)
-    found = _candidates(source, here, root, words, current)
+    return _select(_candidates(source, here, root, words, current), current)
+
+
+def _select(found: list[Candidate], current: str) -> list[Candidate]:
     chosen: dict[str, Candidate] = {}
     for candidate in found:
         if candidate.text.startswith(current):
@@ -80,8 +95,11 @@ def _arguments(source: Source, command: Command, words: list[str], current: str)
         from hashell.authoring.statements import complete_statement
 
         return complete_statement(source, words, current)
+    options = _list_options(command) if any(word.startswith("-") for word in (*words, current)) else []
+    if (of_option := _complete_option(source, options, words, current)) is not None:
+        return of_option
     found: list[Candidate] = []
-    position = len(words) - 1
+    position = len(_parse_partial(options, words[1:], strict=command.strict))
     while True:
         argument = argument_at(command, position)
         if argument is None:
@@ -93,28 +111,73 @@ def _arguments(source: Source, command: Command, words: list[str], current: str)
             return found
 
 
+def _parse_partial(options: Sequence[Option], words: list[str], *, strict: bool = True) -> Arguments:
+    """Parse an unfinished line, ignoring its options if they are invalid."""
+    try:
+        return parse_arguments(options, words, strict=strict)
+    except OptionError:
+        return Arguments(word for word in words if not is_option(word))
+
+
+def _list_options(command: Command) -> list[Option]:
+    own = _read_parser(command.parser) if command.parser else list(command.all_options())
+    return own if command.handler.startswith("programs:") else [*own, FORM]
+
+
+def _read_parser(module: str) -> list[Option]:
+    """Return the options of the argparse parser that `build_parser` in `module` creates."""
+    import argparse
+
+    return [
+        Option(
+            " ".join(action.option_strings),
+            action.help or "",
+            value="" if action.nargs == 0 else "VALUE",
+            implied="" if action.nargs == "?" else None,
+            words=tuple(map(str, action.choices or ())),
+            hidden=action.help == argparse.SUPPRESS,
+        )
+        for action in importlib.import_module(module).build_parser()._actions  # argparse has no public listing
+        if action.option_strings
+    ]
+
+
+def _complete_option(
+    source: Source, options: Sequence[Option], words: list[str], current: str
+) -> list[Candidate] | None:
+    """Return candidates for an option or its value, or None if the cursor is on a positional argument."""
+
+    def list_values(option: Option, typed: str) -> list[Candidate]:
+        return [*map(Candidate, option.words), *(source.values(option.completer, typed) if option.completer else ())]
+
+    if words and (option := awaits_value(options, words[-1])):
+        return list_values(option, current)
+    if not current.startswith("-"):
+        return None
+    name, equals, typed = current.partition("=")
+    if equals and (option := awaits_value(options, name)):
+        return [Candidate(f"{name}={value.text}", value.about) for value in list_values(option, typed)]
+    return [Candidate(name, option.about) for option in options if not option.hidden for name in option.names]
+
+
 def print_candidates(arguments: list[str]) -> int:
     """For the completion scripts: candidates for a command line given as one word, with tab and description."""
     from hashell.shell.session import Options, Session
 
     line = arguments[0] if arguments else ""
-    options, rest = Options(), line.lstrip().partition(" ")[2].lstrip()
-    while rest.startswith("-"):
-        word, blank, after = rest.partition(" ")
-        if not blank:
-            print("\n".join(option for option in option_names() if option.startswith(word)))
-            return 0
-        rest = after.lstrip()
-        if word in VALUES or word in OTHERS:
-            value, blank, after = rest.partition(" ")
-            if not blank:
-                return 0
-            if word in VALUES:
-                setattr(options, VALUES[word], value)
-            rest = after.lstrip()
-    session = Session(options)
+    typed, current = split_partial(line.lstrip().partition(" ")[2])
+    count = count_leading_options(GLOBAL_OPTIONS, typed)
+    given, words = _parse_partial(GLOBAL_OPTIONS, typed[:count]), typed[count:]
+    session = Session(Options(shadow=given.get("--cib"), node=given.get("--node"), history=given.get("--history")))
     try:
-        for candidate in complete(SessionValues(session), session.level, session.root, rest):
+        source, found = SessionValues(session), None
+        if not words:
+            found = _complete_option(source, GLOBAL_OPTIONS, typed, current)
+        elif words[0] in PROGRAMS and session.root.command(words[0]) is None:
+            found = _complete_option(source, _read_parser(PROGRAMS[words[0]]), words, current)
+        if found is None:
+            found = _candidates(source, session.level, session.root, words, current)
+        for candidate in _select(found, current):
             print(f"{candidate.text}\t{candidate.about}")
     finally:
         session.close()

@@ -19,8 +19,9 @@ from hashell.lightclass import replace
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.model.misspelt import nearest
+from hashell.shell.commandoptions import FORM, find_form
 from hashell.shell.commandtypes import Command, Level, load_handler, shown_levels
-from hashell.shell.diagnostics import AmbiguousCommand, UnknownCommand, WrongArguments
+from hashell.shell.diagnostics import AmbiguousCommand, BadOption, UnknownCommand
 from hashell.shell.directions import elsewhere
 from hashell.shell.outcome import Work, report_change, report_errors, run_and_wait
 from hashell.shell.output import table
@@ -28,7 +29,6 @@ from hashell.shell.session import Session
 
 HELP = ("help", "?", "-h", "--help", "ls")
 _UP = ("up", "end", "back")
-YES = ("-y", "--yes", "-F", "--force")
 _QUIT = ("quit", "bye", "exit")
 _PROGRAMS = ("crm", "hashell")
 #: Levels whose commands act on the cluster unless they are declared read-only.
@@ -104,8 +104,27 @@ def run_words(session: Session, words: list[Word]) -> ExitCode:
             level, other = session.path().replace(" ", "."), elsewhere(session.root, session.path(), text)
             session.stack[:] = start
             raise HashellError(UnknownCommand(level=level, word=text, near=near, known=known, elsewhere=other))
-        return _run_command(session, child, words[index:], start)
+        return _run_in_form(session, child, words[index:], start)
     return ExitCode.OK
+
+
+def _run_in_form(session: Session, command: Command, words: list[Word], start: list[Level]) -> ExitCode:
+    """Run a command. An `--output-as` among its words applies to its result and its errors, but to no later command."""
+    form, used = find_form([word.text for word in words])
+    if form is None or command.statement or command.handler.startswith("programs:"):
+        return _run_command(session, command, words, start)
+    words = [word for index, word in enumerate(words) if index not in used]
+    if form not in FORM.words:
+        if form == "html" and any(form in argument.words for argument in command.args):
+            return _run_command(session, command, [*words, words[0].named(form)], start)
+        session.stack[:] = start
+        raise HashellError(BadOption(message=f"--output-as is text, json or xml, not '{form}'"))
+    before = session.options.form, session.output.form
+    session.options.form = session.output.form = form
+    try:
+        return report_errors(session, lambda: _run_command(session, command, words, start))
+    finally:
+        session.options.form, session.output.form = before
 
 
 def _run_command(session: Session, command: Command, words: list[Word], start: list[Level]) -> ExitCode:
@@ -229,7 +248,7 @@ def _shortens(text: str, name: str) -> bool:
 
 
 def call(session: Session, command: Command, words: list[Word]) -> ExitCode:
-    """Check the number of arguments and run the handler."""
+    """Parse the arguments and run the handler."""
     given = [w.text for w in words[1:]]
     if _asks_for_help(command, words):
         if command.explains and len(given) > 1:
@@ -237,20 +256,17 @@ def call(session: Session, command: Command, words: list[Word]) -> ExitCode:
             return ExitCode.OK
         session.output.prose(help_text(command))
         return ExitCode.OK
-    if not command.confirmed or not set(given) & set(YES):
-        return _call(session, command, words, given)
+    arguments = command.parse(given, ".".join([*(level.name for level in session.stack[1:]), command.name]))
+    if not command.confirmed or not arguments.has("--yes"):
+        return _call(session, command, words, arguments)
     options, session.options = session.options, replace(session.options, yes=True)
     try:
-        return _call(session, command, words, [word for word in given if word not in YES])
+        return _call(session, command, words, arguments)
     finally:
         session.options = options
 
 
 def _call(session: Session, command: Command, words: list[Word], given: list[str]) -> ExitCode:
-    where = ".".join([*(level.name for level in session.stack[1:]), command.name])
-    most = command.most()
-    if len(given) < command.least() or (most is not None and len(given) > most):
-        raise HashellError(WrongArguments(command=where, usage=command.usage(), given=len(given)))
     if command.statement and words[0].text.lower() not in command.aliases:
         words = [words[0].named(command.name), *words[1:]]  # an abbreviation of it was accepted
     result = command.load()(session, words if command.statement else given)
@@ -324,7 +340,7 @@ def list_children(session: Session) -> None:
 
 
 def help_text(command: Command) -> str:
-    text = f"{command.name}: {command.summary}\n\n{command.help or command.usage()}"
+    text = f"{command.name}: {command.summary}\n\n{command.full_help()}"
     if command.example:
         text += "\n\nExample:\n" + "\n".join(f"    {line}" for line in command.example.split("\n"))
     return text + (f"\n\nAlso: {', '.join(command.aliases)}" if command.aliases else "")

@@ -12,11 +12,11 @@ from dataclasses import asdict
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.model.meaning import Meaning
+from hashell.shell.commandoptions import CONFIRM, find_form
 from hashell.shell.commandtypes import Command, Level
-from hashell.shell.execute import HELP, YES, find_child, is_navigation
+from hashell.shell.execute import HELP, find_child, is_navigation
 from hashell.shell.session import Session
 
-_FORM = "--output-as="
 #: Of a command that asks before services stop for good.
 _EVERYWHERE = "--all"
 
@@ -40,8 +40,10 @@ def meaning_of(words: list[str]) -> Meaning:
 
 def _of(command: Command, path: list[str], given: list[str]) -> Meaning:
     if command.confirmed:
-        given = [word for word in given if word not in YES]
-    tells = command.tells and all(word.startswith(_FORM) for word in given if word.startswith("-"))
+        given = [word for word in given if word not in CONFIRM.names]
+    _, of_form = find_form(given, argv=True)
+    tells = command.tells and all(index in of_form for index, word in enumerate(given) if word.startswith("-"))
+    everywhere = any(len(word) > 2 and _EVERYWHERE.startswith(word) for word in given)  # it may be abbreviated
     return Meaning(
         name=" ".join([*path, command.name]),
         arguments=tuple(given),
@@ -49,7 +51,7 @@ def _of(command: Command, path: list[str], given: list[str]) -> Meaning:
         tells=tells,
         is_open=tells and all(argument.completer != "files" for argument in command.args),
         edits=command.edits,
-        grave=command.grave or ("It is for all machines." if command.confirmed and _EVERYWHERE in given else ""),
+        grave=command.grave or ("It is for all machines." if command.confirmed and everywhere else ""),
     )
 
 

@@ -11,16 +11,11 @@ from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError
 from hashell.model.patterns import PatternError
 from hashell.model.secrets import SECRET_NAMES, masked
+from hashell.shell.commandoptions import Arguments
+from hashell.shell.commandtable.reporthelp import REPORT_OPTIONS, REPORT_USAGE
 from hashell.shell.diagnostics import WrongArguments
 from hashell.status.times import parse_time
 
-USAGE = (
-    "report [-f FROM] [-t TO] [-n NODE]… [-S] [-d] [-E FILE]… [-e FILE]… [-p PATTERN]… [-s] [-Q] [-Z] [-v] "
-    "[-u USER] [-X OPTION]… [DEST]"
-)
-_VALUES = "ftnuXEep"
-_FLAGS = "dsQZSv"
-_LONG = {"from": "f", "to": "t", "node": "n", "nodes": "n", "user": "u", "single": "S", "verbose": "v"}
 #: What a name may end in, and how the file is packed then.
 PACKINGS = {".tar.gz": "gz", ".tgz": "gz", ".tar.bz2": "bz2", ".tar.xz": "xz", ".tar": ""}
 
@@ -56,36 +51,18 @@ class ReportOptions:
         return Path(self.dest).expanduser().with_name(self.name + ending)
 
 
-def read_options(words: list[str], now: float) -> ReportOptions:
-    """The options of a command line, also several in one word as in `-SdQ`. Raises HashellError."""
-    found = ReportOptions(now - 12 * 3600, now)
-    rest = list(words)
-    while rest:
-        word = rest.pop(0)
-        if not word.startswith("-") or word == "-":
-            if found.dest:
-                raise _wrong(f"'{word}' is a second name for the report")
-            found.dest = word
-            continue
-        letters = word[1:]
-        if word.startswith("--"):
-            name, equals, value = word[2:].partition("=")
-            if name not in _LONG:
-                raise _wrong(f"'{word}' is not known")
-            letters = _LONG[name] + value
-            if equals and _LONG[name] in _FLAGS:
-                raise _wrong(f"--{name} takes no value")
-        while letters:
-            letter, letters = letters[0], letters[1:]
-            if letter in _FLAGS:
-                found.flags.add(letter)
-            elif letter not in _VALUES:
-                raise _wrong(f"'-{letter}' is not known")
-            elif not letters and not rest:
-                raise _wrong(f"-{letter} needs a value")
-            else:
-                _take(found, letter, letters or rest.pop(0), now)
-                letters = ""
+def read_options(words: Arguments, now: float) -> ReportOptions:
+    """Convert the arguments of `report` to its settings. Raises HashellError if they are invalid."""
+    if len(words) > 1:
+        raise _wrong(f"'{words[1]}' is a second name for the report")
+    found = ReportOptions(now - 12 * 3600, now, dest=words[0] if words else "")
+    declared = {option.name: option for option in REPORT_OPTIONS}
+    for name, value in words.options:
+        letter = declared[name].names[0].removeprefix("-")
+        if declared[name].value:
+            _take(found, letter, value, now)
+        else:
+            found.flags.add(letter)
     try:
         masked("", found.patterns)
     except PatternError as error:
@@ -99,7 +76,7 @@ def read_options(words: list[str], now: float) -> ReportOptions:
 
 
 def _wrong(problem: str) -> HashellError:
-    return HashellError(WrongArguments(command="report", usage=USAGE, problem=problem))
+    return HashellError(WrongArguments(command="report", usage=REPORT_USAGE, problem=problem))
 
 
 def _take(found: ReportOptions, letter: str, value: str, now: float) -> None:

@@ -27,6 +27,7 @@ from hashell.stack.corosyncconf.text import CorosyncText, cluster_in
 from hashell.status.ring.forms import status_json
 from hashell.status.ring.view import RingView, Votes
 from tests.deploy.machines.test_unit import Machine
+from tests.hashellcommand import parse_words
 
 TWO = {"node1": "192.0.2.11", "node2": "192.0.2.12"}
 
@@ -52,7 +53,7 @@ def test_the_reason_of_a_start_is_not_that_of_an_earlier_one(tmp_path: Path, mon
 
 def test_heuristics_are_commands_with_names_of_their_own() -> None:
     words = ["--qnetd-hostname", "h", "--qdevice-heuristics", "/usr/bin/test -f /a;/usr/bin/test -f /b"]
-    options = parse_options(words, "init")
+    options = parse_options(parse_words("cluster init", words), "init")
     assert options.heuristics == {
         "mode": "sync",
         "exec_test0": "/usr/bin/test -f /a",

@@ -41,7 +41,7 @@ def test_missing_script_is_exit_2(hashell: Hashell) -> None:
 @pytest.mark.parametrize(
     ("words", "code", "message"),
     [
-        (["--bogus"], 64, "unknown option --bogus"),
+        (["--bogus"], 64, "'--bogus' is not an option"),
         (["-f"], 64, "needs a value"),
         (["-D", "pink", "status"], 64, "-D is plain"),
         (["-o", "x"], 64, "SECTION.NAME=VALUE"),

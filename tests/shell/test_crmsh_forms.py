@@ -203,7 +203,7 @@ def test_the_agent_of_the_fencer_is_what_every_device_has(hashell: Hashell) -> N
         + " ".join(f"{name}=1" for name in names)
         + " meta target-role=Stopped\n",
     )
-    assert "is not known" not in taken.err
+    assert "is not an option" not in taken.err
 
 
 def test_options_of_the_command_line(hashell: Hashell, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

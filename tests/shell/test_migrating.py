@@ -11,6 +11,7 @@ from hashell.deploy.migration.order import Order
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.commands import migrating, upgrading
+from tests.hashellcommand import parse_words
 
 HOSTS = [Host(name, NodeSettings()) for name in ("node1", "node2")]
 BEGUN = Order("hashell", ["node1", "node2"], standby=False, services=["web"], turn="node2")
@@ -19,21 +20,21 @@ BEGUN = Order("hashell", ["node1", "node2"], standby=False, services=["web"], tu
 @pytest.mark.parametrize(
     ("words", "said"),
     [
-        (["--to", "corosync"], "'corosync' runs no cluster; hashell or pacemaker does"),
-        (["--to"], "'' runs no cluster"),
+        (["--to", "corosync"], "'corosync': expected hashell or pacemaker"),
+        (["--to"], "--to needs a value"),
         (["--fast"], "'--fast' is not an option"),
         (["hashell"], "say --to hashell"),
     ],
 )
 def test_wrong_words_of_migrate(words: list[str], said: str) -> None:
     with pytest.raises(HashellError, match=said):
-        migrating._parse(words)
+        migrating._parse(parse_words("cluster migrate", words))
 
 
 @pytest.mark.parametrize(
     ("words", "said"),
     [
-        (["--run"], "--run needs a command"),
+        (["--run="], "--run needs a command"),
         (["a.whl", "--reboot"], "--reboot goes with --run"),
         (["--run", "true", "--restart"], "without --restart"),
         (["--fast"], "'--fast' is not an option"),
@@ -41,11 +42,11 @@ def test_wrong_words_of_migrate(words: list[str], said: str) -> None:
 )
 def test_wrong_words_of_upgrade(words: list[str], said: str) -> None:
     with pytest.raises(HashellError, match=said):
-        upgrading._parse(words)
+        upgrading._parse(parse_words("cluster upgrade", words))
 
 
 def ordered(words: list[str], begun: Order | None = None) -> Order:
-    return migrating._ordered(migrating._parse(words), begun, HOSTS)
+    return migrating._ordered(migrating._parse(parse_words("cluster migrate", words)), begun, HOSTS)
 
 
 def test_what_was_begun_goes_on_or_is_turned_round() -> None:
@@ -64,7 +65,7 @@ def test_a_turn_that_was_broken_off_comes_first() -> None:
     with pytest.raises(HashellError, match="the turn of node2 was broken off"):
         ordered(["--to", "hashell", "node1"], BEGUN)
     with pytest.raises(HashellError, match="a migration was broken off"):
-        upgrading._ordered(upgrading._parse(["a.whl"]), BEGUN, HOSTS)
+        upgrading._ordered(upgrading._parse(parse_words("cluster upgrade", ["a.whl"])), BEGUN, HOSTS)
     with pytest.raises(HashellError, match="an upgrade was broken off"):
         ordered(["--to", "hashell"], Order("run", ["node1"]))
 
@@ -76,4 +77,4 @@ def test_a_machine_that_was_taken_out_in_its_turn_is_not_waited_for() -> None:
 
 def test_a_release_that_is_not_there(tmp_path: Path) -> None:
     with pytest.raises(HashellError, match="there is no"):
-        upgrading._ordered(upgrading._parse([str(tmp_path / "a.whl")]), None, HOSTS)
+        upgrading._ordered(upgrading._parse(parse_words("cluster upgrade", [str(tmp_path / "a.whl")])), None, HOSTS)

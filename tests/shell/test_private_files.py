@@ -14,6 +14,7 @@ from hashell.shell.crash import report_crash
 from hashell.shell.interactive import _history, history_file
 from hashell.shell.reportoptions import read_options
 from hashell.status.history.cache import cache_folder
+from tests.hashellcommand import parse_words
 
 SECRETS = """\
 <nvpair id="a" name="passwd" value="Hush1 and more"/>
@@ -31,11 +32,11 @@ def mode(path: Path) -> int:
 
 
 def test_a_report_has_the_text_without_its_secrets() -> None:
-    text = masked(SECRETS, read_options([], 0).patterns)
+    text = masked(SECRETS, read_options(parse_words("report", []), 0).patterns)
     assert "Hush" not in text and "more" not in text
     assert text.count("******") == 8 and "192.0.2.1" in text and "ip=192.0.2.2" in text and "'a': 'b'" in text
     for pattern in ("user*", "usern.*", "^(admin|user)name$"):
-        patterns = read_options(["-p", pattern], 0).patterns
+        patterns = read_options(parse_words("report", ["-p", pattern]), 0).patterns
         assert (
             masked('<nvpair name="username" value="eve"/> name=x', patterns)
             == '<nvpair name="username" value="******"/> name=x'
@@ -43,7 +44,7 @@ def test_a_report_has_the_text_without_its_secrets() -> None:
 
 
 def test_a_report_has_no_token_of_an_agent_and_that_of_the_ring() -> None:
-    options = read_options([], 0)
+    options = read_options(parse_words("report", []), 0)
     assert "Hush" not in _masked('<cib><nvpair id="a" name="token" value="Hush"/></cib>', options)
     assert _masked("totem { token: 1000 }", options) == "totem { token: 1000 }"
     log = '++ <nvpair name="token" value="Hush"/>\nOCF_RESKEY_token=Hush\n'

@@ -17,7 +17,7 @@ from tests.hashellcommand import Hashell
         (["add-remote", "--fast", "a"], "'--fast' is not an option"),
         (["remove-remote"], "name one node"),
         (["start", "--embedded", "3", "--remotes", "some"], "'some' is not a number of remote nodes"),
-        (["start", "--embedded", "3", "--remotes"], "'' is not a number of remote nodes"),
+        (["start", "--embedded", "3", "--remotes"], "--remotes needs a value"),
     ],
 )
 def test_wrong_words_are_told(hashell: Hashell, words: list[str], said: str) -> None:

@@ -6,34 +6,38 @@ import pytest
 
 from hashell.model.diagnostics import HashellError
 from hashell.shell.reportoptions import ReportOptions, read_options
+from tests.hashellcommand import parse_words
 
 NOW = 1_797_508_440.0
 
 
 def options(line: str) -> ReportOptions:
-    return read_options(line.split(), NOW)
+    return read_options(parse_words("report", line.split()), NOW)
 
 
 def test_options_alone_together_and_with_their_values() -> None:
     found = read_options(
-        [
-            "-SdQ",
-            "-n",
-            "node1 node2",
-            "-nnode3",
-            "-E",
-            "/a b",
-            "-e",
-            "*.x",
-            "-u",
-            "eve",
-            "-X",
-            "-p 22",
-            "-f2d",
-            "-t",
-            "1d",
-            "x/r",
-        ],
+        parse_words(
+            "report",
+            [
+                "-SdQ",
+                "-n",
+                "node1 node2",
+                "-nnode3",
+                "-E",
+                "/a b",
+                "-e",
+                "*.x",
+                "-u",
+                "eve",
+                "-X",
+                "-p 22",
+                "-f2d",
+                "-t",
+                "1d",
+                "x/r",
+            ],
+        ),
         NOW,
     )
     assert found.flags == {"S", "d", "Q"} and found.nodes == ["node1", "node2", "node3"]
@@ -57,14 +61,14 @@ def test_a_folder_alone_gets_a_report_with_a_name(dest: str) -> None:
 @pytest.mark.parametrize(
     ("line", "said"),
     [
-        ("-x", "'-x' is not known"),
+        ("-x", "'-x' is not an option"),
         ("-f", "-f needs a value"),
         ("a b", "'b' is a second name"),
         ("-f never", "is not a time"),
         ("-f 1d -t 2d", "end before it begins"),
-        ("--nonsense", "is not known"),
+        ("--nonsense", "is not an option"),
         ("-p (", "-p: "),
-        ("-Zx", "'-x' is not known"),
+        ("-Zx", "x'"),
     ],
 )
 def test_faults_are_named(line: str, said: str) -> None:

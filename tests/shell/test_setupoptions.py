@@ -4,8 +4,14 @@ from __future__ import annotations
 
 import pytest
 
+from hashell.deploy.options import Options
 from hashell.model.diagnostics import HashellError
 from hashell.shell.commands.setupoptions import STAGES, parse_options
+from tests.hashellcommand import parse_words
+
+
+def parse(words: list[str], command: str) -> Options:
+    return parse_options(parse_words(f"cluster {command}", words), command)
 
 
 @pytest.mark.parametrize(
@@ -34,33 +40,29 @@ from hashell.shell.commands.setupoptions import STAGES, parse_options
 )
 def test_options_that_are_refused(words: list[str], message: str) -> None:
     with pytest.raises(HashellError) as caught:
-        parse_options(words, "init")
+        parse(words, "init")
     assert message in str(caught.value) and len(caught.value.diagnostics) == 1
 
 
 @pytest.mark.parametrize(("command", "meant"), [("join", "cluster join -c node1"), ("init", "cluster init -N node1")])
 def test_a_machine_without_an_option_is_shown_the_right_one(command: str, meant: str) -> None:
     with pytest.raises(HashellError, match=meant):
-        parse_options(["-y", "node1"], command)
+        parse(["-y", "node1"], command)
 
 
 def test_options() -> None:
-    options = parse_options(["-y", "--name=x", "-N", "a b", "-N", "c", "-i", "eth0", "-i", "eth1"], "init")
+    options = parse(["-y", "--name=x", "-N", "a b", "-N", "c", "-i", "eth0", "-i", "eth1"], "init")
     assert (options.yes, options.name, options.hosts) == (True, "x", ["a", "b", "c"])
     assert options.addresses == ["eth0", "eth1"] and options.device == {}
-    assert parse_options(["qdevice", "--qnetd-hostname=h"], "init").device == {
-        "host": "h",
-        "algorithm": "ffsplit",
-        "tls": "on",
-    }
+    assert parse(["qdevice", "--qnetd-hostname=h"], "init").device == {"host": "h", "algorithm": "ffsplit", "tls": "on"}
     with pytest.raises(HashellError):
-        parse_options(["--qnetd-hostname=h"], "join")
+        parse(["--qnetd-hostname=h"], "join")
 
 
 def test_only_a_machine_that_joins_can_be_a_voter() -> None:
-    assert parse_options(["-c", "node1", "--voter"], "join").voter
+    assert parse(["-c", "node1", "--voter"], "join").voter
     with pytest.raises(HashellError):
-        parse_options(["--voter"], "init")
+        parse(["--voter"], "init")
 
 
 @pytest.mark.parametrize(
@@ -74,7 +76,7 @@ def test_only_a_machine_that_joins_can_be_a_voter() -> None:
     ],
 )
 def test_options_are_written_as_everywhere(words: list[str], command: str, same: list[str]) -> None:
-    assert parse_options(words, command) == parse_options(same, command)
+    assert parse(words, command) == parse(same, command)
 
 
 @pytest.mark.parametrize(
@@ -82,4 +84,4 @@ def test_options_are_written_as_everywhere(words: list[str], command: str, same:
 )
 def test_each_stage_is_known(command: str, stage: str) -> None:
     needed = {"admin": ["-A", "192.0.2.99"], "qdevice": ["--qnetd-hostname", "h"], "sbd": ["-s", "/dev/a"]}
-    assert parse_options([stage, *needed.get(stage, [])], command).stage == stage
+    assert parse([stage, *needed.get(stage, [])], command).stage == stage

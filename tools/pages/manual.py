@@ -48,7 +48,7 @@ def page(root: Level) -> str:
 
 
 def _command(path: tuple[str, ...], command: Command) -> str:
-    usage, _, about = (command.help or command.usage()).partition("\n\n")
+    usage, _, about = command.full_help().partition("\n\n")
     parts = [f"### {' '.join((*path, command.name))}\n\n{sentence(command.summary)}\n\n```\n{usage}\n```\n\n"]
     if about:
         parts.append(_prose(about))

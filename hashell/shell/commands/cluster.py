@@ -18,6 +18,7 @@ from hashell.deploy.remotes import connection
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings, embedded_dir
+from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands import corosync
 from hashell.shell.commands.leaving import agree_to_start_voters, agree_to_stop
 from hashell.shell.commands.running import SessionCluster
@@ -60,54 +61,30 @@ def _running(session: Session) -> EmbeddedCluster | None:
 
 def _count(text: str, usage: str, of: str) -> int:
     """Raises HashellError for what is no number."""
-    if not text.isdigit():
+    if not text.isdecimal():
         command = f"cluster.{usage.partition(' ')[0]}"
         problem = f"'{text}' is not a number of {of}"
         raise HashellError(WrongArguments(command=command, usage=usage, problem=problem))
     return int(text)
 
 
-def _arguments(words: list[str], command: str) -> tuple[int | None, list[str]]:
+def _arguments(words: Arguments, command: str) -> tuple[int | None, list[str]]:
     """The number after --embedded (3 if it stands alone, None without it), and node names or --all.
 
     Raises HashellError.
     """
-    usage = f"{command} [--embedded [N]] [--all|NODE…]"
-    count: int | None = None
-    names: list[str] = []
-    rest = list(words)
-    while rest:
-        word = rest.pop(0)
-        flag, equals, value = word.partition("=")
-        if flag == "--embedded":
-            count = _count(value if equals else _number(rest) or "3", usage, "nodes")
-        elif word.startswith("-") and word != ALL:
-            raise HashellError(
-                WrongArguments(command=f"cluster.{command}", usage=usage, problem=f"'{word}' is not an option")
-            )
-        else:
-            names.append(word)
-    return count, names
+    names = [*words, ALL] if words.has(ALL) else list(words)
+    if not words.has("--embedded"):
+        return None, names
+    count = words.get("--embedded")
+    if count.startswith(("node", "remote")):  # the number was omitted, and a node's name follows
+        return 3, [count, *names]
+    return _count(count, f"{command} [--embedded [N]] [--all|NODE…]", "nodes"), names
 
 
-def _number(rest: list[str]) -> str:
-    """The next word if it may be a number, taken out; else ""."""
-    return rest.pop(0) if rest and rest[0][0] not in "nr-" else ""
-
-
-def _remotes(words: list[str]) -> tuple[int | None, list[str]]:
-    """The number after --remotes, and the words without it. Raises HashellError."""
-    for index, word in enumerate(words):
-        flag, equals, value = word.partition("=")
-        if flag == "--remotes":
-            end = index + (1 if equals else 2)
-            text = value if equals else " ".join(words[index + 1 : end])
-            return _count(text, "start --embedded [N] --remotes N", "remote nodes"), words[:index] + words[end:]
-    return None, words
-
-
-def start(session: Session, words: list[str]) -> ExitCode:
-    remotes, words = _remotes(words)
+def start(session: Session, words: Arguments) -> ExitCode:
+    usage = "start --embedded [N] --remotes N"
+    remotes = _count(words.get("--remotes"), usage, "remote nodes") if words.has("--remotes") else None
     count, names = _arguments(words, "start")
     session.end_line()
     wanted = count is not None or remotes is not None or names or not _is_node()
@@ -215,7 +192,7 @@ def _agreed(session: Session, cluster: EmbeddedCluster | None, names: list[str])
     return every or agree_to_stop(session, names or [this_machine()])
 
 
-def stop(session: Session, words: list[str]) -> ExitCode:
+def stop(session: Session, words: Arguments) -> ExitCode:
     _, names = _arguments(words, "stop")
     cluster = embedded(session) if names else _running(session)
     return _stop(session, cluster, names, agreed=_agreed(session, cluster, names))
@@ -236,21 +213,22 @@ def _stop(session: Session, cluster: EmbeddedCluster | None, names: list[str], *
     return ExitCode.OK
 
 
-def restart(session: Session, words: list[str]) -> ExitCode:
+def restart(session: Session, words: Arguments) -> ExitCode:
     cluster = _running(session)
     if cluster is None:
         _check_restart(session, words)
-    names = _arguments(words, "restart")[1]
+    count, names = _arguments(words, "restart")
+    is_specific = bool(names) or count is not None
     agreed = _agreed(session, cluster, names)
-    if cluster is None and words:
+    if cluster is None and is_specific:
         return _on_machines(session, "restart", names, agreed=agreed)
     _stop(session, cluster, names, agreed=agreed)
     if cluster is None:
-        return start(session, [])
-    return start(session, words or ["--embedded", str(len(cluster.names))])
+        return start(session, Arguments())
+    return start(session, words if is_specific else Arguments(options=[("--embedded", str(len(cluster.names)))]))
 
 
-def _check_restart(session: Session, words: list[str]) -> None:
+def _check_restart(session: Session, words: Arguments) -> None:
     """Raise HashellError when a node that is stopped now could not start again."""
     from hashell.deploy.ring.conffile import check_files
 
@@ -355,9 +333,9 @@ def wait(session: Session, words: list[str]) -> ExitCode:
     return wait_for_startup(session, float(text))
 
 
-def _at_boot(session: Session, words: list[str], verb: str) -> ExitCode:
-    hosts = chosen_hosts(session.environ(), [w for w in words if w != ALL])
-    if not words:
+def _at_boot(session: Session, words: Arguments, verb: str) -> ExitCode:
+    hosts = chosen_hosts(session.environ(), words)
+    if not words and not words.has(ALL):
         hosts = [host for host in hosts if host.local]
     if not hosts:
         raise failed(
@@ -373,9 +351,9 @@ def _at_boot(session: Session, words: list[str], verb: str) -> ExitCode:
     return ExitCode.OK
 
 
-def enable(session: Session, words: list[str]) -> ExitCode:
+def enable(session: Session, words: Arguments) -> ExitCode:
     return _at_boot(session, words, "enable")
 
 
-def disable(session: Session, words: list[str]) -> ExitCode:
+def disable(session: Session, words: Arguments) -> ExitCode:
     return _at_boot(session, words, "disable")

@@ -15,6 +15,7 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.values import is_true
 from hashell.model.xmltext import pretty
+from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands.freeing import agree_to_commit
 from hashell.shell.consequences import disturbs, tell_plan
 from hashell.shell.diagnostics import WrongArguments
@@ -65,16 +66,15 @@ def verify(session: Session, words: list[str]) -> ExitCode:
     return ExitCode.CONFIG if bad else ExitCode.OK
 
 
-def get_property(session: Session, words: list[str]) -> None:
+def get_property(session: Session, words: Arguments) -> None:
     from hashell.model.clusteroptions import PROPERTIES
 
-    truth = bool({"-t", "--true"} & set(words))
-    names = [w for w in words if w not in ("-t", "--true")]
-    if not names:
+    truth = words.has("--true")
+    if not words:
         from hashell.shell.commands.ra import property_names
 
         property_names(session)
-    for name in names:
+    for name in words:
         value = session.workspace.config.query.options().get(name)
         option = PROPERTIES.get(name)
         if value is None and option is not None:
@@ -153,13 +153,9 @@ def _edit(session: Session, edit: Callable[[Cib], object], *, forced: str = "") 
             refuse_interruption(session, before, forced)
 
 
-def delete(session: Session, words: list[str]) -> None:
-    force = session.options.force or any(w in ("-f", "--force") for w in words)
-    names = [w for w in words if w not in ("-f", "--force")]
-    if not names:
-        raise HashellError(
-            WrongArguments(command="configure.delete", usage="delete [--force] ID…", problem="no object named")
-        )
+def delete(session: Session, words: Arguments) -> None:
+    force = session.options.force or words.has("--force")
+    names = list(words)
     missing: list[Diagnostic] = []
     for name in names:
         try:
@@ -213,10 +209,10 @@ def default_timeouts(session: Session, words: list[str]) -> None:
     _edit(session, lambda cib: operations.default_timeouts(cib, words, session.workspace.agents))
 
 
-def erase(session: Session, words: list[str]) -> None:
-    if words not in ([], ["nodes"], ["--force"]):
+def erase(session: Session, words: Arguments) -> None:
+    if words not in ([], ["nodes"]):
         raise failed(f"configure.erase: expected 'nodes' (found '{words[0]}')", reason="unexpected-argument")
-    forced = "" if words else "configure erase --force"
+    forced = "" if words or words.has("--force") else "configure erase --force"
     _edit(session, lambda cib: objects.erase(cib, nodes=words == ["nodes"]), forced=forced)
 
 
@@ -245,8 +241,8 @@ def undo(session: Session, words: list[str]) -> None:
 # -- commit ------------------------------------------------------------------------------------------------------
 
 
-def commit(session: Session, words: list[str]) -> None:
-    unknown = [w for w in words if w not in ("force", "replace", "--plan", "plan")]
+def commit(session: Session, words: Arguments) -> None:
+    unknown = [w for w in words if w not in ("force", "replace", "plan")]
     if unknown:
         raise HashellError(
             WrongArguments(
@@ -256,7 +252,7 @@ def commit(session: Session, words: list[str]) -> None:
             )
         )
     space = session.workspace
-    if "--plan" in words or "plan" in words:
+    if words.has("--plan") or "plan" in words:
         _plan_only(session, replace="replace" in words)
         return
     if not space.pending:

@@ -24,6 +24,7 @@ from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fence_device, has_watchdog_fencing
 from hashell.model.silentdaemons import EXECUTOR
 from hashell.settings import NodeSettings
+from hashell.shell.commandoptions import Arguments
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.text import is_open
@@ -46,11 +47,9 @@ _CRASH = (
     "crash_test [-f] [-l] --kill-corosync|--kill-pacemakerd|--kill-controld|--kill-based|--kill-sbd|"
     "--split-brain|--fence-node NODE [NODE]"
 )
-_FORCED = ("-f", "--force")
-_AGAIN = ("-l", "--kill-loop")
 _AGAIN_SECONDS = 20.0
 #: crmsh's name has its way of doing it, which is not the only one.
-_SPLIT = ("--split-brain", "--split-brain-iptables")
+_SPLIT = "--split-brain"
 _SPLIT_SECONDS = 30
 _LEAST_SECONDS = 5.0
 #: Checks of crmsh that are about other programs, and what to do instead.
@@ -263,7 +262,7 @@ def health(session: Session, words: list[str]) -> ExitCode:
     """All checks; OK if all are good."""
     if words and words[0] in _ELSEWHERE:
         raise failed(*_ELSEWHERE[words[0]], reason="unsupported-feature")
-    if words and words != ["--fix"]:
+    if words:
         raise failed(
             f"there are no checks of '{words[0]}' here", "cluster health checks the whole", reason="unexpected-argument"
         )
@@ -283,30 +282,30 @@ def health(session: Session, words: list[str]) -> ExitCode:
 # -- crash test --------------------------------------------------------------------------------------------------
 
 
-def crash_test(session: Session, words: list[str]) -> ExitCode:
+def crash_test(session: Session, words: Arguments) -> ExitCode:
     """Break something and tell how the cluster gets over it, at most three minutes."""
-    options = [w for w in words if w.startswith("-") and w not in (*_FORCED, *_AGAIN)]
-    names = [w for w in words if not w.startswith("-")]
-    if len(options) != 1 or options[0] not in (*_DAEMONS, *_SPLIT, "--fence-node") or len(names) > 1:
+    options = list(filter(words.has, (*_DAEMONS, _SPLIT, "--fence-node")))
+    names = list(words)
+    if len(options) != 1 or len(names) > 1:
         raise HashellError(WrongArguments(command="cluster.crash_test", usage=_CRASH, problem="say what is to break"))
     board = session.board()
     if options[0] == "--fence-node" and not names:
         raise HashellError(WrongArguments(command="cluster.crash_test", usage=_CRASH, problem="which node?"))
-    session.confirm("This breaks something on purpose. Go on", yes=bool({*_FORCED} & {*words}))
+    session.confirm("This breaks something on purpose. Go on", yes=words.has("-f"))
     if options[0] == "--fence-node":
         session.run(session.cluster().fence(names[0]))
         session.note(f"{names[0]} was fenced")
-    elif options[0] in _SPLIT:
+    elif options[0] == _SPLIT:
         _split(session)
     else:
         _kill(session, options[0], names)
-        end = time.monotonic() + _AGAIN_SECONDS * bool({*_AGAIN} & {*words})
+        end = time.monotonic() + _AGAIN_SECONDS * words.has("--kill-loop")
         while time.monotonic() < end:
             time.sleep(1.0)
             with contextlib.suppress(HashellError):  # it has not come back yet
                 _kill(session, options[0], names)
     before = {r.key: r.nodes for r in board.resources if r.nodes}
-    return _watch(session, before, _LEAST_SECONDS + _SPLIT_SECONDS * (options[0] in _SPLIT))
+    return _watch(session, before, _LEAST_SECONDS + _SPLIT_SECONDS * (options[0] == _SPLIT))
 
 
 def _split(session: Session) -> None:

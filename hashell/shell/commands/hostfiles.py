@@ -13,6 +13,7 @@ from hashell.client.hosts import Host, chosen_hosts, own_of
 from hashell.deploy.ring.conffile import check_current
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.shell.commandoptions import Arguments
 from hashell.shell.session import Session
 
 
@@ -65,17 +66,15 @@ def copy(session: Session, words: list[str]) -> None:
         session.note(f"{path} copied to {host.name}")
 
 
-def diff(session: Session, words: list[str]) -> None:
+def diff(session: Session, words: Arguments) -> None:
     """`diff FILE [--checksum] [NODE…]`: a file on all nodes, or on those named, beside the one here."""
-    name, *names = [w for w in words if w != "--checksum"] or [""]
-    if not name:
-        raise failed("which file?", "cluster diff FILE [--checksum] [NODE…]", reason="missing-argument")
+    name, *names = words
     path = Path(name).absolute()
     hosts = chosen_hosts(session.environ(), names)
-    if names and "--checksum" not in words and not any(h.local for h in hosts):
+    if names and not words.has("--checksum") and not any(h.local for h in hosts):
         hosts = [*(h for h in chosen_hosts(session.environ(), []) if h.local), *hosts]
     texts = {h.name: h.read(path) for h in hosts}
-    compare(session, str(path), texts, next(iter(texts.items())), checksum="--checksum" in words)
+    compare(session, str(path), texts, next(iter(texts.items())), checksum=words.has("--checksum"))
 
 
 def compare(

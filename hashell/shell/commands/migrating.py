@@ -15,7 +15,7 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.model.featureset import held_feature_set
 from hashell.settings import NodeSettings
-from hashell.shell.commands.answerform import form_in
+from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands.nodebynode import Job, check_names, go, look, members
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
@@ -33,8 +33,7 @@ class _Words:
     flags: set[str] = field(default_factory=set)
 
 
-def migrate(session: Session, words: list[str]) -> ExitCode:
-    words, form = form_in(words, _USAGE, session.options.form)
+def migrate(session: Session, words: Arguments) -> ExitCode:
     typed, begun, hosts = _parse(words), order.read(NodeSettings()), members(session)
     if _FINISH in typed.flags:
         return _finish(session, begun)
@@ -48,7 +47,7 @@ def migrate(session: Session, words: list[str]) -> ExitCode:
         lambda cib: survey.required_files(cib, after),
     )
     if _CHECK in typed.flags:
-        return look(session, hosts, job, form)
+        return look(session, hosts, job, session.options.form)
     return go(session, hosts, job, begun=begun is not None)
 
 
@@ -66,21 +65,11 @@ def _finish(session: Session, begun: Order | None) -> ExitCode:
     return ExitCode.OK
 
 
-def _parse(words: Sequence[str]) -> _Words:
+def _parse(words: Arguments) -> _Words:
     """Raises HashellError."""
-    found, rest = _Words(), list(words)
-    while rest:
-        word, equals, value = rest.pop(0).partition("=")
-        if word in (_CHECK, _MAINTENANCE, _FINISH):
-            found.flags.add(word)
-        elif word == "--to":
-            found.to = value if equals else rest.pop(0) if rest else ""
-            if found.to not in STACKS:
-                raise _wrong(f"'{found.to}' runs no cluster; {' or '.join(STACKS)} does")
-        elif word.startswith("-"):
-            raise _wrong(f"'{word}' is not an option")
-        else:
-            found.names.append(word)
+    found = _Words(words.get("--to"), list(words), set(filter(words.has, (_CHECK, _MAINTENANCE, _FINISH))))
+    if words.has("--to") and found.to not in STACKS:
+        raise _wrong(f"invalid --to value '{found.to}': expected {' or '.join(STACKS)}")
     if not found.to and (stack := next((name for name in found.names if name in STACKS), "")):
         raise _wrong(f"a name alone is that of a node; say --to {stack}")
     return found

@@ -18,6 +18,7 @@ from hashell.grammar.tree import RESOURCES
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.model.nodenames import hint
+from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands.leaving import agree_to_change
 from hashell.shell.commands.resource import change, untagged, where
 from hashell.shell.goals import Goal, State
@@ -29,21 +30,14 @@ from hashell.status.moving import SECONDS, Move
 class Target:
     """NODE, LIFETIME, force and --keep out of the optional words of move and ban."""
 
-    def __init__(self, words: list[str], nodes: list[str]) -> None:
-        self.node = self.lifetime = ""
-        self.force = self.keep = False
-        rest = list(words)
-        while rest:
-            word = rest.pop(0)
+    def __init__(self, words: Arguments, nodes: list[str]) -> None:
+        self.node, self.force = "", False
+        self.lifetime, self.keep = words.get("--lifetime"), words.has("--keep")
+        if words.has("--lifetime") and not self.lifetime:
+            raise failed("--lifetime needs a duration", "PT10M is ten minutes", reason="missing-argument")
+        for word in words[1:]:
             if word == "force":
                 self.force = True
-            elif word == "--keep":
-                self.keep = True
-            elif word.startswith("--lifetime"):
-                _, equals, value = word.partition("=")
-                if not equals and not rest:
-                    raise failed("--lifetime needs a duration", "PT10M is ten minutes", reason="missing-argument")
-                self.lifetime = value if equals else rest.pop(0)
             elif word in nodes:
                 self.node = word
             elif word[:1] in "Pp" and any(c.isdigit() for c in word):
@@ -56,10 +50,10 @@ class Target:
         return self.keep or bool(self.lifetime)
 
 
-def move(session: Session, words: list[str]) -> None:
+def move(session: Session, words: Arguments) -> None:
     cib = session.cib()
     cib.resource(words[0])
-    target = Target(words[1:], cib.node_names())
+    target = Target(words, cib.node_names())
     current, is_led = _origins(session, words[0]) if cib.root.find("status/node_state") is not None else ([], False)
     if not target.node and not current:
         raise failed(
@@ -129,11 +123,11 @@ def _carry_out(session: Session, name: str, move: Move) -> None:
     session.tell(*told)
 
 
-def ban(session: Session, words: list[str]) -> None:
+def ban(session: Session, words: Arguments) -> None:
     """Keep a resource off a node. The constraint stays, or the resource might go back."""
     cib = session.cib()
     cib.resource(words[0])
-    target = Target(words[1:], cib.node_names())
+    target = Target(words, cib.node_names())
     current = where(session, words[0]) if cib.root.find("status/node_state") is not None else []
     if not target.node:
         if len(current) != 1:

@@ -18,6 +18,7 @@ from hashell.model.nodekinds import NodeKind, RemoteNode
 from hashell.model.nodenames import hint
 from hashell.model.query.fencing import has_fencing_method
 from hashell.model.values import boolean, is_true
+from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands.freeing import agree_to_transient
 from hashell.shell.commands.leaving import agree_to_change, agree_to_standby, also_lost
 from hashell.shell.commands.resource import change
@@ -25,16 +26,14 @@ from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.goals import Goal, State
 from hashell.shell.session import Session
 
-_TRACES = "--all"
 
-
-def _names(session: Session, words: list[str]) -> list[str]:
+def _names(session: Session, words: Arguments) -> list[str]:
     """The nodes meant; without a name, this machine."""
-    if words and "--all" not in words:
+    if words and not words.has("--all"):
         return words
     cib = session.cib()
     known = cib.node_names()
-    if words:  # what is inside others goes where these go, unless it was given attributes of its own
+    if words.has("--all"):  # what is inside others goes where these go, unless it was given attributes of its own
         inside = (NodeKind.GUEST, NodeKind.BUNDLE)
         return [name for name in known if cib.find_node(name) is not None or cib.node_kind(name) not in inside]
     here = session.options.node or os.uname().nodename
@@ -65,7 +64,7 @@ def show(session: Session, words: list[str]) -> None:
             session.out("\t" + "\n\t".join(f"{k}={v}" for k, v in pairs))
 
 
-def _set(session: Session, words: list[str], attribute: str, value: str) -> list[str]:
+def _set(session: Session, words: Arguments, attribute: str, value: str) -> list[str]:
     names = _names(session, words)
 
     def work(cib: Cib) -> None:
@@ -78,9 +77,9 @@ def _set(session: Session, words: list[str], attribute: str, value: str) -> list
     return names
 
 
-def standby(session: Session, words: list[str]) -> None:
+def standby(session: Session, words: Arguments) -> None:
     until_reboot = "reboot" in words[-1:]
-    names = _names(session, [w for w in words if w not in ("reboot", "forever")])
+    names = _names(session, Arguments((w for w in words if w not in ("reboot", "forever")), words.options))
     agree_to_standby(session, names)
     session.goals += [Goal(name, State.STANDBY) for name in names]
     if until_reboot:
@@ -88,11 +87,11 @@ def standby(session: Session, words: list[str]) -> None:
             session.run(session.cluster().set_attribute(name, "standby", "on"))
             session.note(f"standby node {name} until it restarts")
         return
-    for name in _set(session, names, "standby", "on"):
+    for name in _set(session, Arguments(names), "standby", "on"):
         session.note(f"standby node {name}")
 
 
-def _end(session: Session, words: list[str], attribute: str) -> list[str]:
+def _end(session: Session, words: Arguments, attribute: str) -> list[str]:
     """Take away what keeps nodes from their work, for however long it was to last."""
     names = _names(session, words)
 
@@ -106,7 +105,7 @@ def _end(session: Session, words: list[str], attribute: str) -> list[str]:
     return names
 
 
-def online(session: Session, words: list[str]) -> None:
+def online(session: Session, words: Arguments) -> None:
     names = _end(session, words, "standby")
     for name in names:
         session.note(f"online node {name}")
@@ -130,12 +129,12 @@ def _tell_unused(session: Session, names: list[str]) -> None:
             session.tell(Warned(message=f"{node.name} is still offline{back}"))
 
 
-def maintenance(session: Session, words: list[str]) -> None:
+def maintenance(session: Session, words: Arguments) -> None:
     for name in _set(session, words, "maintenance", "true"):
         session.note(f"{name} is in maintenance; `node ready {name}` ends it")
 
 
-def ready(session: Session, words: list[str]) -> None:
+def ready(session: Session, words: Arguments) -> None:
     names = _end(session, words, "maintenance")
     for name in names:
         session.note(f"the maintenance of {name} is ended")
@@ -170,7 +169,7 @@ def fence(session: Session, words: list[str]) -> None:
     session.note(f"{words[0]} was fenced")
 
 
-def clearstate(session: Session, words: list[str]) -> None:
+def clearstate(session: Session, words: Arguments) -> None:
     from hashell.status.board.build import state_of
     from hashell.status.simulation.leaving import unseen
 
@@ -191,12 +190,9 @@ def clearstate(session: Session, words: list[str]) -> None:
             session.tell(Warned(message=message, hint=hint))
 
 
-def delete(session: Session, words: list[str]) -> None:
+def delete(session: Session, words: Arguments) -> None:
     """`delete NODE [--all]`: with --all, what the configuration says of that node alone goes, too."""
     name = words[0]
-    if words[1:] not in ([], [_TRACES]):
-        problem = f"'{' '.join(words[1:])}' does not go with it"
-        raise HashellError(WrongArguments(command="node.delete", usage=f"delete NODE [{_TRACES}]", problem=problem))
     if name not in session.cib().member_names():
         _refuse_needed(session.cib().remote_node(name))
     if not session.is_file:
@@ -213,7 +209,7 @@ def delete(session: Session, words: list[str]) -> None:
     gone: list[str] = []
 
     def edit(cib: Cib) -> None:
-        gone[:] = delete_traces(cib, name) if _TRACES in words else []
+        gone[:] = delete_traces(cib, name) if words.has("--all") else []
         nodes.delete_node(cib, name)
 
     cib = change(session, edit)
@@ -320,7 +316,7 @@ def status_attr(session: Session, words: list[str]) -> None:
             raise no_node(name, hint(name, known))
         agree_to_transient(session, name, attribute, value)
         if attribute == "standby" and is_true(value):
-            agree_to_standby(session, _names(session, [name]))
+            agree_to_standby(session, [name])
         session.run(session.cluster().set_attribute(name, attribute, value))
     else:
         raise HashellError(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from hashell.model.commandcodes import ExitCode
+from hashell.shell.commandoptions import Arguments
 from hashell.shell.programs import run_program
 from hashell.shell.session import Session
 
@@ -21,8 +22,8 @@ def simulate(session: Session, words: list[str]) -> ExitCode:
     return _run(session, "simulate", words)
 
 
-def demo(session: Session, words: list[str]) -> ExitCode:
-    return _run(session, "demo", words)
+def demo(session: Session, words: Arguments) -> ExitCode:
+    return _run(session, "demo", [*dict(words.options), *words])
 
 
 def completion(session: Session, words: list[str]) -> None:

@@ -10,36 +10,15 @@ from hashell.deploy.remotes import adding, removing
 from hashell.deploy.remotes.adding import RemoteOptions
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
+from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands.cluster import for_members
 from hashell.shell.commands.leaving import also_lost
 from hashell.shell.commands.running import SessionCluster
-from hashell.shell.commands.setupoptions import spread
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
-_ALONE = {"-y": "yes", "--yes": "yes", "-q": "quiet", "--quiet": "quiet", "-F": "force", "--force": "force"}
-_VALUED = {"-n": "name", "--name": "name", "-i": "address", "--interface": "address", "-p": "port", "--port": "port"}
 _ADD = "add-remote [-y] [-q] [-n NAME] [-i ADDRESS] [-p PORT] HOST"
 _REMOVE = "remove-remote [-y] [-F] NODE [HOST]"
-
-
-def _parse(words: list[str], usage: str, valued: dict[str, str]) -> tuple[set[str], dict[str, str], list[str]]:
-    """The options without a value, those with one, and the rest. Raises HashellError."""
-    alone: set[str] = set()
-    values: dict[str, str] = {}
-    names: list[str] = []
-    rest = spread(words, [*_ALONE, *valued], list(_ALONE))
-    while rest:
-        word, equals, value = rest.pop(0).partition("=")
-        if word in _ALONE:
-            alone.add(_ALONE[word])
-        elif word in valued and (equals or rest):
-            values[valued[word]] = value if equals else rest.pop(0)
-        elif word.startswith("-"):
-            raise _wrong(usage, f"{word} needs a value" if word in valued else f"'{word}' is not an option")
-        else:
-            names.append(word)
-    return alone, values, names
 
 
 def _wrong(usage: str, problem: str) -> HashellError:
@@ -61,16 +40,21 @@ def _members(session: Session, command: str, embedded: str) -> list[Host]:
     return resource_hosts(hosts)
 
 
-def add(session: Session, words: list[str]) -> ExitCode:
-    alone, values, names = _parse(words, _ADD, _VALUED)
-    if len(names) != 1:
+def add(session: Session, words: Arguments) -> ExitCode:
+    if len(words) != 1:
         raise _wrong(_ADD, "name one machine")
-    port = values.get("port", "")
+    port = words.get("--port")
     if port and not (port.isdigit() and 0 < int(port) < 65536):
         raise _wrong(_ADD, f"'{port}' is no port")
-    options = RemoteOptions(names[0], **values, terminal=session.terminal and not session.options.decline)
+    options = RemoteOptions(
+        words[0],
+        name=words.get("--name"),
+        address=words.get("--interface"),
+        port=port,
+        terminal=session.terminal and not session.options.decline,
+    )
     members = _members(
-        session, f"cluster add-remote {names[0]}", "start it with some: cluster start --embedded 3 --remotes 5"
+        session, f"cluster add-remote {words[0]}", "start it with some: cluster start --embedded 3 --remotes 5"
     )
     running = SessionCluster(session)
     found = adding.look(session.tell, running, members, options)
@@ -80,10 +64,10 @@ def add(session: Session, words: list[str]) -> ExitCode:
     if found.name != found.host.name.partition(".")[0] and not options.name:
         session.note(f"{found.host.name} calls itself {found.name}, and so is the node called; -n NAME changes that")
     plan = adding.plan(running, found)
-    if "quiet" not in alone:
+    if not words.has("--quiet"):
         for line in plan.lines():
             session.out(line)
-    session.confirm(f"Make {found.host.name} a remote node", yes="yes" in alone)
+    session.confirm(f"Make {found.host.name} a remote node", yes=words.has("--yes"))
     return carry_out(plan, session.tell)
 
 
@@ -92,25 +76,24 @@ def _services(session: Session, name: str) -> list[str]:
     return [one.id for one in session.board().resources if one.kind == "primitive" and name in (*one.nodes, *one.left)]
 
 
-def remove(session: Session, words: list[str]) -> ExitCode:
-    alone, _, names = _parse(words, _REMOVE, {})
-    if len(names) not in (1, 2):
+def remove(session: Session, words: Arguments) -> ExitCode:
+    if len(words) not in (1, 2):
         raise _wrong(_REMOVE, "name one node")
-    force = session.options.force or "force" in alone
-    name = names[0]
+    force = session.options.force or words.has("--force")
+    name = words[0]
     _members(session, f"cluster remove-remote {name}", f"resource stop {name}, then: configure delete {name}")
     running = SessionCluster(session)
     node = removing.find(running, name)
-    host = other_host(names[1]) if len(names) == 2 else removing.host_of(node)
+    host = other_host(words[1]) if len(words) == 2 else removing.host_of(node)
     found = removing.reach(node, host, force=force)
     services = _services(session, node.name)
     running.check_leaves_nothing(session.cib().root, node.name)
     if found is None:
         removing.check_absent(running, node, services)
     plan = removing.plan(running, node, host, found, services)
-    if "quiet" not in alone:
+    if not words.has("--quiet"):
         for line in plan.lines():
             session.out(line)
     lost = also_lost(session, [node.name])
-    session.confirm(f"This takes {node.name} out of the cluster{lost}. Do it", yes=force or "yes" in alone)
+    session.confirm(f"This takes {node.name} out of the cluster{lost}. Do it", yes=force or words.has("--yes"))
     return carry_out(plan, session.tell)

@@ -20,6 +20,7 @@ from hashell.model.secrets import masked, without_secrets
 from hashell.model.xmltext import pretty, unpacked
 from hashell.settings import cache_dir
 from hashell.shell.commandline import version_text
+from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands.history import cluster_source, progress, tell_gaps
 from hashell.shell.reportoptions import PACKINGS, ReportOptions, read_options
 from hashell.shell.session import Session
@@ -49,7 +50,7 @@ _STATE = {
 }
 
 
-def report(session: Session, words: list[str]) -> None:
+def report(session: Session, words: Arguments) -> None:
     """Collect a report. Raises HashellError when no node answers, or where it cannot be written."""
     options = read_options(words, time.time())
     hosts = _hosts(session, options)

@@ -12,6 +12,7 @@ from hashell.deploy.plan import Plan, carry_out
 from hashell.deploy.ring import conffile
 from hashell.deploy.ring.check import doubts
 from hashell.model.diagnostics import HashellError
+from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands.corosync import own_host
 from hashell.shell.commands.hostfiles import compare
 from hashell.shell.commands.running import SessionCluster
@@ -130,7 +131,7 @@ def _usable(session: Session, own: Host, origin: Host) -> str:
     return conffile.usable(session.tell, all_hosts(session.environ()), own, origin.conf(), where)
 
 
-def diff(session: Session, words: list[str]) -> None:
+def diff(session: Session, words: Arguments) -> None:
     """`diff [--checksum] [NODE…]`: how the files differ."""
 
     def common(host: Host) -> bytes:
@@ -138,9 +139,9 @@ def diff(session: Session, words: list[str]) -> None:
         return conffile.text_for(host.conf(), host, own).encode()
 
     own = own_host(session)
-    hosts = chosen_hosts(session.environ(), [w for w in words if w != "--checksum"])
+    hosts = chosen_hosts(session.environ(), words)
     texts = {host.name: common(host) for host in hosts}
-    compare(session, "corosync.conf", texts, (own.name, common(own)), checksum="--checksum" in words)
+    compare(session, "corosync.conf", texts, (own.name, common(own)), checksum=words.has("--checksum"))
 
 
 def log(session: Session, words: list[str]) -> None:

@@ -13,6 +13,7 @@ from hashell.client.login import person
 from hashell.client.undo.change import Change, put_back
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
+from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands.configure import diff
 from hashell.shell.commands.freeing import agree_to_commit
 from hashell.shell.consequences import show_plan
@@ -21,10 +22,10 @@ from hashell.shell.diagnostics import WrongArguments
 if TYPE_CHECKING:
     from hashell.shell.session import Session
 
-_OPTIONS = ("force", "--plan", "plan")
+_OPTIONS = ("force", "plan")
 
 
-def rollback(session: Session, words: list[str]) -> None:
+def rollback(session: Session, words: Arguments) -> None:
     """`rollback [N|list] [force] [--plan]`."""
     numbers = [word for word in words if word not in _OPTIONS]
     if len(numbers) > 1 or (numbers and numbers[0] != "list" and not numbers[0].isdecimal()):
@@ -56,7 +57,7 @@ def rollback(session: Session, words: list[str]) -> None:
             "`commit` or `refresh` first; `undo` takes them back one by one",
             reason="uncommitted-changes",
         )
-    _take_back(session, changes[:count], plan_only="--plan" in words or "plan" in words, force="force" in words)
+    _take_back(session, changes[:count], plan_only=words.has("--plan") or "plan" in words, force="force" in words)
 
 
 def recorded(session: Session) -> list[Change]:

@@ -17,6 +17,7 @@ from hashell.model.cibsecrets import find_owner, is_portable, required_secrets
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.model.secrets import PLACEHOLDER
+from hashell.shell.commandoptions import Arguments
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.secrets.input import STDIN, read_value, validate_value
 from hashell.shell.secrets.traces import Exposure, erase_traces
@@ -47,7 +48,7 @@ class _Request:
     value: str | None = field(repr=False)
 
 
-def secret(session: Session, words: list[str]) -> ExitCode | None:
+def secret(session: Session, words: Arguments) -> ExitCode | None:
     request = _parse(words)
     verb, parameter = request.verb, request.parameter
     source = session.cluster().source
@@ -82,19 +83,11 @@ def secret(session: Session, words: list[str]) -> ExitCode | None:
     return None
 
 
-def _parse(words: list[str]) -> _Request:
+def _parse(words: Arguments) -> _Request:
     """Parse the arguments. An error never quotes them, because any of them may be a misplaced value."""
     wrong = HashellError(WrongArguments(command="resource.secret", usage=_USAGE, problem="invalid arguments"))
-    options, plain, remaining = {}, [], iter(words)
-    for word in remaining:
-        name, equals, argument = word.partition("=")
-        if word == _SKIP:
-            options[word] = word
-        elif name in (_FILE, _FROM):
-            options[name] = argument if equals else next(remaining, "")
-        else:
-            plain.append(word)
-    match plain:
+    options = dict(words.options)
+    match words:
         case [("check" | "sync") as verb]:
             request = _Request(verb, None, options, None)
         case [resource, "set", name, value] if _FILE not in options:
@@ -103,7 +96,7 @@ def _parse(words: list[str]) -> _Request:
             request = _Request(verb, Parameter(resource, name), options, None)
         case _:
             raise wrong
-    if not all(options.values()) or options.keys() - _OPTIONS[request.verb]:
+    if "" in (options.get(_FILE), options.get(_FROM)) or options.keys() - _OPTIONS[request.verb]:
         raise wrong
     if request.parameter is not None and (not request.parameter.secret.is_valid or "=" in request.parameter.name):
         raise failed(

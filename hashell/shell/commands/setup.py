@@ -20,18 +20,17 @@ from hashell.grammar.fencingrace import RACE
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
+from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands import cluster, corosync, ringconf, sbd
 from hashell.shell.commands.leaving import also_lost
 from hashell.shell.commands.running import SessionCluster
-from hashell.shell.commands.setupoptions import parse_options, spread, wrong
+from hashell.shell.commands.setupoptions import parse_options, wrong
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 from hashell.status.ring.services import node_lists_of
 
-_REMOVE = ("-y", "--yes", "-q", "--quiet", "-F", "--force", "-c", "--cluster-node", "--qdevice")
 
-
-def _options(session: Session, words: list[str], command: str) -> Options:
+def _options(session: Session, words: Arguments, command: str) -> Options:
     options = parse_options(words, command)
     options.terminal = session.terminal and not session.options.decline
     options.force = session.options.force
@@ -41,9 +40,11 @@ def _options(session: Session, words: list[str], command: str) -> Options:
 # -- a new cluster -----------------------------------------------------------------------------------------------
 
 
-def init(session: Session, words: list[str]) -> ExitCode:
+def init(session: Session, words: Arguments) -> ExitCode:
     """A new cluster of this machine, and of the others named with -N."""
-    if words[:1] == ["--embedded"]:
+    if words.has("--embedded") or words.has("--remotes"):
+        if not words.has("--embedded") or dict(words.options).keys() - {"--embedded", "--remotes", "--yes"}:
+            raise wrong("init", "an embedded cluster takes only --embedded [N] [--remotes N]")
         return cluster.start(session, words)
     options = _options(session, words, "init")
     cluster.for_members(session, "cluster remove-remote NODE")
@@ -85,7 +86,7 @@ def _again(session: Session, options: Options) -> ExitCode:
     if options.stage:
         return ExitCode.OK
     if not runs(settings):
-        cluster.start(session, [])
+        cluster.start(session, Arguments())
     return SessionCluster(session).settle()
 
 
@@ -117,7 +118,7 @@ def _stage_of_both(session: Session, options: Options) -> ExitCode:
 # -- machines that come and go -----------------------------------------------------------------------------------
 
 
-def join(session: Session, words: list[str]) -> ExitCode:
+def join(session: Session, words: Arguments) -> ExitCode:
     """This machine into the cluster of another one."""
     options = _options(session, words, "join")
     cluster.for_members(session, "cluster remove-remote NODE")
@@ -172,30 +173,24 @@ def _tell_unfenced(session: Session) -> None:
         return  # it has joined, and `health` tells it as well
 
 
-def remove(session: Session, words: list[str]) -> ExitCode:
+def remove(session: Session, words: Arguments) -> ExitCode:
     """`remove [-y] [-F] [-c HOST|NODE…]`, `remove --qdevice`: nodes, or the quorum device, out for good."""
-    words = [
-        part
-        for word in spread(words, _REMOVE, _REMOVE[:6])
-        for part in (word.split("=", 1) if word[:2] == "--" else [word])
-    ]
+    names = list(dict.fromkeys(filter(None, [*words.values("--cluster-node"), *words])))
     cluster.for_members(session, "cluster remove")
     running = SessionCluster(session)
-    if "--qdevice" in words and set(words) <= set(_REMOVE):
+    if words.has("--qdevice") and not names:
         return quorumdevice.remove(session.tell, running, all_hosts(session.environ()))
-    names = list(dict.fromkeys(w for w in words if not w.startswith("-")))
-    unknown = [w for w in words if w.startswith("-") and w not in _REMOVE or w == "--qdevice"]
-    if unknown or not names:
-        problem = f"'{unknown[0]}' does not go with that" if unknown else "no node named"
+    if words.has("--qdevice") or not names:
+        problem = "'--qdevice' does not go with a node" if names else "no node named"
         raise HashellError(WrongArguments(command="cluster.remove", usage="remove [-y] [-F] NODE…", problem=problem))
-    force = session.options.force or "-F" in words or "--force" in words
+    force = session.options.force or words.has("--force")
     hosts = all_hosts(session.environ())
     begun = _half_removed(session, {*names} - {host.name for host in hosts})
     listed = [name for name in names if name not in [host.name for host in begun]]
     gone = [*begun, *(chosen_hosts(session.environ(), listed) if listed else ())]
     hosts += begun
     removing.check(gone, hosts, force=force)
-    if not force and not {"-y", "--yes"} & set(words):
+    if not force and not words.has("--yes"):
         goes = f"{also_lost(session, names)}{_deleted_with(session, names)}"
         session.confirm(f"This takes {', '.join(names)} out of the cluster{goes}. Do it")
     removing.remove(session.tell, running, hosts, names, force=force)

@@ -34,9 +34,7 @@ def status(session: Session, words: list[str]) -> None:
 
     form, options = session.options.form, []
     for word in words:
-        if word.startswith("--output-as="):
-            form = word.partition("=")[2]
-        elif word in _FORMS:
+        if word in _FORMS:
             form = word
         elif word in _OPTIONS or word.startswith("-"):
             options.append(_OPTIONS.get(word, word))
@@ -62,11 +60,18 @@ def status(session: Session, words: list[str]) -> None:
 
 
 def _display(options: list[str], form: str) -> Display:
-    from hashell.status.crm_mon.options import add_options, display_of
+    from hashell.status.crm_mon.options import display_of
+
+    return display_of(build_parser().parse_args(options), form)
+
+
+def build_parser() -> argparse.ArgumentParser:
+    """Return the parser for the options that `status` shares with `monitor --once` and crm_mon."""
+    from hashell.status.crm_mon.options import add_options
 
     parser = _Options(add_help=False, prog="status")
-    add_options(parser.add_argument_group().add_argument)
-    return display_of(parser.parse_args(options), form)
+    add_options(parser.add_argument)
+    return parser
 
 
 class _Options(argparse.ArgumentParser):

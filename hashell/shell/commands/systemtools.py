@@ -6,22 +6,22 @@ import sys
 
 from hashell.client.diagnostics import failed
 from hashell.ra import systemtools
+from hashell.shell.commandoptions import Arguments
 from hashell.shell.session import Session
 
 
-def install_tools(session: Session, words: list[str]) -> None:
+def install_tools(session: Session, words: Arguments) -> None:
     """Install or remove the launchers of cibadmin and the other tools on this host."""
-    if words not in ([], ["--remove"]):
-        raise failed(f"invalid argument '{words[0]}'", "cluster install-tools [--remove]", reason="unexpected-argument")
+    remove = words.has("--remove")
     directory = systemtools.SBIN
     try:
-        changed = systemtools.remove(directory) if words else systemtools.install(sys.executable, directory)
+        changed = systemtools.remove(directory) if remove else systemtools.install(sys.executable, directory)
     except OSError as error:
         raise failed(
             f"cannot write to {directory}: {error.strerror}",
             "run it as root, with /usr writable",
             reason="cannot-write",
         ) from None
-    session.out(f"{'removed from' if words else 'installed in'} {directory}: {' '.join(changed) or 'nothing'}")
+    session.out(f"{'removed from' if remove else 'installed in'} {directory}: {' '.join(changed) or 'nothing'}")
     if kept := [name for name in systemtools.NAMES if name not in changed and (directory / name).exists()]:
         session.note(f"left unchanged, because this command did not install them: {' '.join(kept)}")

@@ -26,7 +26,7 @@ from hashell.model.release import VERSION
 from hashell.model.turns import INSTALL, RUN
 from hashell.model.version import compare_feature_sets
 from hashell.settings import NodeSettings
-from hashell.shell.commands.answerform import form_in
+from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands.nodebynode import Job, check_names, go, look, members
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
@@ -45,8 +45,7 @@ class _Words:
     flags: set[str] = field(default_factory=set)
 
 
-def upgrade(session: Session, words: list[str]) -> ExitCode:
-    words, form = form_in(words, _USAGE, session.options.form)
+def upgrade(session: Session, words: Arguments) -> ExitCode:
     typed, begun, hosts = _parse(words), order.read(NodeSettings()), members(session)
     if _INSTALL in typed.flags:
         return _from_repository(session, typed.names)
@@ -58,25 +57,16 @@ def upgrade(session: Session, words: list[str]) -> ExitCode:
     else:
         job = Job(ordered, Restart(), lambda *_: (), alone=True)
     if _CHECK in typed.flags:
-        return look(session, hosts, job, form)
+        return look(session, hosts, job, session.options.form)
     return go(session, hosts, job, begun=begun is not None)
 
 
-def _parse(words: Sequence[str]) -> _Words:
+def _parse(words: Arguments) -> _Words:
     """Raises HashellError."""
-    found, rest = _Words(), list(words)
-    while rest:
-        word, equals, value = rest.pop(0).partition("=")
-        if word in (_CHECK, _MAINTENANCE, _REBOOT, _RESTART, _INSTALL):
-            found.flags.add(word)
-        elif word == "--run":
-            found.command = value if equals else rest.pop(0) if rest else ""
-            if not found.command:
-                raise _wrong("--run needs a command")
-        elif word.startswith("-"):
-            raise _wrong(f"'{word}' is not an option")
-        else:
-            found.names.append(f"{word}{equals}{value}")
+    flags = set(filter(words.has, (_CHECK, _MAINTENANCE, _REBOOT, _RESTART, _INSTALL)))
+    found = _Words(words.get("--run"), list(words), flags)
+    if words.has("--run") and not found.command:
+        raise _wrong("--run needs a command")
     if _REBOOT in found.flags and not found.command:
         raise _wrong("--reboot goes with --run")
     if _RESTART in found.flags and found.command:

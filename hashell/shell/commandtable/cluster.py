@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from hashell.shell.commandoptions import Option
+from hashell.shell.commandtable import clusteroptions as options
 from hashell.shell.commandtable.setuphelp import ADD_REMOTE_HELP, INIT_HELP, JOIN_HELP, MIGRATE_HELP, UPGRADE_HELP
 from hashell.shell.commandtypes import Argument, Command, Level
 
-_WORDS = Argument("OPTION", "cluster", optional=True, repeat=True)
+_WORDS = Argument("ARGUMENT", "cluster", optional=True, repeat=True)
 
 
 def _membership() -> tuple[Command, ...]:
@@ -13,58 +15,61 @@ def _membership() -> tuple[Command, ...]:
     return (
         Command("init", "setup:init", "make a new cluster of this machine", (_WORDS,),
                 INIT_HELP, example="init -y -n office -i 192.0.2.11", needs="machine",
-                crmsh="other: sets up hashelld, not Pacemaker, in one step, and shows its plan first"),
+                crmsh="other: sets up hashelld, not Pacemaker, in one step, and shows its plan first",
+                options=options.INIT, strict=True),
         Command("join", "setup:join", "take this machine into the cluster of another", (_WORDS,),
                 JOIN_HELP,
-                example="join -y -c node1", needs="machine", crmsh="better: leaves nothing behind when it fails"),
+                example="join -y -c node1", needs="machine", crmsh="better: leaves nothing behind when it fails",
+                options=options.JOIN, strict=True),
         Command("remove", "setup:remove", "take nodes out of the cluster for good", (_WORDS,),
                 "remove [-y] [-F] NODE…\nremove --qdevice\n\nAsks first. Stops the nodes, takes them out of "
                 "corosync.conf and the CIB, deletes their\ncorosync.conf and key, and sets their CIB aside. -F is "
                 "needed for this machine, for the last node,\nand for a node that cannot be reached. "
                 "That one has to be known to be stopped or off.",
                 ("delete",), grave="It leaves the cluster for good.", example="remove -y node3", needs="machine",
-                crmsh="better: asks first, and works for a node that is gone"),
+                crmsh="better: asks first, and works for a node that is gone", options=options.REMOVE, strict=True),
         Command("add-remote", "remotes:add", "have a machine outside the ring run services", (_WORDS,),
-                ADD_REMOTE_HELP, ("add_remote",), example="add-remote -y node3", needs="machine", crmsh="new"),
+                ADD_REMOTE_HELP, ("add_remote",), example="add-remote -y node3", needs="machine", crmsh="new",
+                options=options.ADD_REMOTE, strict=True),
         Command("remove-remote", "remotes:remove", "take a remote node out of the cluster",
                 (Argument("NODE", "remotes", optional=True, repeat=True),),
                 "remove-remote [-y] [-F] NODE [HOST]\n\nShows what it will do, and asks. Services leave the node "
                 "first. Then its resource, its daemon and its key\nare gone. HOST is its machine, if ssh knows it by "
                 "another name. -F is for a machine that cannot be reached.", ("remove_remote",),
-                example="remove-remote -y node3", needs="machine", crmsh="new"),
+                example="remove-remote -y node3", needs="machine", crmsh="new",
+                options=options.REMOVE_REMOTE, strict=True),
         Command("migrate", "migrating:migrate", "have hashell or Pacemaker run the nodes, without a window",
-                (Argument("OPTION|NODE", "nodes",
-                          ("--to=hashell", "--to=pacemaker", "--check", "--maintenance", "--finish"),
-                          optional=True, repeat=True),),
+                (nodes,),
                 MIGRATE_HELP, forms=True, confirmed=True, example="migrate --check --to pacemaker", needs="machine",
-                crmsh="new"),
+                crmsh="new", options=options.MIGRATE, strict=True),
         Command("upgrade", "upgrading:upgrade", "install another release on all nodes, without a window",
-                (Argument("OPTION|FILE|NODE", "files",
-                          ("--run", "--restart", "--install", "--reboot", "--check", "--maintenance"),
-                          optional=True, repeat=True),),
+                (Argument("FILE|NODE", "files", optional=True, repeat=True),),
                 UPGRADE_HELP, forms=True, confirmed=True, example="upgrade -y --run true node1", needs="machine",
-                crmsh="new"),
+                crmsh="new", options=options.UPGRADE, strict=True),
         Command("rename", "setup:rename", "change the name of the cluster", (Argument("NAME"),),
                 "rename NAME\n\nThe name is in corosync.conf of all nodes, and in the property cluster-name.",
                 example="rename office", needs="cluster", crmsh="same"),
         Command("enable", "cluster:enable", "start the cluster when machines boot", (nodes,),
                 "enable [--all|NODE…]\n\nWithout a name, this machine is meant. Needs systemd.",
-                example="enable --all", needs="machine", crmsh="same"),
+                example="enable --all", needs="machine", crmsh="same", options=(options.ALL,)),
         Command("disable", "cluster:disable", "do not start the cluster when machines boot", (nodes,),
-                "disable [--all|NODE…]", example="disable --all", needs="machine", crmsh="same"),
-        Command("geo_init", "geo:geo_init", "make this cluster the first site of several", (_WORDS,),
+                "disable [--all|NODE…]", example="disable --all", needs="machine", crmsh="same",
+                options=(options.ALL,)),
+        Command("geo_init", "geo:geo_init", "make this cluster the first site of several", (),
                 'geo_init -s "NAME=IP NAME=IP…" [-t "TICKET…"] [-a ARBITRATOR]\n\nWrites the configuration of the '
                 "ticket manager booth and defines its resources as group g-booth.", ("geo-init",),
                 example="geo_init -s \"paris=192.0.2.10 rome=192.0.2.20\" -t ticket-a -a 192.0.2.14",
-                needs="machine", crmsh="same"),
-        Command("geo_join", "geo:geo_join", "make this cluster a further site", (_WORDS,),
+                needs="machine", crmsh="same", options=options.GEO_INIT, strict=True),
+        Command("geo_join", "geo:geo_join", "make this cluster a further site", (),
                 'geo_join -c HOST -s "NAME=IP NAME=IP…"\n\nHOST is a node of the first site.', ("geo-join",),
-                example="geo_join -c paris1 -s \"paris=192.0.2.10 rome=192.0.2.20\"", needs="machine", crmsh="same"),
+                example="geo_join -c paris1 -s \"paris=192.0.2.10 rome=192.0.2.20\"", needs="machine", crmsh="same",
+                options=options.GEO_JOIN, strict=True),
         Command("geo_init_arbitrator", "geo:geo_init_arbitrator", "make this machine the arbitrator between sites",
-                (_WORDS,),
+                (),
                 "geo_init_arbitrator -c HOST\n\nHOST is a node of the first site. Starts booth on this machine, now "
                 "and after each boot.\n`geo_init -a` must have named this machine before.", ("geo-init-arbitrator",),
-                example="geo_init_arbitrator -c paris1", needs="machine", crmsh="same"),
+                example="geo_init_arbitrator -c paris1", needs="machine", crmsh="same",
+                options=options.GEO_ARBITRATOR, strict=True),
     )  # fmt: skip
 
 
@@ -79,31 +84,30 @@ def _everywhere() -> tuple[Command, ...]:
                 (Argument("FILE", "files"), nodes), "copy FILE [NODE…]", example="copy /etc/motd", needs="machine",
                 crmsh="same"),
         Command("diff", "hostfiles:diff", "compare a file on all nodes",
-                (Argument("FILE", "files"), Argument("--checksum|NODE", "nodes", ("--checksum",), optional=True,
-                                                     repeat=True)),
-                "diff FILE [--checksum] [NODE…]", example="diff /etc/hosts --checksum", needs="cluster", crmsh="same"),
-        Command("install-tools", "systemtools:install_tools", "install cibadmin and the other tools in /usr/sbin", (
-            Argument("--remove", "", ("--remove",), optional=True),),
+                (Argument("FILE", "files"), nodes),
+                "diff FILE [--checksum] [NODE…]", example="diff /etc/hosts --checksum", needs="cluster", crmsh="same",
+                options=(options.CHECKSUM,)),
+        Command("install-tools", "systemtools:install_tools", "install cibadmin and the other tools in /usr/sbin", (),
                 "install-tools [--remove]\n\nInstalls hashell's replacements for the Pacemaker and Corosync tools on "
                 "this host, for callers such\nas DRBD's fence-peer handler and fence_scsi. Existing programs are never "
                 "overwritten. If hashell\nwas installed from packages, install hashell-tools instead.",
-                example="install-tools", needs="machine", crmsh="new"),
+                example="install-tools", needs="machine", crmsh="new",
+                options=(Option("--remove", "remove the tools instead"),), strict=True),
         Command("health", "health:health", "check the whole cluster", (
-            Argument("TOPIC|--fix", "", ("--fix",), optional=True, repeat=True),),
+            Argument("TOPIC", optional=True, repeat=True),),
                 "health\n\nThe configuration, what `status` says needs attention, and the ring's encryption; each "
                 "problem with\nwhat helps.", tells=True, example="health", needs="cluster",
-                crmsh="better: looks at the whole cluster, and names the command that tells more"),
-        Command("crash_test", "health:crash_test", "break something and see the cluster get over it", (
-            Argument("WHAT", "", ("--kill-corosync", "--kill-pacemakerd", "--kill-controld", "--kill-based",
-                                  "--kill-sbd", "--split-brain", "--fence-node")),
-            Argument("NODE", "nodes", optional=True, repeat=True)),
+                crmsh="better: looks at the whole cluster, and names the command that tells more",
+                options=(Option("--fix", "accepted for crmsh; no effect", hidden=True),)),
+        Command("crash_test", "health:crash_test", "break something and see the cluster get over it", (nodes,),
                 "crash_test --kill-corosync|--kill-pacemakerd|--kill-controld|--kill-based|--kill-sbd [-l] [-y] "
                 "[NODE]\ncrash_test --split-brain [-y]\ncrash_test --fence-node [-y] NODE\n\nAsks first. Then it "
                 "tells what happens until the cluster is as well as before, for at most three\nminutes. -l kills the "
                 "daemon again and again for 20 s. --split-brain cuts this machine off from the\nothers for 30 s "
                 "(needs root).", ("crash-test",),
                 grave="It breaks a part of the cluster that runs.", example="crash_test -y --kill-controld node1",
-                needs="cluster", confirmed=True, crmsh="better: tells what happens until all is well again"),
+                needs="cluster", confirmed=True, crmsh="better: tells what happens until all is well again",
+                options=options.CRASH_TEST, strict=True),
     )  # fmt: skip
 
 
@@ -116,15 +120,18 @@ def cluster_level() -> Level:
                 "things out; --remotes adds N remote nodes. After that, NODE starts\none of these nodes again, and "
                 "`start` alone starts all that do not run, unless this machine is itself\na node.",
                 example="start --embedded 3", needs="embedded",
-                crmsh="better: `--embedded` starts a cluster on this machine"),
+                crmsh="better: `--embedded` starts a cluster on this machine",
+                options=(options.ALL, options.EMBEDDED, options.REMOTES), strict=True),
         Command("stop", "cluster:stop", "stop the cluster on this machine", (_WORDS,),
                 "stop [-y] [--all|NODE…]\n\nStops the embedded cluster if it runs, or NODE of it. Otherwise it stops "
                 "this machine, and others\nover ssh. Resources are moved or stopped first. Asks if services would "
                 "stop that the other nodes\ncannot run, as when these lose quorum.", example="stop node2",
-                needs="cluster", confirmed=True, crmsh="better: asks before services stop for good"),
+                needs="cluster", confirmed=True, crmsh="better: asks before services stop for good",
+                options=(options.ALL, options.EMBEDDED), strict=True),
         Command("restart", "cluster:restart", "stop and start", (_WORDS,),
                 "restart [-y] [--all|NODE…]\n\nAsks first where `stop` does.", example="restart node2",
-                needs="embedded", confirmed=True, crmsh="better: asks before services stop for good"),
+                needs="embedded", confirmed=True, crmsh="better: asks before services stop for good",
+                options=(options.ALL, options.EMBEDDED), strict=True),
         Command("kill", "cluster:kill", "cut the power of an embedded node", (Argument("NODE", "nodes"),),
                 "kill NODE\n\nAll processes of the node are gone at once, and the other nodes fence it.",
                 changes=True, grave="It goes down as if its power failed.", example="kill node2",

@@ -5,9 +5,12 @@ See docs/reference/crm-language.md 5 and 8.
 
 from __future__ import annotations
 
+from hashell.shell.commandoptions import Option
 from hashell.shell.commandtypes import Argument, Below, Command, Level
 
 _SPEC = Argument("SPEC", "specs", optional=True, repeat=True)
+_PLAN = Option("--plan", "show what the cluster would do, and change nothing")
+_FORCE = Option("-f --force", "also delete running resources")
 
 
 def _statement(
@@ -196,18 +199,19 @@ def _commands() -> tuple[Command, ...]:
         Command("diff", "configure:diff", "show what would be changed", (), "diff\n\nSame as: show changed.",
                 example="set web.monitor.timeout 30s\ndiff", crmsh="new: `show changed` does the same"),
         Command("commit", "configure:commit", "make the changes real",
-                (Argument("OPTION", "", ("force", "replace", "--plan"), optional=True, repeat=True),),
+                (Argument("OPTION", "", ("force", "replace"), optional=True, repeat=True),),
                 "commit [force] [replace] [--plan]\n\n--plan shows what the cluster would do, and changes nothing.\n"
                 "force commits in spite of semantic errors; replace writes the whole configuration.",
                 changes=True, example="location web-elsewhere web inf: node2\ncommit --plan\ncommit",
-                crmsh="better: keeps what others changed meanwhile; --plan shows what the cluster would do"),
+                crmsh="better: keeps what others changed meanwhile; --plan shows what the cluster would do",
+                options=(_PLAN,)),
         Command("undo", "configure:undo", "take the last change of the working copy back", (),
                 "undo\n\nEach further `undo` goes one step back, until the configuration is as it was read from the "
                 "cluster.", example="delete cache\nundo",
                 crmsh="new"),
         Command("rollback", "rollback:rollback", "take back what was committed",
                 (Argument("N|list", "changes", ("list",), optional=True),
-                 Argument("OPTION", "", ("force", "--plan"), optional=True, repeat=True)),
+                 Argument("OPTION", "", ("force",), optional=True, repeat=True)),
                 "rollback [N] [force] [--plan]\nrollback list\n\nTakes back your last N changes, or the last one. "
                 "Changes made by commands such as `resource stop`\nand by the monitor count as well. What others "
                 "have changed since then stays. If they changed the\nsame thing, nothing is done, and both changes "
@@ -216,7 +220,7 @@ def _commands() -> tuple[Command, ...]:
                 "last 50 that you made on this machine.\nThey are kept in $XDG_STATE_HOME/hashell/changes, by "
                 "default ~/.local/state/hashell/changes. Only\nyou can read them, because changed passwords are in "
                 "them.",
-                changes=True, example="delete cache\ncommit\nrollback list\nrollback", crmsh="new"),
+                changes=True, example="delete cache\ncommit\nrollback list\nrollback", crmsh="new", options=(_PLAN,)),
         Command("graph", "drawing:graph", "draw the configuration",
                 (Argument("dot", "", ("dot",), optional=True), Argument("FILE", "files", optional=True),
                  Argument("FORMAT", "", ("dot", "svg", "png", "pdf"), optional=True)),
@@ -255,7 +259,7 @@ def _changes() -> tuple[Command, ...]:
                 "Members of a deleted group or\nclone stay. Resources that run are only deleted with --force: "
                 "primitives, clones and bundles.", ("rm",), edits=True, example="delete cache",
                 crmsh="better: also refuses a group or template if that would delete a resource that runs; --force "
-                      "does it"),
+                      "does it", options=(_FORCE,)),
         Command("rename", "configure:rename", "change the id of an object",
                 (Argument("OLD", "ids"), Argument("NEW")), "rename OLD NEW", ("ren",),
                 edits=True, example="rename cache store",
@@ -280,11 +284,12 @@ def _changes() -> tuple[Command, ...]:
                 (Argument("ID", "primitives", repeat=True),), "default-timeouts ID…", ("default_timeouts",),
                 edits=True, example="default-timeouts web", crmsh="same"),
         Command("erase", "configure:erase", "delete everything but the nodes",
-                (Argument("nodes|--force", "", ("nodes", "--force"), optional=True),),
+                (Argument("nodes", "", ("nodes",), optional=True),),
                 "erase [nodes|--force]\n\n`nodes` deletes only the nodes. Resources that run are not deleted without "
                 "--force.",
                 edits=True, example="erase --force\nproperty stonith-enabled=false",
-                crmsh="better: with the word --force it also deletes resources that run; the option -F does not"),
+                crmsh="better: with the word --force it also deletes resources that run; the option -F does not",
+                options=(_FORCE,)),
         Command("schema", "configure:schema", "show or change the schema",
                 (Argument("NAME", "schemas", optional=True),), "schema [NAME]", example="schema", crmsh="same"),
         Command("upgrade", "configure:upgrade", "upgrade to the newest schema",
@@ -294,7 +299,8 @@ def _changes() -> tuple[Command, ...]:
                 (Argument("NAME", "properties", optional=True, repeat=True),),
                 "get_property [-t] [NAME…]\n\nPrints the default of an option that is not set. -t prints true or "
                 "false. Without NAME you get the\nnames of all options.", ("get-property", "show_property"),
-                tells=True, example="get_property no-quorum-policy", crmsh="same"),
+                tells=True, example="get_property no-quorum-policy", crmsh="same",
+                options=(Option("-t --true", "print true or false"),)),
         Command("validate-all", "configure:validate_all", "have an agent check its parameters",
                 (Argument("RESOURCE", "primitives"),), "validate-all RESOURCE", ("validate_all",),
                 example="validate-all web", crmsh="same"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from hashell.shell.commandtable.clusteroptions import CHECKSUM
 from hashell.shell.commandtypes import Argument, Below, Command, Level
 
 _NODES = Argument("NODE", "nodes", optional=True, repeat=True)
@@ -62,9 +63,8 @@ def corosync_level() -> Level:
                 example="push", needs="cluster", crmsh="better: refuses a file of the past"),
         Command("pull", "ringconf:pull", "take corosync.conf of another node", (Argument("NODE", "nodes"),),
                 "pull NODE", example="pull node2", needs="cluster", crmsh="same"),
-        Command("diff", "ringconf:diff", "compare corosync.conf on all nodes", (
-            Argument("--checksum|NODE", "nodes", ("--checksum",), optional=True, repeat=True),),
-                "diff [--checksum] [NODE…]", example="diff", needs="cluster", crmsh="same"),
+        Command("diff", "ringconf:diff", "compare corosync.conf on all nodes", (_NODES,),
+                "diff [--checksum] [NODE…]", example="diff", needs="cluster", crmsh="same", options=(CHECKSUM,)),
         Command("log", "ringconf:log", "show the log of the ring", (), "log",
                 tells=True, example="log", needs="cluster",
                 crmsh="same"),

@@ -9,7 +9,6 @@ _PE = Argument("N|FILE", "files")
 _OPT_PE = Argument("N|FILE", "files", optional=True)
 _ABOUT = "N is a number that `peinputs` shows, 0 the last input, -1 the one before it. FILE is a path, or its end."
 _STATUS = Argument("status", "", ("status",), optional=True)
-_FORM = Argument("FORM", "", ("--output-as=text", "--output-as=json", "--output-as=xml"), optional=True)
 _WORDS = ("scores", "utilization", "actions", "nograph", "v")
 
 
@@ -107,7 +106,7 @@ def _logs() -> tuple[Command, ...]:
                 "standby, and fencing.",
                 tells=True, example="source report\nnode node1", crmsh="same"),
         Command("failover", "failover:failover", "show where the time went when a node was lost",
-                (Argument("NODE|RESOURCE", "members", optional=True), _FORM),
+                (Argument("NODE|RESOURCE", "members", optional=True),),
                 "failover [NODE|RESOURCE] [--output-as=text|json|xml]\n\nThe last loss of a node, or the last one that "
                 "struck a resource, from its last sign until its\nservices were up elsewhere. A bar goes from the step "
                 "before, of the same node or of the ring. `limit`\nleads to earlier losses.",

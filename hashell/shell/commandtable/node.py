@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from hashell.shell.commandoptions import Option
 from hashell.shell.commandtypes import Argument, Command, Level
 
 _NODE = Argument("NODE", "nodes", optional=True)
@@ -10,7 +11,8 @@ _ONE = Argument("NODE", "nodes")
 _VERB = Argument("set|delete|show", "", ("set", "delete", "show"))
 _NAME = Argument("NAME")
 _VALUE = Argument("VALUE", optional=True)
-_TRACES = Argument("--all", optional=True)
+_TRACES = Option("--all", "also delete its fence devices and constraints")
+_ALL = Option("--all", "all nodes")
 _DELETE = """delete NODE [--all]
 with --all also the fence devices and constraints that are about this node alone"""
 
@@ -31,14 +33,14 @@ def node_level() -> Level:
                 "standby [-y] [--all|NODE…] [reboot|forever]\n\nWithout NODE, this node is meant. `online` ends it. "
                 "Asks first if services would stop that no\nother node can run.",
                 changes=True, edits=True, example="standby node2", confirmed=True,
-                crmsh="better: asks before services stop for good"),
+                crmsh="better: asks before services stop for good", options=(_ALL,)),
         Command("online", "node:online", "end standby", (_NODES,), "online [--all|NODE…]", changes=True,
-                edits=True, example="online node2", crmsh="same"),
+                edits=True, example="online node2", crmsh="same", options=(_ALL,)),
         Command("maintenance", "node:maintenance", "leave the node's resources alone", (_NODES,),
                 "maintenance [NODE…]\n\n`ready` ends it. A node that is lost meanwhile is fenced all the same, and its "
-                "resources start elsewhere.", edits=True, example="maintenance node1", crmsh="same"),
+                "resources start elsewhere.", edits=True, example="maintenance node1", crmsh="same", options=(_ALL,)),
         Command("ready", "node:ready", "end maintenance", (_NODES,), "ready [NODE…]", changes=True,
-                edits=True, example="ready node1", crmsh="same"),
+                edits=True, example="ready node1", crmsh="same", options=(_ALL,)),
         Command("fence", "node:fence", "have a node fenced now", (_ONE,),
                 "fence [-y] NODE\n\nThe node is cut off or restarted by its fencing device. Asks first.", ("stonith",),
                 changes=True,
@@ -53,8 +55,8 @@ def node_level() -> Level:
                 confirmed=True, crmsh="same"),
         Command("server", "node:server", "show the addresses of nodes on the ring", (_NODES,), "server [NODE…]",
                 tells=True, example="server", needs="cluster", crmsh="same"),
-        Command("delete", "node:delete", "remove a node that is gone for good", (_ONE, _TRACES), _DELETE, ("remove",),
-                changes=True, example="delete node3", crmsh="same"),
+        Command("delete", "node:delete", "remove a node that is gone for good", (_ONE,), _DELETE, ("remove",),
+                changes=True, example="delete node3", crmsh="same", options=(_TRACES,)),
         _attribute("attribute", "a permanent attribute of a node", example="attribute node1 set rack 7", crmsh="same"),
         _attribute("utilization", "a utilization attribute of a node", example="utilization node1 set memory 8192",
                 crmsh="same"),

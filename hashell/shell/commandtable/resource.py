@@ -2,14 +2,21 @@
 
 from __future__ import annotations
 
+from hashell.shell.commandoptions import Option
 from hashell.shell.commandtypes import Argument, Command, Level
 
 _RSC = Argument("RESOURCE", "resources")
 _RSCS = Argument("RESOURCE", "resources", repeat=True)
 _OPT_RSC = Argument("RESOURCE", "resources", optional=True)
 _NODE = Argument("NODE", "nodes", optional=True)
-_FORM = Argument("FORM", "", ("--output-as=text", "--output-as=json", "--output-as=xml"), optional=True)
-_HOW = Argument("OPTION", "", ("--keep", "--lifetime", "force"), optional=True, repeat=True)
+_KEEP = Option("--keep", "keep the constraint until `clear`")
+_LIFETIME = Option("--lifetime", "keep the constraint for this long, such as PT10M", "DURATION", implied="")
+_SECRET = (
+    Option("--file", "read the value from this file", "PATH", completer="files"),
+    Option("--from", "copy the value of this node", "NODE", completer="nodes"),
+    Option("--skip-unreachable", "proceed while a node is down"),
+)
+_HOW = Argument("OPTION", "", ("force",), optional=True, repeat=True)
 _FORCE = Argument("force", "", ("force",), optional=True)
 _VERB = Argument("set|delete|show", "", ("set", "delete", "show"))
 _SECRET_VERBS = ("set", "stash", "unstash", "delete", "show", "get", "check", "sync")
@@ -66,13 +73,15 @@ def _actions() -> tuple[Command, ...]:
                 ("migrate",), changes=True, confirmed=True,
                 example="move spare node2", needs="cluster",
                 crmsh="other: waits until the resource has moved, then removes the constraint, so that you need not "
-                      "remember it; --keep leaves it. Without a node, no `force` is needed"),
+                      "remember it; --keep leaves it. Without a node, no `force` is needed",
+                options=(_KEEP, _LIFETIME)),
         Command("ban", "moving:ban", "keep a resource off a node", (_RSC, _NODE, _HOW),
                 "ban RESOURCE [NODE] [--lifetime DURATION] [-y]\n\nLasts until `clear`, or until the lifetime ends: "
                 "PT10M is ten minutes. `status` shows it. Without\nNODE, the node is meant where the resource runs. "
                 "Asks first if no other node is left for it.", changes=True, confirmed=True,
                 example="ban spare --lifetime PT10M", needs="cluster",
-                crmsh="better: asks before services stop for good"),
+                crmsh="better: asks before services stop for good",
+                options=(_KEEP._replace(hidden=True), _LIFETIME)),
         Command("clear", "resource:clear", "remove the constraints of move and ban", (_RSC, _NODE),
                 "clear RESOURCE [NODE]", ("unmove", "unban", "unmigrate"), changes=True,
                 edits=True, example="clear spare", needs="cluster", crmsh="same"),
@@ -139,8 +148,9 @@ def resource_level() -> Level:
                 "--skip-unreachable proceeds while a node is down. The resource is banned from that\n"
                 "node until sync has reached it, which hashell runs by itself when the node returns.", changes=True,
                 example="secret web set passwd sesame", needs="cluster",
-                crmsh="better: all nodes get the value or none does, also those that join or return later"),
-        Command("why", "status:why", "explain where a resource is and why", (_RSC, _NODE, _FORM),
+                crmsh="better: all nodes get the value or none does, also those that join or return later",
+                options=_SECRET),
+        Command("why", "status:why", "explain where a resource is and why", (_RSC, _NODE),
                 "why RESOURCE|NODE [NODE] [--output-as=text|json|xml]\n\nSays why the resource runs there, is stopped, "
                 "moves or waits. For each cause it names the one\ncommand that removes it.",
                 forms=True, tells=True, example="why web node2", crmsh="new"),

@@ -30,13 +30,12 @@ def status_commands() -> tuple[Command, ...]:
         Command("status", "status:status", "show the state of the cluster",
                 (Argument("OPTION", "", words, optional=True, repeat=True),),
                 f"status [{'|'.join(words)}] [--output-as=text|json|xml]\n\n{OUTPUT}", ("st",), forms=True,
-                tells=True, example="status bynode inactive", crmsh="same"),
+                tells=True, example="status bynode inactive", crmsh="same", parser="hashell.shell.commands.status"),
         Command("verify", "status:verify", "check the configuration of the cluster",
                 (Argument("scores", "", ("scores",), optional=True),), "verify [scores]", tells=True, example="verify",
                 crmsh="same"),
         Command("why", "status:why", "explain where a resource is and why",
-                (Argument("RESOURCE|NODE", "members"), Argument("NODE", "nodes", optional=True),
-                 Argument("FORM", "", ("--output-as=text", "--output-as=json", "--output-as=xml"), optional=True)),
+                (Argument("RESOURCE|NODE", "members"), Argument("NODE", "nodes", optional=True)),
                 "why RESOURCE|NODE [NODE] [--output-as=text|json|xml]\n\nShows the causes by which the cluster itself "
                 "decided, each with the one command that removes it.\nOf a node it says how it is, and when it was "
                 "fenced last.", forms=True, tells=True, example="why web", crmsh="new"),

@@ -16,6 +16,7 @@ from hashell.model.release import VERSION
 from hashell.settings import NodeSettings
 from hashell.shell.commands import upgrading
 from hashell.shell.session import Session
+from tests.hashellcommand import parse_words
 
 
 @dataclass(frozen=True)
@@ -60,10 +61,10 @@ def test_the_others_get_the_release_of_this_machine(monkeypatch: pytest.MonkeyPa
     monkeypatch.setattr(packages, "renew", lambda tell, host: host.has.append(VERSION))
     session = Session()
     session.options.yes = True
-    upgrading.upgrade(session, ["--install", "node2"])
+    upgrading.upgrade(session, parse_words("cluster upgrade", ["--install", "node2"]))
     assert [host.has[-1] for host in hosts] == [VERSION, VERSION, "0.9"]
-    upgrading.upgrade(session, ["--install"])
+    upgrading.upgrade(session, parse_words("cluster upgrade", ["--install"]))
     assert [len(host.has) for host in hosts] == [1, 2, 2]
     hosts[2].has.append("99.1")
     with pytest.raises(HashellError, match="node3 has hashell 99.1"):
-        upgrading.upgrade(session, ["--install"])
+        upgrading.upgrade(session, parse_words("cluster upgrade", ["--install"]))

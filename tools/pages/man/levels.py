@@ -52,7 +52,7 @@ def commands(level: Level) -> str:
 
 
 def _command(command: Command) -> str:
-    usage, _, about = (command.help or command.usage()).partition("\n\n")
+    usage, _, about = command.full_help().partition("\n\n")
     parts = [f".SS {escaped(command.name)}\n", prose(sentence(command.summary))]
     parts += [shown(usage.split("\n")), body(about) if about else ""]
     notes = [f"Also: {', '.join(f'`{alias}`' for alias in command.aliases)}."] if command.aliases else []

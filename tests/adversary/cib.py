@@ -24,7 +24,8 @@ from hashell.model.document import copy_tree
 from hashell.model.schema.table import shapes
 from hashell.model.version import CibVersion
 from hashell.model.xmltext import compact, parse, pretty
-from hashell.stack.crmd import graph, options
+from hashell.stack.crmd import options
+from hashell.stack.crmd.transition import graph
 from hashell.stack.schedulerd import daemon as schedulerd
 from hashell.stack.stonithd.cibdevices import read_configuration
 from hashell.status.crm_mon.facts import facts_of

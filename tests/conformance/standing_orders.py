@@ -28,10 +28,10 @@ from hashell.model.document import copy_tree
 from hashell.model.operation import OperationResult
 from hashell.model.operation.history import AgentTraits, record
 from hashell.model.values import integer_of
-from hashell.stack.crmd.graph import Action, Transition, unpack
-from hashell.stack.crmd.lrm import requested
-from hashell.stack.crmd.standing.orders import Order, orders_of
-from hashell.stack.crmd.standing.question import after_loss, alone, depends_on_dc, mark_started, worth_asking
+from hashell.stack.crmd.executor.operations import requested
+from hashell.stack.crmd.failover.plans import Order, orders_of
+from hashell.stack.crmd.failover.scheduler_input import after_loss, alone, depends_on_dc, mark_started, worth_asking
+from hashell.stack.crmd.transition.graph import Action, Transition, unpack
 from hashell.stack.pengine import schedule
 from hashell.stack.pengine.unpack.upgrade import upgrade
 from tests.conformance.scheduler_runner import cases_dir, load

@@ -18,7 +18,7 @@ from hashell.shell.execute import run_line
 from hashell.shell.session import Session
 from hashell.status.ring.lease import LeaseView
 from tests.hashellcommand import Hashell
-from tests.stack.crmd.hosting.remotecluster import cluster
+from tests.stack.crmd.remote.remotecluster import cluster
 
 Type = Callable[[str], ExitCode]
 

@@ -18,7 +18,7 @@ from hashell.model.agentcodes import ExecStatus
 from hashell.model.document import CallOption
 from hashell.ra.agent import AgentId, AgentJob, FenceResult
 from hashell.stack.attrd.resuming import values_path
-from hashell.stack.crmd.graph import Action
+from hashell.stack.crmd.transition.graph import Action
 from hashell.stack.effects import AskCib
 from hashell.stack.wire.cib import messages
 from tests.simulation.agreement import MARK, attributes_differ

@@ -6,8 +6,8 @@ import pytest
 from lxml import etree
 
 from hashell.model.document import copy_tree
-from hashell.stack.crmd.ownnode import LocalExecutor
-from hashell.stack.crmd.scheduling import Scheduling
+from hashell.stack.crmd.executor.local import LocalExecutor
+from hashell.stack.crmd.scheduler.invoke import Scheduling
 from hashell.status.board.build import build_board
 from hashell.status.board.notices import notices_of
 from hashell.status.why.explain import explain_resource

@@ -6,8 +6,8 @@ import pytest
 from lxml import etree
 
 from hashell.model.agentcodes import OcfCode
-from hashell.stack.crmd import lrmstate
-from hashell.stack.crmd.join import TAKES_ORDERS, DcJoin
+from hashell.stack.crmd.executor import history
+from hashell.stack.crmd.join.dc import TAKES_ORDERS, DcJoin
 from hashell.status.why.explain import explain_resource
 from tests.simulation.cluster import Violation
 from tests.simulation.cluster_scenario import KINDS, ClusterScenario, origin, site_of
@@ -95,7 +95,7 @@ def join_as_pacemaker(monkeypatch: pytest.MonkeyPatch) -> None:
         request(join, message)
 
     monkeypatch.setattr(DcJoin, "request", plainly)
-    monkeypatch.setattr(lrmstate, "mark", lambda _history, _task: None)
+    monkeypatch.setattr(history, "mark", lambda _history, _task: None)
 
 
 def test_so_it_does_on_a_node_that_tells_only_results(stage: Stage, monkeypatch: pytest.MonkeyPatch) -> None:

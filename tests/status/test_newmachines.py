@@ -7,7 +7,7 @@ from copy import deepcopy
 import pytest
 
 from hashell.status.newmachines import new_machines, warning
-from tests.stack.crmd.hosting.remotecluster import cluster
+from tests.stack.crmd.remote.remotecluster import cluster
 
 
 @pytest.mark.parametrize(

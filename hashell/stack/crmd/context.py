@@ -17,11 +17,11 @@ from hashell.model.document import CallOption
 from hashell.model.featureset import TIMES, kept_feature_set, knows, with_flags
 from hashell.model.version import FEATURE_SET, feature_set_compatible
 from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.membership.attribute_wait import UnwrittenAttributes
+from hashell.stack.crmd.membership.peers import MAKE, MARK, MARKED, OURS, PeerTable
+from hashell.stack.crmd.membership.quorum_grace import Stragglers
+from hashell.stack.crmd.membership.remote_nodes import RemoteNode, RemoteNodes
 from hashell.stack.crmd.options import Options
-from hashell.stack.crmd.peers import MAKE, MARK, MARKED, OURS, PeerTable
-from hashell.stack.crmd.remotenodes import RemoteNode, RemoteNodes
-from hashell.stack.crmd.stragglers import Stragglers
-from hashell.stack.crmd.unwritten import UnwrittenAttributes
 from hashell.stack.effects import AskCib, CancelTimer, Effect, LogLine, SendEvent, SendPeer, SetTimer
 from hashell.stack.wire.pacemaker import envelope
 from hashell.stack.wire.pacemaker.envelope import Envelope, make_reference

@@ -1,25 +1,18 @@
-"""The cluster controller of one node as a state machine without I/O.
+"""The cluster controller of one node, as a state machine without I/O (docs/reference/daemons.md 3).
 
-Theory of operation (docs/reference/daemons.md 3). Every node runs a controller; one of them, the DC, decides.
-Inputs (messages, membership, CIB replies, results, timers) become *inputs of the state machine* (`fsa.py`, the table);
-an input moves the state and has actions (`statemachine.py`), done in a fixed order by the parts of this package:
+Every node runs a controller, and one of them, the DC, makes the decisions. Messages, membership changes, CIB replies,
+results and timers become inputs of the state machine (`fsa.py`). `statemachine.py` runs their actions, using:
 
-- `join.py`: a DC offers membership of the cluster, nodes ask in, the best CIB is spread, nodes confirm with the
-  history of their resources;
-- `dcrole.py`, `nodestates.py`: becoming the DC, and what it writes of the nodes;
-- `scheduling.py`: having the next transition computed; `bundles.py`: of deleted bundles, too;
-- `transitioner.py`, `graph.py`, `throttle.py`: carrying it out; `results.py`, `aborts.py`: changes of the CIB;
-- `fencing.py`: asking for it, and what it means; `unguarded.py`: a node that could not fence itself;
-- `lrm.py`, `lrmstate.py`: operations on a node; `ownnode.py`: this one; `clearance.py`: what it puts down after it was
-  silent;
-- `hosting/`: remote nodes whose connection this controller holds; `remotenodes.py`: what each one knows of them;
-- `members.py`, the election: who is there, who shall be DC;
-- `startup.py`: what is looked at first, and a stop that comes early;
-- `routing.py`: which message is whose;
-- `standing/`: what is done at once when a node is lost.
+- `membership/`, `election.py`, `dc_role.py`, `node_state.py`: the nodes, the DC and their entries in the CIB
+- `join/`: integrating nodes and merging their CIBs
+- `scheduler/`, `transition/`, `fencing/`: computing and executing transitions
+- `executor/`, `remote/`: resource operations on this node and on the remote nodes it connects
+- `failover/`: precomputed failover plans, and recovery after a fencing lease expired
+- `compat/`: behaviour that only Pacemaker and older releases need
+- `startup.py`, `messages.py`: start-up, shutdown requests and message routing
 
-A turn is one call of an input method: it queues inputs of the state machine and drains that queue before it returns
-the effects. After `Exit` nothing is asked for any more.
+A turn is one call of an input method. It drains the queue of state machine inputs and returns the effects. No effect
+follows `Exit`.
 """
 
 from __future__ import annotations
@@ -32,33 +25,41 @@ from hashell.model.featureset import TRANSACTIONS, knows, told_by
 from hashell.model.operation import Operation
 from hashell.model.values import integer_of
 from hashell.ra.agent import AgentId
-from hashell.stack.crmd.aborts import brings_attributes, findings, forgotten, touches, touches_history, wipes_attributes
-from hashell.stack.crmd.clearance import HELD, MUTED
-from hashell.stack.crmd.clearance import TIMER as CLEARANCE_TIMER
+from hashell.stack.crmd.compat.inheritance import INHERITANCE_TIMER
+from hashell.stack.crmd.compat.rejoining import REJOIN_TIMER
 from hashell.stack.crmd.context import CIB_TIMER, CibCallback
-from hashell.stack.crmd.dcrole import QUORUM_TIMER
-from hashell.stack.crmd.earlierstops import EARLIER_STOPS_TIMER
+from hashell.stack.crmd.dc_role import QUORUM_TIMER
 from hashell.stack.crmd.effects import AttrdRefresh
-from hashell.stack.crmd.fencing import RECORD_TIMER
+from hashell.stack.crmd.election import Member
+from hashell.stack.crmd.executor.start_guard import REFUSAL_TIMER
+from hashell.stack.crmd.failover.late_planner import BELATED_TIMER
+from hashell.stack.crmd.failover.lease_recovery import HELD, MUTED
+from hashell.stack.crmd.failover.lease_recovery import TIMER as CLEARANCE_TIMER
+from hashell.stack.crmd.failover.planner import QUIET_TIMER
+from hashell.stack.crmd.fencing.late_results import LateNews
+from hashell.stack.crmd.fencing.requests import RECORD_TIMER
 from hashell.stack.crmd.fsa import State
-from hashell.stack.crmd.groundless import REFUSAL_TIMER
-from hashell.stack.crmd.hosting.connection import TIMER as REMOTE_TIMER
-from hashell.stack.crmd.hosting.connection import Connection
-from hashell.stack.crmd.inheritance import INHERITANCE_TIMER
-from hashell.stack.crmd.join import AGAIN_TIMER, ANNOUNCE_TIMER, HISTORY_REPLACED
-from hashell.stack.crmd.latecomers import TIMER as LATECOMERS_TIMER
-from hashell.stack.crmd.latenews import LateNews
-from hashell.stack.crmd.members import Member
-from hashell.stack.crmd.newcomers import TIMER as NEWCOMERS_TIMER
-from hashell.stack.crmd.peers import JoinPhase
-from hashell.stack.crmd.rejoining import REJOIN_TIMER
-from hashell.stack.crmd.routing import HOLD_TIMER
-from hashell.stack.crmd.scheduling import RETRY_TIMER
-from hashell.stack.crmd.standing.belated import BELATED_TIMER
-from hashell.stack.crmd.standing.preparing import QUIET_TIMER
+from hashell.stack.crmd.join.client import ANNOUNCE_TIMER
+from hashell.stack.crmd.join.dc import AGAIN_TIMER, HISTORY_REPLACED
+from hashell.stack.crmd.membership.peers import JoinPhase
+from hashell.stack.crmd.messages import HOLD_TIMER
+from hashell.stack.crmd.remote.connection import TIMER as REMOTE_TIMER
+from hashell.stack.crmd.remote.connection import Connection
+from hashell.stack.crmd.scheduler.invoke import RETRY_TIMER
 from hashell.stack.crmd.statemachine import WISH_TIMER, StateMachine
-from hashell.stack.crmd.throttle import Mode, NodeLoad
-from hashell.stack.crmd.transitioner import ACTION_TIMER
+from hashell.stack.crmd.transition.aborts import (
+    brings_attributes,
+    findings,
+    forgotten,
+    touches,
+    touches_history,
+    wipes_attributes,
+)
+from hashell.stack.crmd.transition.engine import ACTION_TIMER
+from hashell.stack.crmd.transition.inherited import EARLIER_STOPS_TIMER
+from hashell.stack.crmd.transition.remote_batching import TIMER as NEWCOMERS_TIMER
+from hashell.stack.crmd.transition.slow_remotes import TIMER as LATECOMERS_TIMER
+from hashell.stack.crmd.transition.throttle import Mode, NodeLoad
 from hashell.stack.effects import Effect, Exit
 from hashell.stack.election.core import TIMER as ELECTION_TIMER
 from hashell.stack.wire.crmd.names import CONTROLLER_NAMES

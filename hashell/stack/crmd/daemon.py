@@ -32,9 +32,9 @@ from hashell.stack.crmd.connections.remotes import News, RemoteConnections
 from hashell.stack.crmd.connections.scheduler import SchedulerConnection
 from hashell.stack.crmd.connections.worker import CLIENT_NAME
 from hashell.stack.crmd.core import Controller
-from hashell.stack.crmd.latenews import LateNews
+from hashell.stack.crmd.fencing.late_results import LateNews
 from hashell.stack.crmd.pulse import Pulse
-from hashell.stack.crmd.throttle import load_mode
+from hashell.stack.crmd.transition.throttle import load_mode
 from hashell.stack.effects import AskCib, Effect, FetchMetadata, TellAlerts
 from hashell.stack.frame import Daemon, cpu_time
 from hashell.stack.watchdog import guard

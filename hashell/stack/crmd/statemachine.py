@@ -13,28 +13,29 @@ from lxml import etree
 
 from hashell.model.document import CallOption, Rc
 from hashell.model.xmltext import literal
-from hashell.stack.crmd.clearance import Clearance
+from hashell.stack.crmd.compat.rejoining import Rejoining
 from hashell.stack.crmd.context import Context
-from hashell.stack.crmd.dcrole import DcRole
-from hashell.stack.crmd.fencing import Fencing
+from hashell.stack.crmd.dc_role import DcRole
+from hashell.stack.crmd.election import Member, Membership
+from hashell.stack.crmd.executor.local import LocalExecutor
+from hashell.stack.crmd.failover.late_planner import BelatedOrders
+from hashell.stack.crmd.failover.lease_recovery import Clearance
+from hashell.stack.crmd.failover.planner import Preparation
+from hashell.stack.crmd.failover.runner import StandingOrdersOfNode
+from hashell.stack.crmd.fencing.requests import Fencing
+from hashell.stack.crmd.fencing.watchdog import Unguarded
 from hashell.stack.crmd.fsa import STARTUP_ACTIONS, State, step
-from hashell.stack.crmd.hosting.core import Hosting
-from hashell.stack.crmd.join import DcJoin, Joiner
-from hashell.stack.crmd.members import Member, Membership
-from hashell.stack.crmd.nodestates import NodeStates
-from hashell.stack.crmd.ownnode import LocalExecutor
-from hashell.stack.crmd.peers import JoinPhase
-from hashell.stack.crmd.rejoining import Rejoining
-from hashell.stack.crmd.results import Results
-from hashell.stack.crmd.routing import Router
-from hashell.stack.crmd.scheduling import Decision, Scheduling
-from hashell.stack.crmd.standing.belated import BelatedOrders
-from hashell.stack.crmd.standing.core import StandingOrdersOfNode
-from hashell.stack.crmd.standing.preparing import Preparation
+from hashell.stack.crmd.join.client import Joiner
+from hashell.stack.crmd.join.dc import DcJoin
+from hashell.stack.crmd.membership.peers import JoinPhase
+from hashell.stack.crmd.messages import Router
+from hashell.stack.crmd.node_state import NodeStates
+from hashell.stack.crmd.remote.core import Hosting
+from hashell.stack.crmd.scheduler.invoke import Decision, Scheduling
 from hashell.stack.crmd.startup import Startup
-from hashell.stack.crmd.throttle import OwnLoad
-from hashell.stack.crmd.transitioner import Transitioner
-from hashell.stack.crmd.unguarded import Unguarded
+from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.events import Results
+from hashell.stack.crmd.transition.throttle import OwnLoad
 from hashell.stack.effects import CancelTimer, Effect, Exit, SetTimer
 from hashell.stack.election.core import Age, Election, ElectionState
 

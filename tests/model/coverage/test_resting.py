@@ -6,11 +6,11 @@ import pytest
 from lxml import etree
 
 from hashell.model.coverage import Questions
-from hashell.stack.crmd.graph import unpack
+from hashell.stack.crmd.transition.graph import unpack
 from hashell.status.why.explain import explain_resource
 from tests.simulation.policy import decide
-from tests.stack.crmd.test_crosscheck import EVERYWHERE, GROUP, PROMOTABLE, R, clone, cluster, order, pairs
-from tests.stack.crmd.test_promotions import ELSEWHERE
+from tests.stack.crmd.transition.test_dependents import EVERYWHERE, GROUP, PROMOTABLE, R, clone, cluster, order, pairs
+from tests.stack.crmd.transition.test_promotions import ELSEWHERE
 
 AFTER = order("all", "x", 'first-action="promote" then-action="start"')
 BESIDE = '<rsc_colocation id="c" rsc="x" with-rsc="all" with-rsc-role="Promoted" score="INFINITY"/>'

@@ -10,7 +10,7 @@ from lxml import etree
 
 from hashell.model.values import integer_of
 from hashell.stack.crmd import effects as fx
-from hashell.stack.crmd.latenews import LateNews
+from hashell.stack.crmd.fencing.late_results import LateNews
 from hashell.stack.effects import Effect
 from hashell.stack.wire.attrd import messages as attrd_messages
 from hashell.stack.wire.pacemaker import envelope

@@ -28,7 +28,7 @@ FAULTS = (
     # The controller
     Fault(
         "back-counts-as-fenced",
-        f"{_CRMD}.fencing",
+        f"{_CRMD}.fencing.requests",
         "Fencing._is_back",
         "peer is not None and peer.active and peer.came >= since",
         "False",
@@ -36,18 +36,18 @@ FAULTS = (
     ),
     Fault(
         "fencing-not-written",
-        f"{_CRMD}.fencing",
+        f"{_CRMD}.fencing.requests",
         "Fencing.result",
         "self._record(action.node, action.asked_at, action.node_id)",
         "pass",
         "plain_loss",
     ),
     Fault(
-        "wish-to-stop-unheard", f"{_CRMD}.routing", "Router._wants_to_stop", "self.ctx.is_dc", "False", "orderly_stop"
+        "wish-to-stop-unheard", f"{_CRMD}.messages", "Router._wants_to_stop", "self.ctx.is_dc", "False", "orderly_stop"
     ),
     Fault(
         "loss-of-quorum-ignored",
-        f"{_CRMD}.members",
+        f"{_CRMD}.election",
         "Membership._quorum_changed",
         "self.ctx.have_quorum = quorate",
         "self.ctx.have_quorum = True",
@@ -55,38 +55,47 @@ FAULTS = (
     ),
     Fault(
         "loss-not-written",
-        f"{_CRMD}.nodestates",
+        f"{_CRMD}.node_state",
         "NodeStates.write_loss",
         '("cluster", "peer", "join", *known)',
         '("join", *known)',
         "plain_loss",
     ),
-    Fault("dc-loss-not-noticed", f"{_CRMD}.members", "Membership._activity", "if was_dc:", "if False:", "plain_loss"),
+    Fault("dc-loss-not-noticed", f"{_CRMD}.election", "Membership._activity", "if was_dc:", "if False:", "plain_loss"),
     Fault(
         "decides-without-quorum",
-        f"{_CRMD}.scheduling",
+        f"{_CRMD}.scheduler.invoke",
         "Scheduling._schedule",
         '"true" if self.ctx.have_quorum else',
         '"true" if True else',
         "refusing_device",
     ),
     Fault(
-        "decides-too-early", f"{_CRMD}.scheduling", "Scheduling.invoke", "self._changes_pending() or", "", "plain_loss"
+        "decides-too-early",
+        f"{_CRMD}.scheduler.invoke",
+        "Scheduling.invoke",
+        "self._changes_pending() or",
+        "",
+        "plain_loss",
     ),
     Fault(
         "overtaken-answer-counts",
-        f"{_CRMD}.scheduling",
+        f"{_CRMD}.scheduler.invoke",
         "Scheduling.scheduled",
         "reference != self._awaited or",
         "",
         "change_during_a_decision",
     ),
     Fault(
-        "metadata-not-asked-for", f"{_CRMD}.lrm", "NodeExecutor._look_up", "self.ctx.emit(FetchMetadata(agent))", "pass"
+        "metadata-not-asked-for",
+        f"{_CRMD}.executor.operations",
+        "NodeExecutor._look_up",
+        "self.ctx.emit(FetchMetadata(agent))",
+        "pass",
     ),
     Fault(
         "starts-while-stopping",
-        f"{_CRMD}.lrm",
+        f"{_CRMD}.executor.operations",
         "NodeExecutor._too_late",
         "self.ctx.shutting_down",
         "False",
@@ -94,7 +103,7 @@ FAULTS = (
     ),
     Fault(
         "absence-not-considered",
-        f"{_CRMD}.clearance",
+        f"{_CRMD}.failover.lease_recovery",
         "Clearance.returned",
         "self.ctx.leases and",
         "False and",
@@ -102,7 +111,7 @@ FAULTS = (
     ),
     Fault(
         "failures-do-not-abort",
-        f"{_CRMD}.results",
+        f"{_CRMD}.transition.events",
         "Results._matched",
         "!= key.target_rc and not ignored",
         "== 999",
@@ -110,7 +119,7 @@ FAULTS = (
     ),
     Fault(
         "fencing-tried-once",
-        f"{_CRMD}.fencing",
+        f"{_CRMD}.fencing.requests",
         "Fencing._answered",
         "Completion.WAIT if hopeless else Completion.RESTART",
         "Completion.WAIT",
@@ -118,7 +127,7 @@ FAULTS = (
     ),
     Fault(
         "changed-configuration-ignored",
-        f"{_CRMD}.aborts",
+        f"{_CRMD}.transition.aborts",
         "_of_change",
         'yield Reason("Configuration change")',
         "return",
@@ -126,18 +135,23 @@ FAULTS = (
     ),
     Fault(
         "history-not-replaced",
-        f"{_CRMD}.join",
+        f"{_CRMD}.join.dc",
         "DcJoin.confirm",
         "self._storing += 1",
         "return",
         "loss_beside_a_broken_node",
     ),
     Fault(
-        "new-dc-does-not-act", f"{_CRMD}.dcrole", "DcRole.take_over", "self.te.take_over(te_uuid)", "pass", "plain_loss"
+        "new-dc-does-not-act",
+        f"{_CRMD}.dc_role",
+        "DcRole.take_over",
+        "self.te.take_over(te_uuid)",
+        "pass",
+        "plain_loss",
     ),
     Fault(
         "order-of-actions",
-        f"{_CRMD}.graph",
+        f"{_CRMD}.transition.graph",
         "Transition.confirm",
         "if not synapse.missing:",
         "if True:",
@@ -145,7 +159,7 @@ FAULTS = (
     ),
     Fault(
         "failed-inputs-count",
-        f"{_CRMD}.graph",
+        f"{_CRMD}.transition.graph",
         "Transition.fail",
         "self.synapses[place].priority < INFINITY",
         "False",
@@ -153,7 +167,7 @@ FAULTS = (
     ),
     Fault(
         "lost-node-awaited",
-        f"{_CRMD}.transitioner",
+        f"{_CRMD}.transition.engine",
         "Transitioner.node_lost",
         "self.confirm(action)",
         "continue",

@@ -5,7 +5,7 @@ from __future__ import annotations
 from tests.simulation.planted.fault import Fault
 
 _CORE, _TERMS, _RING = "stack.lease.core", "stack.membership.terms.core", "stack.membership.core"
-_ORDERS = "stack.crmd.standing.core"
+_ORDERS = "stack.crmd.failover.runner"
 
 FAULTS = (
     Fault("counts-from-the-new-token", _CORE, "Lease.token", "self._since = before", "self._since = arrival"),
@@ -63,7 +63,7 @@ FAULTS = (
     ),
     Fault(
         "mute-services-stay",
-        "stack.crmd.clearance",
+        "stack.crmd.failover.lease_recovery",
         "Clearance._begin",
         "if not self._reading:",
         "if False:",
@@ -95,7 +95,7 @@ FAULTS = (
     ),
     Fault(
         "orders-not-told-to-the-dc",
-        "stack.crmd.standing.expected",
+        "stack.crmd.failover.presumed_starts",
         "ExpectedStarts.mark",
         "starts = self._open()",
         "starts = []",
@@ -131,18 +131,23 @@ FAULTS = (
     ),
     Fault(
         "silence-not-learned",
-        "stack.crmd.members",
+        "stack.crmd.election",
         "Membership.silence",
         "frozenset(nodes) - here",
         "frozenset()",
         "loss_without_a_device",
     ),
     Fault(
-        "joins-while-mute", "stack.crmd.clearance", "Clearance._go_on", "if self._waiting:", "if False:", "moving_cut"
+        "joins-while-mute",
+        "stack.crmd.failover.lease_recovery",
+        "Clearance._go_on",
+        "if self._waiting:",
+        "if False:",
+        "moving_cut",
     ),
     Fault(
         "mute-address-is-well",
-        "stack.crmd.clearance",
+        "stack.crmd.failover.lease_recovery",
         "Clearance._chosen",
         "self.lrm.call_failed",
         "(lambda *_told: None)",
@@ -158,7 +163,7 @@ FAULTS = (
     ),
     Fault(
         "heir-starts-again",
-        "stack.crmd.lrm",
+        "stack.crmd.executor.operations",
         "NodeExecutor._execute",
         "and self._take_over(op)",
         "and False",
@@ -166,7 +171,7 @@ FAULTS = (
     ),
     Fault(
         "failures-not-recorded",
-        "stack.crmd.lrm",
+        "stack.crmd.executor.operations",
         "NodeExecutor._report",
         "recordable = ",
         "recordable = not done.failed and ",

@@ -8,7 +8,7 @@ import pytest
 
 from hashell.model.operation import Operation
 from hashell.stack.crmd.fsa import State
-from tests.stack.crmd.test_silent_nodes import SlowDevice
+from tests.stack.crmd.failover.test_silent_nodes import SlowDevice
 
 
 class BusyDc(SlowDevice):

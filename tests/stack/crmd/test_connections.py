@@ -19,7 +19,7 @@ from hashell.stack.crmd.connections.attributes import AttributesConnection
 from hashell.stack.crmd.connections.cib import CibConnection
 from hashell.stack.crmd.connections.fencer import FencerConnection
 from hashell.stack.crmd.connections.scheduler import SchedulerConnection
-from hashell.stack.crmd.latenews import LateNews
+from hashell.stack.crmd.fencing.late_results import LateNews
 from hashell.stack.effects import AskCib
 from hashell.stack.wire.cib import messages
 from hashell.stack.wire.cib.client import CibClient

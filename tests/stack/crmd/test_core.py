@@ -12,9 +12,9 @@ from lxml import etree
 from hashell.model.document import CallOption
 from hashell.stack.crmd.core import Controller
 from hashell.stack.crmd.effects import AttrdUpdate
+from hashell.stack.crmd.fencing.late_results import LateNews
 from hashell.stack.crmd.fsa import State
-from hashell.stack.crmd.latenews import LateNews
-from hashell.stack.crmd.peers import OURS, THEIRS
+from hashell.stack.crmd.membership.peers import OURS, THEIRS
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 

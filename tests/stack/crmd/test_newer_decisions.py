@@ -7,8 +7,8 @@ from lxml import etree
 
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fsa import State
-from hashell.stack.crmd.graph import unpack
-from hashell.stack.crmd.transitioner import Transitioner
+from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.graph import unpack
 
 _SYNAPSE = "<synapse id='{0}'><action_set>{1}</action_set><inputs/></synapse>"
 _FENCE = """<crm_event id="1" operation="stonith" operation_key="stonith-n2-reboot" on_node="n2" on_node_uuid="2">

@@ -12,19 +12,19 @@ from hashell.model.document import CallOption
 from hashell.model.operation import Operation, OperationResult, TransitionKey
 from hashell.model.operation.history import AgentTraits, record, was_active
 from hashell.ra.agent import AgentId
-from hashell.stack.crmd import graph as graphs
-from hashell.stack.crmd.aborts import Finding, Reason, Removed, Result, findings, touches
 from hashell.stack.crmd.context import Context, compatible
 from hashell.stack.crmd.effects import AttrdUpdate
+from hashell.stack.crmd.executor.history import ExecutorState, Resource
 from hashell.stack.crmd.fsa import ACTIONS, NEXT_STATE, PRIORITY, State, step
-from hashell.stack.crmd.graph import Completion, GraphError, unpack
-from hashell.stack.crmd.lrmstate import ExecutorState, Resource
-from hashell.stack.crmd.nodestates import NodeStates, node_state
+from hashell.stack.crmd.membership.peers import JoinPhase, Peer, PeerTable, set_phase
+from hashell.stack.crmd.node_state import NodeStates, node_state
 from hashell.stack.crmd.options import Options, seconds
-from hashell.stack.crmd.peers import JoinPhase, Peer, PeerTable, set_phase
-from hashell.stack.crmd.results import Results
-from hashell.stack.crmd.throttle import Mode, Throttle, load_mode
-from hashell.stack.crmd.transitioner import Transitioner
+from hashell.stack.crmd.transition import graph as graphs
+from hashell.stack.crmd.transition.aborts import Finding, Reason, Removed, Result, findings, touches
+from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.events import Results
+from hashell.stack.crmd.transition.graph import Completion, GraphError, unpack
+from hashell.stack.crmd.transition.throttle import Mode, Throttle, load_mode
 from hashell.stack.effects import AskCib
 
 KEY = "4:5:0:fdf62400-faff-4935-bc70-b7fc010cbff8"

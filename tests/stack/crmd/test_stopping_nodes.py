@@ -9,9 +9,9 @@ import pytest
 from lxml import etree
 
 from hashell.model.operation import Operation
-from hashell.stack.crmd import inheritance
+from hashell.stack.crmd.compat import inheritance
 from hashell.stack.crmd.fsa import State
-from hashell.stack.crmd.transitioner import Transitioner
+from hashell.stack.crmd.transition.engine import Transitioner
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
@@ -88,7 +88,7 @@ def test_a_dc_without_quorum_stops_nothing_on_lost_nodes_that_its_cib_calls_memb
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     world = world_of()
-    monkeypatch.setattr("hashell.stack.crmd.nodestates.NodeStates.write_loss", lambda *_: None)
+    monkeypatch.setattr("hashell.stack.crmd.node_state.NodeStates.write_loss", lambda *_: None)
     world.trace.clear()
     world.hosts.pop(1).alive = False
     world.freeze(2)

@@ -10,7 +10,7 @@ from collections.abc import Callable
 import pytest
 from lxml import etree
 
-from hashell.stack.crmd.peers import PeerTable
+from hashell.stack.crmd.membership.peers import PeerTable
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 

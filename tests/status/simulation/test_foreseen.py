@@ -11,7 +11,7 @@ from hashell.status.ring.lease import LeaseView
 from hashell.status.simulation.plans import plan_of
 from hashell.status.simulation.whatif import lose_node
 from hashell.status.why.explain import explain_resource
-from tests.stack.crmd.test_silent_nodes import SlowDevice, lost, with_option
+from tests.stack.crmd.failover.test_silent_nodes import SlowDevice, lost, with_option
 
 SERVICES = ("ip", "web", "disk", "door")
 LEASE = LeaseView("held", seconds=0.3)

@@ -16,7 +16,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.background import BackgroundTasks
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.connections.worker import CLIENT_NAME, FAILURES, RECONNECT
-from hashell.stack.crmd.latenews import LateNews
+from hashell.stack.crmd.fencing.late_results import LateNews
 from hashell.stack.wire.stonithd.client import FencerClient
 
 log = logging.getLogger(__name__)

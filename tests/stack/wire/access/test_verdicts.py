@@ -17,7 +17,7 @@ from hashell.model.request.apply import OPERATIONS
 from hashell.settings import NodeSettings
 from hashell.stack.attrd.core import AttrdCore
 from hashell.stack.crmd.core import Controller
-from hashell.stack.crmd.routing import _INPUTS
+from hashell.stack.crmd.messages import _INPUTS
 from hashell.stack.lrmd.core import Executor
 from hashell.stack.stonithd.core import Fencer
 from hashell.stack.supervisor.pacemakerd import PacemakerdService

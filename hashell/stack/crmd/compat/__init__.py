@@ -1,0 +1,1 @@
+"""Behaviour that only Pacemaker peers and older hashell releases need."""

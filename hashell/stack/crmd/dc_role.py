@@ -1,0 +1,127 @@
+"""Becoming the DC and ceasing to be it (docs/reference/daemons.md 3.3)."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from lxml import etree
+
+from hashell.model.document import CallOption
+from hashell.model.selffencing import waiting_ms
+from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.fencing.requests import Fencing
+from hashell.stack.crmd.join.dc import DcJoin
+from hashell.stack.crmd.membership.peers import OURS, JoinPhase
+from hashell.stack.crmd.scheduler.invoke import Scheduling
+from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.effects import CancelTimer
+
+QUORUM_TIMER = "quorum-gained"
+_WATCHDOG = "have-watchdog"
+
+
+class DcRole:
+    """`properties` are the cluster properties that a DC announces, name to value."""
+
+    def __init__(
+        self,
+        context: Context,
+        join: DcJoin,
+        te: Transitioner,
+        fencing: Fencing,
+        scheduling: Scheduling,
+        properties: dict[str, str],
+    ) -> None:
+        self.ctx = context
+        self.join = join
+        self.te = te
+        self.fencing = fencing
+        self.scheduling = scheduling
+        self.properties = properties
+        self.guarded = False  #: a watchdog guards this node
+        self._told = ""  #: what the cluster's properties say of that, as far as we know
+
+    def take_over(self, te_uuid: str) -> None:
+        """Become DC: make the CIB primary and announce who runs the cluster."""
+        self.ctx.log("notice", f"{self.ctx.name} is now the DC")
+        self.ctx.is_dc, self.ctx.dc, self.ctx.led_by = True, self.ctx.name, OURS
+        self.join.bad_sources.clear()
+        for peer in self.ctx.peers.all():
+            peer.was_down = False  # another DC may have let it join
+        self.ctx.remotes.begin()
+        self.te.take_over(te_uuid)
+        self.ctx.cib("cib_master")
+        self.ctx.cib("cib_modify", "cib", etree.Element("cib", crm_feature_set=self.ctx.kept))
+        self.ctx.cib("cib_query", "crm_config", None, 0, self._announce)
+        self.fencing.take_over()
+
+    def _announce(self, rc: int, crm_config: etree._Element | None) -> None:
+        """Set the cluster's own properties where they differ from what stands there."""
+        if not self.ctx.is_dc:
+            return
+        known = {p.get("name"): p for p in crm_config.iter("nvpair")} if crm_config is not None and not rc else {}
+        self._announce_watchdog(known)
+        for name, value in self.properties.items():
+            if name not in known or name != "cluster-name":
+                self._set(name, value, known)
+
+    def _set(self, name: str, value: str, known: Mapping[str | None, etree._Element]) -> None:
+        pair = known.get(name)
+        if pair is None:
+            section = etree.Element("crm_config")
+            group = etree.SubElement(section, "cluster_property_set", id="cib-bootstrap-options")
+            etree.SubElement(group, "nvpair", id=f"cib-bootstrap-options-{name}", name=name, value=value)
+            self.ctx.cib("cib_modify", "crm_config", section, CallOption.CAN_CREATE)
+        elif pair.get("value") != value:
+            update = etree.Element("nvpair", id=pair.get("id", ""), name=name, value=value)
+            self.ctx.cib("cib_modify", "crm_config", update)
+
+    def watchdog(self, guarded: bool) -> None:
+        """Does one guard this node? Looked at again and again, because it may come and go while we are the DC."""
+        self.guarded = guarded
+        if self.ctx.is_dc and self._told and (self._told != self._of_watchdog() or self._has_theirs(self._told)):
+            self.ctx.cib("cib_query", "crm_config", None, 0, self._watchdog_read)
+
+    def _watchdog_read(self, rc: int, crm_config: etree._Element | None) -> None:
+        if self.ctx.is_dc and not rc and crm_config is not None:
+            self._announce_watchdog({p.get("name"): p for p in crm_config.iter("nvpair")})
+
+    def _announce_watchdog(self, known: Mapping[str | None, etree._Element]) -> None:
+        pair = known.get(_WATCHDOG)
+        self._told = pair.get("value", "") if pair is not None else ""
+        # Where nodes are to fence themselves, the original's run with a watchdog only.
+        sure = self._has_theirs(self._told) and waiting_ms(known.values()) > 0
+        wanted = "true" if sure else self._of_watchdog()
+        if wanted != self._told:
+            self._told = wanted
+            self._set(_WATCHDOG, wanted, known)
+
+    def _of_watchdog(self) -> str:
+        """What the property is to say. That the original's nodes have one stays true although none guards us."""
+        theirs = self._told if not self.ctx.peers.all_take_orders() else ""
+        return "true" if self.guarded else theirs or "false"
+
+    def _has_theirs(self, told: str) -> bool:
+        """Are there nodes of the original, whose watchdogs the property does not tell of yet?"""
+        joined = [peer for peer in self.ctx.peers.active() if peer.phase is JoinPhase.CONFIRMED]
+        return told != "true" and not all(peer.takes_orders for peer in joined)
+
+    def release(self) -> None:
+        """Stop being DC; what the transition started goes on."""
+        if self.ctx.is_dc:
+            self.ctx.cib("cib_slave")
+            peer = self.ctx.peers.get(self.ctx.name)
+            # Not if we leave with what runs here, or give up this role alone.
+            if peer is not None and self.te.expects_down(peer):
+                state = etree.Element("node_state", id=str(peer.node_id), uname=peer.name, expected="down")
+                state.set("crm-debug-origin", "do_dc_release")
+                self.ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE | CallOption.DISCARD_REPLY)
+        self.ctx.is_dc = False
+        if self.ctx.dc == self.ctx.name:
+            self.ctx.dc = None
+        self.te.stop()
+        self.fencing.stop()
+        self.join.stop()
+        self.scheduling.stop()
+        self.ctx.emit(CancelTimer(QUORUM_TIMER))
+        self.ctx.raise_input("RELEASE_SUCCESS")

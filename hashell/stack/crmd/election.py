@@ -1,0 +1,239 @@
+"""Who is there and who shall lead: membership changes and elections as the controller reacts to them.
+
+Rules: docs/reference/daemons.md 3.3 (elections), 3.5 (departures) and 1.5 (views of the two services).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+
+from lxml import etree
+
+from hashell.model.alerts import NODE, AlertEvent
+from hashell.model.featureset import PURGED_BY_ATTRD, knows
+from hashell.model.scores import INFINITY
+from hashell.stack.crmd.compat import candidacy
+from hashell.stack.crmd.context import Context, compatible
+from hashell.stack.crmd.dc_role import QUORUM_TIMER
+from hashell.stack.crmd.fencing.requests import Fencing
+from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.join.dc import DcJoin
+from hashell.stack.crmd.membership.peers import JoinPhase, Peer, set_phase
+from hashell.stack.crmd.node_state import NodeStates
+from hashell.stack.crmd.transition.graph import Completion
+from hashell.stack.effects import CancelTimer, Effect, SetTimer, TellAlerts
+from hashell.stack.election.core import Age, Election, ElectionOutcome, Outcome
+
+_QUORUM_SETTLES = 5.0
+_NO_VOTE_STATES = frozenset({State.STA, State.REC, State.STO, State.TER})
+#: Node id and name.
+Member = tuple[int, str]
+
+
+class Membership:
+    """Follows the two membership views and takes part in elections."""
+
+    def __init__(
+        self,
+        context: Context,
+        election: Election,
+        join: DcJoin,
+        states: NodeStates,
+        fencing: Fencing,
+        cpu: Callable[[], Age],
+    ) -> None:
+        self.ctx = context
+        self.election = election
+        self.join = join
+        self.states = states
+        self.fencing = fencing
+        self.te = fencing.te
+        self._cpu = cpu
+        self._early: list[tuple[str, etree._Element]] = []
+
+    def cpg(self, members: Sequence[Member], fallen: Collection[int], resumed: Collection[int]) -> None:
+        """The members of the controllers' group changed; the nodes `fallen` have left the ring, and the controllers of
+        those `resumed` are the same processes as before they left."""
+        before = self.ctx.peers.active_names()
+        for peer in self.ctx.peers.set_online(members, self.ctx.now, self.ctx.epoch, resumed):
+            if peer.name == self.ctx.name:
+                continue
+            if not peer.online:
+                self._process_gone(peer, alone=peer.node_id not in fallen)
+                continue
+            self.fencing.peer_came(peer)
+            if self.ctx.is_dc:
+                self.states.write_arrival(peer)
+            else:
+                hello = self.ctx.request("hello", "crmd", "crmd", to=peer.name, origin="peer_update_callback")
+                self.ctx.send(hello, to=peer.name)
+        self._activity(before)
+
+    def quorum(self, quorate: bool, ring_id: str, members: Sequence[Member]) -> None:
+        """The cluster's membership changed; an empty first view is ignored."""
+        if not members and not self.ctx.ring_id:
+            return
+        before = self.ctx.peers.active_names()
+        self.ctx.ring_id = ring_id
+        self.ctx.stragglers.ring(quorate, (node_id for node_id, _ in members), self.ctx.now)
+        self.ctx.silent -= {node_id for node_id, _ in members}
+        changed = self.ctx.peers.set_members(members, self.ctx.epoch)
+        if quorate:
+            self.ctx.peers.leave_out()
+        for peer in changed:
+            told = {"node": peer.name, "nodeid": str(peer.node_id), "desc": "member" if peer.member else "lost"}
+            self.ctx.emit(TellAlerts(AlertEvent(NODE, told)))
+            if not peer.member and not peer.online:
+                self._process_gone(peer)
+        self._quorum_changed(quorate)
+        self._activity(before)
+        if self.ctx.is_dc:
+            for peer in changed:
+                if peer.name not in before and not peer.member:
+                    self.states.write_loss(peer)
+                    # One that was to go disturbs nothing. But what was decided while its controller had ended and its
+                    # ring daemon had not may wait for it: the scheduler expected it to join.
+                    priority = 0 if peer.expected == "down" else INFINITY
+                    self.te.abort(priority, Completion.RESTART, "Membership lost")
+        early, self._early = self._early, []
+        for sender, message in early:
+            self.vote(sender, message)
+
+    def silence(self, nodes: Collection[int]) -> None:
+        """The ring says which nodes are silent. A decision that was made without knowing it is made anew."""
+        here = {peer.node_id for peer in self.ctx.peers.all() if peer.member}
+        before, self.ctx.silent = self.ctx.counted_silent, frozenset(nodes) - here
+        if self.ctx.is_dc and self.ctx.counted_silent - before:
+            self.te.restart("Lost nodes are silent")
+
+    def vote(self, sender: str, message: etree._Element) -> None:
+        """A vote or no-vote of the group. One that comes before the ring names its sender counts when it does.
+
+        After a pause both services have much to say, and are read one after the other; an election whose votes are
+        dropped ends after minutes only.
+        """
+        peer = self.ctx.peers.get(sender)
+        if peer is not None and peer.online and not peer.member:
+            self._early.append((sender, message))
+            return
+        can_win = self.ctx.state not in _NO_VOTE_STATES
+        self.election.feature_set = self.ctx.kept
+        self.elected(
+            self.election.message(
+                sender, message, self.ctx.now, self._age(), self.ctx.peers.active_names(), can_win=can_win
+            )
+        )
+
+    def start_election(self) -> None:
+        """Stand for DC, unless the state forbids.
+
+        A DC that lets everybody join anew does not: it would win, which lets everybody join anew.
+        """
+        if self.ctx.state in _NO_VOTE_STATES or (self.ctx.is_dc and self.ctx.state is State.INT):
+            return
+        self.election.feature_set = self.ctx.kept
+        self.elected(self.election.start(self.ctx.now, self._age()))
+
+    def _age(self) -> Age:
+        others = [peer for peer in self.ctx.peers.active() if peer.name != self.ctx.name]
+        return candidacy.age(self._cpu(), self.ctx.kept, others, self.ctx.led_by, self.ctx.options.dc_preference)
+
+    def elected(self, effects: list[Effect]) -> None:
+        """Pass an election's effects on and turn its outcome into an input."""
+        for effect in effects:
+            if not isinstance(effect, ElectionOutcome):
+                self.ctx.emit(effect)
+            elif effect.outcome is Outcome.WON:
+                self.ctx.raise_input("ELECTION_DC")
+            elif effect.outcome is Outcome.CHALLENGE:
+                self.ctx.raise_input("ELECTION", f"vote of {effect.by}")
+            else:
+                self.ctx.dc = None
+                if self.ctx.is_dc:
+                    self.ctx.raise_input("RELEASE_DC")
+                elif self.ctx.state is not State.STA:
+                    self.ctx.raise_input("PENDING")
+
+    def _process_gone(self, peer: Peer, *, alone: bool = True) -> None:
+        """A controller left the group, or its node, whose controller had left before, left the ring.
+
+        The attributes stay for a controller that vanished on a node that did not: the attribute manager there still
+        has them, and would not write them again; without them what is promoted there would be moved. It is not `alone`
+        where the node left the ring, though it may be back in it at once.
+        """
+        vanished = alone and peer.vanished and peer.expected != "down"
+        if not vanished and (self.ctx.is_dc or self.ctx.dc in (None, peer.name) or self._dc_leaves_attributes()):
+            self.states.purge_attributes(peer)
+
+    def _dc_leaves_attributes(self) -> bool:
+        """A DC of a newer release counts on the attribute manager that writes, which may be one of ours: that leaves
+        them to the controllers."""
+        dc = self.ctx.peers.get(self.ctx.dc or "")
+        return dc is not None and knows(dc.feature_set, PURGED_BY_ATTRD)
+
+    def _activity(self, before: list[str]) -> None:
+        """Compare the active nodes with those before a membership event, and react."""
+        after = self.ctx.peers.active_names()
+        gone = [p for p in self.ctx.peers.all() if p.name in before and p.name not in after]
+        came = [name for name in after if name not in before and name != self.ctx.name]
+        for name in came:
+            peer = self.ctx.peers.get(name)
+            if peer is not None:
+                peer.was_down, peer.expected = self.ctx.is_dc and peer.expected == "down", ""
+        for peer in gone:
+            was_dc = self.ctx.dc == peer.name and not self.ctx.is_dc
+            set_phase(peer, JoinPhase.NONE)
+            self.election.peer_lost(peer.name, was_owner=was_dc)
+            self.ctx.remotes.host_lost(peer.name, self.ctx.now)
+            self.te.throttle.forget(peer.name)  # whoever becomes DC would spare a node that is not there
+            if self.ctx.is_dc:
+                self._node_lost(peer)
+            elif peer.expected != "down":
+                # Whoever becomes DC has to know that this node did not say goodbye.
+                peer.expected = "member"
+            if was_dc:
+                self.ctx.log("notice", f"our DC {peer.name} is gone")
+                self.ctx.dc = None
+                self.ctx.raise_input("ELECTION")
+        if gone and self.ctx.state is State.ELEC:
+            self.elected(self.election.check(after))
+        if came and self.ctx.is_dc:
+            self.ctx.raise_input("NODE_JOIN")
+
+    def _node_lost(self, peer: Peer) -> None:
+        """A node or its controller is gone: write it down and let nothing wait for it.
+
+        Only a node that was told to go, or that was fenced, is written as expected down: one that merely wanted to
+        shut down still has its resources.
+        """
+        expected = self.te.expects_down(peer) or self._was_refused(peer)
+        self.join.peer_lost(peer)
+        if peer.expected == "down" and not expected:
+            peer.expected = "member"
+        elif expected:
+            peer.expected = "down"
+        self.states.write_loss(peer)
+        self.te.node_lost(peer)
+        if not expected:
+            self.ctx.log("warning", f"node {peer.name} was lost unexpectedly")
+            self.te.restart("Node lost")
+
+    def _was_refused(self, peer: Peer) -> bool:
+        """A node of an older release stays out as soon as it hears our feature set. It was down, and still is: whoever
+        fences it has it come again, for ever."""
+        return peer.was_down and bool(peer.feature_set) and not compatible(self.ctx.kept, peer.feature_set)
+
+    def _quorum_changed(self, quorate: bool) -> None:
+        if quorate == self.ctx.have_quorum:
+            return
+        self.ctx.have_quorum = quorate
+        self.ctx.had_quorum = self.ctx.had_quorum or quorate
+        self.ctx.log("notice", "quorum gained" if quorate else "quorum lost")
+        if not self.ctx.is_dc:
+            return
+        self.states.write_quorum()
+        if quorate:
+            self.ctx.emit(SetTimer(QUORUM_TIMER, _QUORUM_SETTLES))
+        else:
+            self.ctx.emit(CancelTimer(QUORUM_TIMER))
+            self.te.restart("Quorum lost")

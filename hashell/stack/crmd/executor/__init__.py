@@ -1,0 +1,1 @@
+"""Resource operations on one node, and their history."""

@@ -1,0 +1,491 @@
+"""Operations on one node: requests to its executor, their results to the CIB or back to the asker.
+
+Rules: docs/reference/daemons.md 3.7 (requests, refusals, pending records), 3.8 (records) and 3.10 (cleanup).
+A result is recorded only when the agent's metadata has arrived, because the record lists reloadable parameters.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+
+from lxml import etree
+
+from hashell.model.agentcodes import ExecStatus, OcfCode, outcome_words
+from hashell.model.alerts import RESOURCE, AlertEvent
+from hashell.model.commandcodes import ExitCode
+from hashell.model.document import CallOption
+from hashell.model.operation import PENDING, Operation, OperationResult, TransitionKey
+from hashell.model.operation.history import NO_UUID, NOT_RECORDED, AgentTraits, by_standing_order, node_history, record
+from hashell.model.query.agents import is_fence_agent
+from hashell.model.values import integer, is_true
+from hashell.model.xmltext import literal
+from hashell.ra.agent import AgentId
+from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.effects import (
+    AttrdClearFailures,
+    CancelOperation,
+    ExecuteOperation,
+    ExecutorEffect,
+    RegisterResource,
+    UnregisterResource,
+)
+from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, ExecutorState, Resource, agent_of
+from hashell.stack.crmd.fsa import State
+from hashell.stack.effects import FetchMetadata, TellAlerts
+from hashell.stack.wire.pacemaker.envelope import Envelope, payload
+
+#: The origin of an answer that is not recorded.
+DIRECT = "controld_ack_event_directly"
+#: The reason of a refusal that concerns only this start, and only for a while: the DC goes on with all else.
+NOT_YET = "what it belongs to is being put down"
+_CONNECTION_TRAITS = AgentTraits(reload="reload-agent", fixed=("port", "server"))
+_WORKING_STATES = frozenset({State.NDC, State.PE, State.TE})
+
+
+@dataclass(frozen=True, slots=True)
+class Asker:
+    """Who is told the result of an operation that is not recorded."""
+
+    host: str
+    system: str
+
+
+class NodeExecutor:
+    """The resources of a node as seen by the controller that has them started and stopped: its own, or for a remote
+    node that of the cluster node which holds the connection.
+
+    `node` and `node_id` are its name and its id in the CIB. Subclasses say how its executor is reached.
+    """
+
+    def __init__(self, context: Context, node: str, node_id: str) -> None:
+        self.ctx = context
+        self.node, self.node_id = node, node_id
+        self.state = ExecutorState()
+        self._askers: dict[int, Asker] = {}
+        self._cancels: dict[int, tuple[Operation, Asker]] = {}
+        self._second_looks: dict[int, etree._Element] = {}  #: probes by an earlier agent, and what is configured now
+        self._awaited: dict[AgentId, list[tuple[Operation, Asker | None]]] = {}
+        self._traits: dict[AgentId, AgentTraits] = {CONNECTION: _CONNECTION_TRAITS}
+        self._reloads: dict[AgentId, list[tuple[etree._Element, Operation, Asker]]] = {}  #: that wait for metadata
+
+    def invoke(self, message: etree._Element) -> None:
+        """Carry out a request of the transition engine or of a client (`rsc_op` payload)."""
+        request = payload(message)
+        target = next(request.iterchildren("primitive"), None) if request is not None else None
+        task = message.get("crm_task", "")
+        if request is None or target is None or not target.get("id"):
+            self.ctx.log("error", f"ignored {task} from {message.get('src')}: no resource in it")
+            return
+        asker = Asker(message.get("src") or self.ctx.name, message.get("crm_sys_from", "crmd"))
+        op = requested(request, target)
+        if task == "lrm_delete" or op.action in ("delete", "lrm_delete"):
+            self._delete(request, op, asker)
+        elif task == "lrm_fail":
+            self._fail(target, op, asker)
+        elif op.action == "cancel":
+            self._cancel(agent_of(target), op, asker)
+        elif op.action:
+            self._execute(target, op, asker)
+        else:
+            self.ctx.log("error", f"ignored {task} from {asker.host}: no operation in it")
+
+    def refuse_deletion(self, message: etree._Element) -> None:
+        """Answer a cleanup that is not carried out, as its user may not delete the history."""
+        request = payload(message)
+        target = next(request.iterchildren("primitive"), None) if request is not None else None
+        if request is not None and target is not None:
+            op = requested(request, target)
+            op.action, op.call_id = "delete", 0
+            op.result = OperationResult(ExitCode.INSUFFICIENT_PRIV, ExecStatus.ERROR)
+            self.ack(op, Asker(message.get("src") or self.ctx.name, message.get("crm_sys_from", "crmd")))
+
+    def _execute(self, target: etree._Element, op: Operation, asker: Asker) -> None:
+        barred = self.ctx.state not in _WORKING_STATES or self._too_late(op) or self._of_another_dc(asker)
+        if op.action != "stop" and barred:
+            self._refuse(op, asker)
+        elif op.action == "reload-agent":
+            self._reload(target, op, asker)
+        elif not (op.action == "start" and self._take_over(op)):
+            self._begin(target, op, asker)
+
+    def _reload(self, target: etree._Element, op: Operation, asker: Asker) -> None:
+        """Agents of OCF 1.0 call it `reload`, which only their metadata tell."""
+        agent = agent_of(target)
+        if agent in self._traits or is_fence_agent(agent.klass):
+            op.action = self.traits_of(agent).reload or op.action
+            self._begin(target, op, asker)
+            return
+        self._reloads.setdefault(agent, []).append((target, op, asker))
+        self.ctx.emit(FetchMetadata(agent))
+
+    def _take_over(self, op: Operation) -> bool:
+        """Whether a start need not be begun, as it was before it was ordered."""
+        return False
+
+    def order(self, effect: ExecutorEffect, agent: AgentId) -> None:
+        """Have the executor do something with a resource of that agent."""
+        self.ctx.emit(effect)
+
+    def _begin(self, target: etree._Element, op: Operation, asker: Asker | None) -> None:
+        resource = self._register(target, op)
+        if op.action in ("stop", "demote") and resource.parameters is not None:
+            op.parameters = _as_it_runs(resource.parameters, op.parameters)
+        if op.interval_ms == 0 and op.action not in ("monitor", "notify"):
+            self._cancel_recurring(resource)
+        # No transition waits for what a node begins by standing order: the record is all that a DC has of it.
+        wanted = by_standing_order(op) or is_true(op.parameters.get("CRM_meta_record_pending", "true"))
+        if op.action not in NOT_RECORDED and wanted:
+            now = int(self.ctx.epoch)
+            pending = replace(op, result=replace(PENDING, run_time=now, change_time=now))
+            self._write(resource, pending, "do_lrm_rsc_op")
+        if op.interval_ms:
+            for token, other in self.state.operations_of(op.resource):
+                if other.key == op.key:
+                    del self.state.running[token]
+                    self._askers.pop(token, None)
+        token = self.ctx.next_token()
+        self.state.running[token] = op
+        if asker is not None:
+            self._askers[token] = asker
+        if op.action == "monitor" and not op.interval_ms and resource.agent != agent_of(target):
+            self._second_looks[token] = target
+        self.order(ExecuteOperation(token, op), resource.agent)
+        self._look_up(resource, op)  # the executor answers one thing after the other, and this can wait
+
+    def _look_up(self, resource: Resource, op: Operation) -> None:
+        """Have the agent's metadata read, which records need: before each start, else when it was never read."""
+        agent = resource.agent
+        wanted = op.action == "start" or not self.knows(agent)
+        if wanted and not is_fence_agent(agent.klass) and agent != CONNECTION:
+            self._awaited.setdefault(agent, [])
+            self.ctx.emit(FetchMetadata(agent))
+
+    def _refuse(self, op: Operation, asker: Asker, reason: str = "") -> None:
+        too_late = self._too_late(op)
+        why = f"as {reason}" if reason else f"in {self.ctx.state}{', shutting down' if too_late else ''}"
+        self.ctx.log("notice", f"refused {op.key} {why}")
+        op.result = OperationResult(1, ExecStatus.INVALID, reason)
+        self.ack(op, asker)
+        if too_late and not self.state.unprobed():
+            # Whoever starts something here has not heard that we are leaving, or it was lost on the way to the CIB.
+            self.ctx.send(self.ctx.request("req_shutdown", "crmd", "crmd", origin="do_shutdown_req"))
+
+    def _of_another_dc(self, asker: Asker) -> bool:
+        """The order of a transition whose DC is not ours: of one that was out and does not know it yet."""
+        known = self.ctx.dc is not None and asker.host.lower() != self.ctx.dc.lower()
+        return asker.system == "tengine" and known
+
+    def _too_late(self, op: Operation) -> bool:
+        """What an earlier controller was stopping is told as running: nothing is built on it, or looks after it.
+
+        Other monitors are ordered also of a node that is known to leave, and again for ever when they are refused.
+        """
+        going = self.state.going.intersection(self.state.untouched())
+        builds = op.resource in going if op.interval_ms else bool(going) and op.action == "promote"
+        return self.ctx.shutting_down and (op.action == "start" or builds)
+
+    def _register(self, target: etree._Element, op: Operation) -> Resource:
+        begins = op.action in ("start", "migrate_from")
+        resource, new = self.state.resource(op.resource, agent_of(target), begins=begins)
+        if new:
+            resource.traits = self.traits_of(resource.agent)
+            self.order(RegisterResource(resource.id, resource.agent), resource.agent)
+        resource.container = op.parameters.get(CONTAINER, resource.container)
+        return resource
+
+    def _cancel_recurring(self, resource: Resource) -> None:
+        for token, op in self.state.operations_of(resource.id):
+            if op.interval_ms:
+                del self.state.running[token]
+                self._askers.pop(token, None)
+                cancel = CancelOperation(self.ctx.next_token(), op.resource, op.action, op.interval_ms)
+                self.order(cancel, resource.agent)
+        resource.recurring.clear()
+
+    def _cancel(self, agent: AgentId, op: Operation, asker: Asker) -> None:
+        """Stop a recurring operation that the scheduler no longer wants."""
+        task, interval = op.parameters.get("CRM_meta_operation", ""), op.interval_ms
+        token = self.ctx.next_token()
+        self._cancels[token] = (op, asker)
+        known = self.state.resources.get(op.resource)
+        self.order(CancelOperation(token, op.resource, task, interval), known.agent if known else agent)
+
+    def cancelled(self, token: int, rc: int) -> None:
+        """The executor's answer to a CancelOperation: drop the record and confirm to the asker."""
+        wanted = self._cancels.pop(token, None)
+        if wanted is None:
+            return
+        op, asker = wanted
+        task = op.parameters.get("CRM_meta_operation", "")
+        for running, other in self.state.operations_of(op.resource):
+            if other.action == task and other.interval_ms == op.interval_ms:
+                del self.state.running[running]
+                self._askers.pop(running, None)
+        key = f"{op.resource}_{task}_{op.interval_ms}"
+        resource = self.state.resources.get(op.resource)
+        if resource:
+            resource.recurring.pop(key, None)
+        path = f"{self._resource_path(op.resource)}/lrm_rsc_op[@id={literal(key)}]"
+        self.ctx.cib("cib_delete", path, None, CallOption.XPATH)
+        op.result = OperationResult(0, ExecStatus.DONE)
+        self.ack(op, asker)
+
+    def refused(self, token: int, rc: int, reason: str) -> None:
+        """The executor would not run an operation: that is its result."""
+        op = self.state.running.get(token)
+        self._second_looks.pop(token, None)
+        if op is None:
+            return
+        status = ExecStatus.ERROR if rc else ExecStatus.DONE
+        op.result = OperationResult(1, status, reason, run_time=int(self.ctx.epoch))
+        self._finish(token, op)
+
+    def result(self, done: Operation) -> None:
+        """A completed operation as the executor reports it."""
+        token = self.state.find(done)
+        if token is None:
+            level = "debug" if done.result.status == ExecStatus.CANCELLED else "info"
+            self.ctx.log(level, f"ignored result of {done.key}: not expected any more")
+            return
+        asked = self.state.running[token]
+        done.parameters, done.removed = asked.parameters or done.parameters, asked.removed
+        done.result = replace(done.result, output="")  # which is long, and not recorded
+        is_probe = done.action == "monitor" and done.interval_ms == 0
+        target = self._second_looks.pop(token, None)
+        if target is not None and done.result.rc == OcfCode.NOT_RUNNING and not asked.removed:
+            self._look_again(token, target)
+            return
+        if is_probe and done.result.rc == OcfCode.NOT_RUNNING:
+            # A fence device that is not started is reported as an error by the executor; a probe expects just that.
+            done.result = replace(done.result, status=ExecStatus.DONE)
+        if done.failed or not is_probe:
+            self.ctx.emit(TellAlerts(_alert_event(done, self.node)))
+        self._finish(token, done)
+
+    def _look_again(self, token: int, target: etree._Element) -> None:
+        """The earlier agent runs nothing any more. It does not see the present one's service, which may run already."""
+        op, asker = self.state.running.pop(token), self._askers.pop(token, None)
+        self.state.forget(op.resource)
+        self._begin(target, op, asker)
+
+    def _finish(self, token: int, done: Operation) -> None:
+        asker = self._askers.get(token)
+        if done.interval_ms == 0 or done.result.status == ExecStatus.CANCELLED:
+            self.state.running.pop(token, None)
+            self._askers.pop(token, None)
+        resource = self.state.resources.get(done.resource)
+        if done.removed or (done.result.status == ExecStatus.CANCELLED and done.interval_ms):
+            if resource:
+                resource.recurring.pop(done.key, None)
+            if done.removed and asker is not None:
+                # Its history was cleaned up while it ran: nothing is recorded, but a transition may wait for it.
+                self.ack(done, asker)
+            return
+        waiting = None
+        if resource is not None:
+            waiting = self._awaited.get(resource.agent)
+        if waiting is not None:
+            waiting.append((done, asker))
+            return
+        self._report(done, asker)
+
+    def _report(self, done: Operation, asker: Asker | None) -> None:
+        resource = self.state.resources.get(done.resource)
+        result = done.result
+        found = done.action == "monitor" and done.interval_ms == 0 and result.rc in (0, 7, 8)
+        level = "warning" if done.failed and not found else "notice"
+        reason = f" ({result.reason})" if result.reason and done.failed else ""
+        self.ctx.log(level, f"result of {done.key} on {self.node}: rc={result.rc} status={result.status}{reason}")
+        recordable = done.action not in NOT_RECORDED and result.status != ExecStatus.CANCELLED
+        if resource is not None and recordable:
+            resource.remember(done)
+            self._write(resource, done, "controld_update_resource_history")
+        elif asker is not None:
+            self.ack(done, asker)
+
+    def knows(self, agent: AgentId) -> bool:
+        """Whether the agent's metadata were read, or are being read for another result."""
+        return agent in self._traits or agent in self._awaited
+
+    def traits_of(self, agent: AgentId) -> AgentTraits:
+        return self._traits.get(agent, AgentTraits())
+
+    def metadata(self, agent: AgentId, text: etree._Element | None) -> None:
+        """An agent's metadata came (None: it has none); results that waited for it are recorded now."""
+        traits = AgentTraits.of(text)
+        if traits != self._traits.get(agent):  # each start asks, and there may be thousands of resources
+            self._traits[agent] = traits
+            for resource in self.state.resources.values():
+                if resource.agent == agent:
+                    resource.traits = traits
+        for done, asker in self._awaited.pop(agent, []):
+            self._report(done, asker)
+        for target, op, asked in self._reloads.pop(agent, []):
+            self._reload(target, op, asked)
+
+    def _write(self, resource: Resource, op: Operation, origin: str) -> None:
+        element = resource.element()
+        element.extend(record(op, self.ctx.name, origin, resource.traits))
+        update = node_history(self.node_id, self.node, origin, element)
+        self.ctx.cib("cib_modify", "status", update, CallOption.CAN_CREATE)
+
+    def ack(self, op: Operation, asker: Asker) -> None:
+        """Tell the asker directly (section 3.7)."""
+        origin = DIRECT
+        resource = etree.Element("lrm_resource", id=op.resource)
+        key_id = "" if op.action == "notify" else f"{op.resource}_last_0"
+        resource.extend(record(op, self.ctx.name, origin, AgentTraits(), with_id=key_id))
+        message = Envelope(
+            task="lrm_invoke",
+            reference="direct-ack",
+            sys_from="lrmd",
+            sys_to=asker.system,
+            host_to=asker.host,
+            subt="response",
+            origin=origin,
+            version=self.ctx.feature_set,
+        ).element(node_history(self.node_id, self.node, origin, resource))
+        if asker.system in ("tengine", "dc", "crmd"):
+            self.ctx.send(message, to=asker.host)
+        else:
+            self.ctx.deliver(message, asker.host)
+
+    def _delete(self, request: etree._Element, op: Operation, asker: Asker) -> None:
+        node = request.get("on_node") or self.node
+        if request.get("mode") != "cib" and node.lower() == self.node.lower():
+            if known := self.state.resources.get(op.resource):
+                self.order(UnregisterResource(op.resource), known.agent)
+            self.state.forget(op.resource)
+        path = self._resource_path(op.resource, node)
+        op.action, op.call_id, op.result = "delete", 0, OperationResult(0, ExecStatus.DONE)
+        self.ctx.cib("cib_delete", path, None, CallOption.XPATH, lambda rc, _output: self._deleted(rc, op, asker))
+
+    def _deleted(self, rc: int, op: Operation, asker: Asker) -> None:
+        if rc:
+            op.result = OperationResult(1, ExecStatus.ERROR)
+            self.ctx.log("error", f"history of {op.resource} could not be removed: CIB error {rc}")
+        self.ack(op, asker)
+        if asker.system != "tengine" and rc == 0:
+            self.refresh_marker()
+
+    def refresh_marker(self) -> None:
+        """Note the time of the cleanup in the configuration, which makes the DC compute anew."""
+        pair = etree.Element("nvpair", id="cib-bootstrap-options-last-lrm-refresh", name="last-lrm-refresh")
+        pair.set("value", str(int(self.ctx.epoch)))
+        crm_config = etree.Element("crm_config")
+        etree.SubElement(crm_config, "cluster_property_set", id="cib-bootstrap-options").append(pair)
+        self.ctx.cib("cib_modify", "crm_config", crm_config, CallOption.CAN_CREATE)
+
+    def _fail(self, target: etree._Element, op: Operation, asker: Asker) -> None:
+        resource = self._register(target, op)
+        key = TransitionKey.parse(op.transition_key)
+        op.action, op.interval_ms = "asyncmon", 0
+        if resource.last is not None:
+            # With other parameters the scheduler would take it for the failure of an earlier configuration.
+            op.parameters = resource.last.parameters
+        op.transition_key = str(TransitionKey(key.action if key else 0, -1, 0, key.uuid if key else NO_UUID))
+        now, op.call_id = int(self.ctx.epoch), 0
+        op.result = OperationResult(1, ExecStatus.DONE, "Simulated failure", run_time=now, change_time=now)
+        resource.remember(op)
+        self._write(resource, op, "controld_update_resource_history")
+        self.ack(op, asker)
+
+    def reprobe(self, message: etree._Element) -> None:
+        """Forget every result of this node and tell the asker (`probe_again`)."""
+        for resource in self.state.resources.values():
+            resource.last = resource.failed = None
+            resource.recurring.clear()
+        self.delete_history(self.node)
+        self.refresh_marker()
+        system = message.get("crm_sys_from", "crmd")
+        answer = self.ctx.request("probe_again", "lrmd", system, origin="handle_reprobe_op")
+        answer.set("src", self.ctx.name)
+        host = message.get("src") or self.ctx.name
+        answer.set("crm_host_to", host)
+        if system not in ("tengine", "crmd", "dc"):
+            self.ctx.deliver(answer, host)
+
+    def clear_failures(self, message: etree._Element) -> None:
+        """The graph's `clear_failcount` for a resource of this node."""
+        request = payload(message)
+        target = next(request.iterchildren("primitive"), None) if request is not None else None
+        if request is None or target is None:
+            return
+        parameters, node, name = parameters_of(request), request.get("on_node") or self.node, _history_id(target)
+        task, interval = parameters.get("CRM_meta_operation", ""), integer(parameters.get("CRM_meta_interval"))
+        self.ctx.emit(AttrdClearFailures(node, name, task, interval, remote=self.ctx.remote(node) is not None))
+        record_is = f"@id={literal(f'{name}_last_failure_0')}"
+        if task:
+            record_is += f" and @operation={literal(task)} and @interval='{interval}'"
+        self.ctx.cib("cib_delete", f"{self._resource_path(name, node)}/lrm_rsc_op[{record_is}]", None, CallOption.XPATH)
+        known = self.state.resources.get(name)
+        if known and known.failed and (not task or known.failed.key == f"{name}_{task}_{interval}"):
+            known.failed = None  # or it would be uploaded when the node joins again
+
+    def delete_history(self, node: str) -> None:
+        """Remove a node's operation history from the CIB."""
+        path = f"//node_state[@uname={literal(node)}]/lrm"
+        self.ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)
+
+    def _resource_path(self, resource: str, node: str = "") -> str:
+        state = f"//node_state[@uname={literal(node or self.node)}]"
+        return f"{state}/lrm/lrm_resources/lrm_resource[@id={literal(resource)}]"
+
+
+def _alert_event(done: Operation, node: str) -> AlertEvent:
+    """What alert agents are told of a completed operation (section 6.6)."""
+    result = done.result
+    told = {
+        "node": node,
+        "rsc": done.resource,
+        "task": done.action,
+        "interval": str(done.interval_ms),
+        "desc": outcome_words(result.rc, result.status),
+        "status": str(int(result.status)),
+        "rc": str(int(result.rc)),
+        "target_rc": str(done.target_rc),
+        "exec_time": str(result.exec_ms),
+    }
+    return AlertEvent(RESOURCE, told)
+
+
+def requested(request: etree._Element, target: etree._Element) -> Operation:
+    """The operation that a `rsc_op` asks for, on the resource `target` in it."""
+    parameters = parameters_of(request)
+    return Operation(
+        _history_id(target),
+        request.get("operation", ""),
+        integer(parameters.get("CRM_meta_interval")),
+        request.get("transition-key", ""),
+        parameters=parameters,
+        timeout_ms=integer(parameters.get("CRM_meta_timeout")),
+        start_delay_ms=integer(parameters.get("CRM_meta_start_delay")),
+    )
+
+
+def parameters_of(request: etree._Element) -> dict[str, str]:
+    """The parameters of a `rsc_op`: the attributes and `<param>` children of its `<attributes>`."""
+    attributes = request.find("attributes")
+    if attributes is None:
+        return {}
+    found = {str(k): str(v) for k, v in attributes.items()}
+    found.update((p.get("name", ""), p.get("value", "")) for p in attributes.iterchildren("param"))
+    return found
+
+
+def _as_it_runs(running: Mapping[str, str], asked: Mapping[str, str]) -> dict[str, str]:
+    """What an agent needs to demote or stop a resource: the parameters with which that runs.
+
+    The request has those of the present configuration, which may be others by now, or none when it was deleted.
+    """
+    of_cluster = ("CRM_meta_", "crm_feature_set")
+    return {
+        **{name: value for name, value in running.items() if not name.startswith(of_cluster)},
+        **{name: value for name, value in asked.items() if name.startswith(of_cluster)},
+    }
+
+
+def _history_id(target: etree._Element) -> str:
+    """The id under which a resource's history is kept on a node."""
+    return target.get("id", "")

@@ -1,0 +1,105 @@
+"""Orders that the DC makes after a loss for which none held, while its transition still waits for something slow.
+
+No new transition may begin before the old one has ended, and a database may take minutes to start. What the lost node
+ran alone has nothing to do with that. So the same is asked as beforehand, and whoever hears the answer acts on it. They
+need no version of the CIB: they come from the one that decides, as the actions of a transition do.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from lxml import etree
+
+from hashell.model.document import taken_out
+from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.effects import InvokeScheduler
+from hashell.stack.crmd.failover.planner import TASK
+from hashell.stack.crmd.failover.plans import Basis, Plan, StandingOrders, orders_of
+from hashell.stack.crmd.failover.runner import StandingOrdersOfNode
+from hashell.stack.crmd.failover.scheduler_input import MOST, after_loss, alone, histories, unsteady, worth_asking
+from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.graph import GraphError, unpack
+from hashell.stack.effects import SetTimer
+
+BELATED_TIMER = "belated"
+#: Seconds in which most transitions end by themselves; the question for the next one would have to wait for ours.
+_PATIENCE = 0.05
+#: Seconds until a scheduler that had something else to do is asked again.
+_AGAIN = 0.5
+_ASKER = "belated"
+
+
+@dataclass(frozen=True, slots=True)
+class _Question:
+    reference: str
+    lost: int
+    basis: Basis
+    running: frozenset[str]  #: what the lost node ran alone
+    barred: set[tuple[str, str]]
+
+
+class BelatedOrders:
+    """Makes them while this node is DC."""
+
+    def __init__(self, context: Context, te: Transitioner, standing: StandingOrdersOfNode) -> None:
+        self.ctx = context
+        self.te = te
+        self.standing = standing
+        self._asked: _Question | None = None
+
+    def look(self) -> None:
+        """More is known of a loss, or the configuration has changed: what was asked before does not count."""
+        self._asked = None
+        if self._lost() is not None:
+            self.ctx.emit(SetTimer(BELATED_TIMER, _PATIENCE))
+
+    def _lost(self) -> int | None:
+        """The silent node whose services wait for nothing but the end of the transition."""
+        waits = self.ctx.state is State.TE and not self.te.graph.complete
+        lost = self.standing.unserved
+        may = self.ctx.have_quorum and not self.ctx.held and lost in self.ctx.counted_silent
+        return lost if waits and may else None
+
+    def due(self) -> None:
+        """The transition has not ended by itself."""
+        if self._lost() is not None:
+            self.ctx.cib("cib_query", None, None, 0, self._read)
+
+    def _read(self, rc: int, root: etree._Element | None) -> None:
+        lost = self._lost()
+        if rc or root is None or lost is None or histories(root) > MOST:
+            return
+        self.ctx.questions.learn(root)
+        cib = taken_out(root)
+        running = alone(cib).get(lost, frozenset())
+        question = after_loss(cib, lost, self.ctx.node_id)
+        self.ctx.questions.ease(question, {lost})
+        if running and worth_asking(question):
+            reference = self.ctx.reference("pe_calc", _ASKER)
+            barred = unsteady(cib, self.te.graph.pending()) | self.standing.expected.barred()
+            self._asked = _Question(reference, lost, Basis.of(self.ctx.peers, reference), running, barred)
+            self.ctx.emit(InvokeScheduler(reference, question, unhurried=True))
+
+    def answered(self, reference: str, element: etree._Element | None) -> bool:
+        """The scheduler's answer; False when it is none to a question of ours."""
+        asked = self._asked
+        if asked is None or reference != asked.reference:
+            return reference.startswith(f"pe_calc-{_ASKER}-")
+        self._asked = None
+        if element is None or self._lost() != asked.lost or Basis.of(self.ctx.peers, reference) != asked.basis:
+            self.ctx.emit(SetTimer(BELATED_TIMER, _AGAIN))
+            return True
+        try:
+            graph = unpack(element)
+        except GraphError as error:
+            self.ctx.log("error", f"unusable transition graph for the loss of node {asked.lost}: {error}")
+            return True
+        busy = {action.resource_id for action in self.te.graph.pending()}
+        if orders := orders_of(graph, asked.running - busy, asked.barred):
+            losses = {asked.lost: Plan(orders)}
+            sent = StandingOrders(asked.basis, losses, belated=True, ring_id=self.ctx.ring_id).element()
+            self.standing.count_on(StandingOrders.read(sent))  # the next question may come before they are back
+            self.ctx.send(self.ctx.request(TASK, "dc", "crmd", payload=sent, origin="standing"))
+        return True

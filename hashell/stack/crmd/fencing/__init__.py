@@ -1,0 +1,1 @@
+"""Fencing as the controller sees it: requests, results and the watchdog's state."""

@@ -1,0 +1,327 @@
+"""Fencing: asking for it, what it means for the states of nodes in the CIB, and for ourselves when we are the one.
+
+Rules: docs/reference/daemons.md 5.4. News of fencing may come late: a node that was rebooted can be back before
+its fencing is reported, and must then not be taken for the one that was fenced.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from functools import partial
+
+from lxml import etree
+
+from hashell.model.document import CallOption, copy_tree
+from hashell.model.scores import INFINITY
+from hashell.model.values import integer
+from hashell.model.xmltext import literal
+from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.effects import AttrdPurge, AttrdUpdate, FallSilent, RequestFencing
+from hashell.stack.crmd.fencing.late_results import LateNews
+from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.membership.peers import OURS, Peer
+from hashell.stack.crmd.membership.remote_nodes import NEWS
+from hashell.stack.crmd.membership.remote_nodes import TASK as REMOTE_STATE
+from hashell.stack.crmd.node_state import node_state
+from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.graph import Action, Completion
+from hashell.stack.effects import Exit, SetTimer
+
+RECORD_TIMER = "fencing-record"
+_ORIGIN = "send_stonith_update"
+#: How often a state that the CIB did not take is written again, and after how many seconds.
+_TRIES = 10
+_AGAIN = 1.0
+
+
+class Fencing:
+    """Asks for the fencing that a transition wants. `active()` names the resources that run here."""
+
+    def __init__(self, context: Context, te: Transitioner, active: Callable[[], list[str]]) -> None:
+        self.ctx = context
+        self.te = te
+        self.began = 0.0
+        self.failures: dict[str, int] = {}  #: failed attempts in a row, by node
+        #: Fenced nodes whose state the CIB has not taken, and what writes it again.
+        self.unwritten: dict[str, Callable[[], None]] = {}
+        #: Nodes that were fenced while there was no DC to write that down, and when that was asked for.
+        self._unrecorded: dict[str, float] = {}
+        self._active = active
+        self._asked: dict[int, Action] = {}
+        #: Nodes that may be in maintenance: the transition that fences one leaves its services alone.
+        self.resting: Collection[str] = ()
+
+    def request(self, action: Action) -> None:
+        """Have the node of an action fenced.
+
+        What an earlier transition asked for and waits for its answer is not asked for again, unless the node was back
+        since: the device would reboot a node that has just come up.
+        A guest node needs no device: its container is stopped, or was fenced with its host. What has another node's
+        address is no machine: the device would hit that other one. And nothing runs where nobody was connected since
+        the node was new, or fenced.
+        """
+        remote = self.ctx.remote(action.node)
+        if remote is not None and remote.unused:
+            self.ctx.log("notice", f"{action.node} is not fenced: nobody was connected to it, so nothing runs there")
+        if action.kind == "pseudo_event" or (remote is not None and (remote.double or remote.unused)):
+            self._write_remote(action.node)
+            self._confirm(action)
+            return
+        if earlier := self._under_way(action):
+            action.asked_at, self._asked[earlier] = self._asked[earlier].asked_at, action
+            self.ctx.log("info", f"fencing of {action.node} is under way since an earlier transition")
+            return
+        token = self.ctx.next_token()
+        self._asked[token], action.asked_at = action, self.ctx.now
+        kind = action.fencing
+        delay = action.attributes.get("CRM_meta_priority-fencing-delay") or action.attributes.get(
+            "CRM_meta_priority_fencing_delay", "0"
+        )
+        self.ctx.log("notice", f"requesting fencing ({kind}) of {action.node}")
+        timeout = self.te.graph.stonith_timeout
+        self.ctx.emit(RequestFencing(token, action.node, kind, timeout, max(0, integer(delay))))
+
+    def is_wanted(self, token: int) -> bool:
+        """Whether a request that could not be sent at once is still to be sent: the node may be back."""
+        action = self._asked.get(token)
+        return action is not None and not self._is_back(action.node, action.asked_at)
+
+    def _under_way(self, action: Action) -> int:
+        """The token of an unanswered request that covers this one too, 0 if there is none."""
+        peer = self.ctx.peers.get(action.node)
+        for token, asked in self._asked.items():
+            same = asked.node.lower() == action.node.lower() and asked.fencing == action.fencing != "on"
+            if same and not self.te.owns(asked) and (peer is None or peer.came < asked.asked_at):
+                return token
+        return 0
+
+    def stop(self) -> None:
+        """We are DC no longer: answers count no more."""
+        self._asked.clear()
+
+    def peer_came(self, peer: Peer) -> None:
+        """A node is there again: its earlier fencing counts no more.
+
+        Each controller keeps this in mind: it may be the DC when the node is lost the next time.
+        """
+        self.te.node_came(peer.name)
+        self.failures.pop(peer.name, None)
+        self._unrecorded = {name: at for name, at in self._unrecorded.items() if name.lower() != peer.name.lower()}
+
+    def result(self, token: int, ok: bool, has_device: bool) -> None:
+        """The answer to our own request."""
+        action = self._answered(token, ok, has_device)
+        if action is None:
+            return
+        if action.removes_node and action.node.lower() == self.ctx.name.lower():
+            self._fenced_ourselves(action.fencing, self.ctx.name, younger=self.began >= action.asked_at)
+            return
+        if action.removes_node and self._lost_again(action.node, action.asked_at):
+            self.ctx.log(
+                "warning", f"{action.node} was back before its fencing was answered: the loss since is another"
+            )
+        elif action.removes_node:
+            self._record(action.node, action.asked_at, action.node_id)
+        if self.te.owns(action):
+            self._confirm(action)
+        elif not self._asked_again(action.node):
+            self.te.restart("Fencing of an earlier transition")
+
+    def _answered(self, token: int, ok: bool, has_device: bool) -> Action | None:
+        """The fencer's answer. Returns the action when it succeeded, for the CIB update; None otherwise."""
+        action = self._asked.pop(token, None)
+        if action is None or action.confirmed or not self.te.active:
+            return None
+        if not self.te.owns(action) and not (ok and action.removes_node):
+            return None
+        if ok:
+            self.failures.pop(action.node, None)
+            self._note_unfencing(action)
+            return action
+        count = self.failures[action.node] = self.failures.get(action.node, 0) + 1
+        hopeless = not has_device or count >= self.ctx.options.stonith_max_attempts
+        outlook = ", giving up" if hopeless else ""
+        self.ctx.log("error", f"fencing of {action.node} failed (attempt {count}){outlook}")
+        self.te.graph.fail(action)
+        self.te.graph.setback = True
+        self.te.confirm(action)
+        wish = Completion.WAIT if hopeless else Completion.RESTART
+        # What does not wait for the device goes on: the services of a silent node are just being started elsewhere.
+        self.te.graph.abort(0 if self.ctx.is_silent(action.node) else INFINITY, wish, "Stonith failed")
+        self.te.advance()
+        return None
+
+    def _note_unfencing(self, action: Action) -> None:
+        """The scheduler starts nothing on a node before this says when it was unfenced, and with which devices."""
+        if action.fencing == "on":
+            digests = [(kind, action.attributes.get(f"CRM_meta_digests_{kind}")) for kind in ("all", "secure")]
+            values = (("#node-unfenced", str(int(self.ctx.epoch))), *((f"#digests-{k}", text) for k, text in digests))
+            self.ctx.emit(AttrdUpdate(action.node, values))
+
+    def _fenced_by_others(self, target: str) -> list[Action]:
+        """`target` was fenced at another's request: our own unanswered ones, whose answers count no longer."""
+        self.failures.pop(target, None)
+        found = {
+            token: action
+            for token, action in self._asked.items()
+            if action.node.lower() == target.lower() and action.removes_node and self.te.owns(action)
+        }
+        for token in found:
+            del self._asked[token]
+        return list(found.values())
+
+    def _asked_again(self, node: str) -> bool:
+        return any(action.node.lower() == node.lower() and self.te.owns(action) for action in self._asked.values())
+
+    def _confirm(self, action: Action) -> None:
+        """The result of a fencing action is in the CIB."""
+        if not action.confirmed:
+            if action.removes_node and action.node in self.resting:
+                self.te.graph.abort(0, Completion.RESTART, "Node in maintenance was fenced")
+            self.te.confirm(action)
+            self.te.advance()
+
+    def notice(self, target: str, action: str, origin: str, late: LateNews) -> None:
+        """`target` was fenced at the request of `origin`."""
+        # A member may have come by itself at any time since the request. A remote node that was connected to again
+        # before the answer does not get here (`LateNews.is_outdated`), so only the way of the news counts for it.
+        since = self.ctx.now - (NEWS if self.ctx.remote(target) else self.ctx.options.stonith_timeout)
+        if target.lower() == self.ctx.name.lower():
+            younger = self.began >= since and not late.asked_since
+            self._fenced_ourselves(action, origin, younger=younger, came_since=late.came_since)
+            return
+        back = self._is_back(target, since)
+        if not back:
+            self.te.fenced(target)
+            self._expect_down(target)
+        if self.ctx.is_dc:
+            # Whoever confirms a node by hand does so because our own request hangs: it is not waited for any longer.
+            asked = self._fenced_by_others(target)
+            self._record(target, asked[0].asked_at if asked else since)
+            for request in asked:
+                self._confirm(request)
+            if not asked:
+                self.te.restart("External Fencing Operation")
+        elif not back and (self.ctx.dc is None or self.ctx.dc.lower() == target.lower()):
+            self._unrecorded[target] = since
+            if origin.lower() == self.ctx.name.lower():
+                self._record(target, since)
+
+    def take_over(self) -> None:
+        """We are DC now: write down what happened while there was none."""
+        for target, since in self._unrecorded.items():
+            self._record(target, since)
+        self._unrecorded.clear()
+
+    def write_again(self) -> None:
+        """Some time has passed since the CIB did not take a fenced node's state; who is there by now has another."""
+        for name, write in list(self.unwritten.items()):
+            peer = self.ctx.peers.get(name)
+            if peer is not None and peer.active:
+                del self.unwritten[name]
+            else:
+                write()
+
+    def _fenced_ourselves(self, action: str, origin: str, *, younger: bool, came_since: bool = False) -> None:
+        """Who has services ends, unless all others take him for back; to end then would have him fenced without end.
+
+        A controller of Pacemaker's never does. But as DC it keeps starts back for a pending node, so a member joins
+        anew (`compat/rejoining.py`): one that ended would leave its services running, and they would be started
+        elsewhere.
+        younger: this one may have begun after the request.
+        """
+        others = (peer for peer in self.ctx.peers.active() if peer.name != self.ctx.name)
+        panics = self.ctx.options.fence_reaction == "panic"
+        rejoins = self.ctx.state is State.NDC and not panics
+        taken_back = came_since and (rejoins or all(peer.make == OURS for peer in others))
+        if taken_back or (younger and not self._active()):
+            self.ctx.log("info", f"fencing ({action}) by {origin} was that of our former life")
+            return
+        self.ctx.log("critical", f"we were fenced ({action}) by {origin}")
+        self.ctx.emit(FallSilent())
+        self.ctx.emit(Exit(101 if panics else 100))
+
+    def _is_back(self, target: str, since: float) -> bool:
+        """True when the node is there and came after the fencing was asked for."""
+        peer, remote = self.ctx.peers.get(target), self.ctx.remote(target)
+        if remote is not None:
+            return remote.here and remote.came >= since
+        return peer is not None and peer.active and peer.came >= since
+
+    def _lost_again(self, target: str, since: float) -> bool:
+        """True when the node came after the fencing was asked for, and is gone: it may run anything again."""
+        peer = self.ctx.peers.get(target)
+        return peer is not None and not peer.active and peer.came >= since > 0
+
+    def _expect_down(self, target: str) -> None:
+        peer = self.ctx.peers.get(target)
+        if peer is not None:
+            peer.expected = "down"
+
+    def _record(self, target: str, since: float, node_id: str = "") -> None:
+        """Write a fenced node down: it is down, and all it ran and said is void.
+
+        Without a state the scheduler takes it for a node that was never seen, and has it fenced again and again. So
+        one that nobody here has met, but the transition (`node_id`) or the CIB names, gets a state too.
+        """
+        peer = self.ctx.peers.get(target)
+        if self._is_back(target, since):
+            self.ctx.log("info", f"node {target} is back from its fencing")
+            return
+        self.te.fenced(target)
+        self._expect_down(target)
+        if peer is not None:
+            self._write(peer)
+        elif node_id:
+            self._write_unmet(target, node_id)
+        else:
+            name = literal(target)
+            path = f"//nodes/node[@uname={name}] | //primitive[@id={name} and @provider='pacemaker' and @type='remote']"
+            self.ctx.cib("cib_query", path, None, CallOption.XPATH, lambda rc, node: self._identified(target, rc, node))
+
+    def _identified(self, target: str, rc: int, node: etree._Element | None) -> None:
+        """The CIB's entry of a node that no controller has met, or the resource that connects to it, or none."""
+        if rc or node is None:
+            self.ctx.log("warning", f"node {target} was fenced, but this cluster has none of that name")
+        else:
+            self._write_unmet(target, node.get("id", ""))
+
+    def _write_unmet(self, target: str, node_id: str) -> None:
+        if node_id.isdecimal():
+            self._write(Peer(target, int(node_id)))
+        else:
+            self._write_remote(target)
+
+    def _write_remote(self, node: str) -> None:
+        """Of a remote node the scheduler looks at the time only (section 5.4). What it had must not come back."""
+        self.ctx.emit(AttrdPurge(node))
+        self.ctx.remotes.fenced(node)
+        gone = {"id": node, "in_ccm": "false"}
+        self.ctx.send(self.ctx.request(REMOTE_STATE, "crmd", "crmd", origin=_ORIGIN, extra=gone))
+        state = etree.Element("node_state", remote_node="true", id=node, uname=node, in_ccm="0")
+        state.set("crm-debug-origin", _ORIGIN)
+        state.set("node_fenced", str(int(self.ctx.epoch)))
+        self._store(state)
+
+    def _write(self, peer: Peer) -> None:
+        state = node_state(peer, _ORIGIN, "cluster", "peer")
+        state.set("join", "down")
+        state.set("expected", "down")
+        self._store(state)
+
+    def _store(self, state: etree._Element, tries: int = _TRIES) -> None:
+        """Have a state written; nothing is scheduled without it, or the node would be fenced anew."""
+        kept = copy_tree(state)
+
+        def stored(rc: int, _output: etree._Element | None) -> None:
+            name = kept.get("uname", "")
+            if not rc or tries <= 1:
+                self.unwritten.pop(name, None)
+                return
+            self.ctx.log("error", f"that {name} was fenced could not be written (CIB error {rc}): trying again")
+            self.unwritten[name] = partial(self._store, kept, tries - 1)
+            self.ctx.emit(SetTimer(RECORD_TIMER, _AGAIN))
+
+        self.ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE, stored)
+        path = f"//node_state[@uname={literal(state.get('uname', ''))}]/*"
+        self.ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)

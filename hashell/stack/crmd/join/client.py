@@ -1,0 +1,129 @@
+"""The joining node's side of the join protocol (docs/reference/daemons.md 3.4)."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from functools import partial
+
+from lxml import etree
+
+from hashell.model.document import CallOption
+from hashell.stack.crmd.context import Context, compatible
+from hashell.stack.crmd.effects import AttrdRefresh, AttrdUpdate
+from hashell.stack.crmd.executor.history import ExecutorState
+from hashell.stack.crmd.join.dc import PUTS_OFF, TAKES_ORDERS
+from hashell.stack.crmd.membership.peers import THEIRS, Peer
+from hashell.stack.crmd.node_state import node_state
+from hashell.stack.effects import CancelTimer, Exit, SetTimer
+from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
+
+ANNOUNCE_TIMER = "join-announce"
+
+
+class Joiner:
+    """A node's own side of joining."""
+
+    def __init__(self, context: Context, executor: ExecutorState) -> None:
+        self.ctx = context
+        self.executor = executor
+        self._joined = False
+        self.offers = 0  #: how many were accepted
+
+    def begin(self) -> None:
+        """Announce ourselves, at once and once more in a second.
+
+        The ring delivers our coming before whatever we send, so a DC of our kind can answer the first; the original
+        waits for a second because its daemons may have seen the message alone.
+        """
+        self.announce()
+        self.ctx.emit(SetTimer(ANNOUNCE_TIMER, 1.0))
+
+    def announce(self) -> None:
+        self.ctx.send(self.ctx.request("join_announce", "crmd", "dc", origin="join_query_callback"))
+
+    def offered(self, message: etree._Element) -> None:
+        """A DC offers: adopt it and ask in with what our CIB is."""
+        dc, feature_set = message.get("src", ""), message.get("crm_feature_set")
+        if not compatible(feature_set, self.ctx.feature_set):
+            self.ctx.log("critical", f"cannot join: DC {dc} has feature set {feature_set}, we {self.ctx.feature_set}")
+            self.ctx.emit(Exit(100))
+            return
+        if self.ctx.is_dc and dc != self.ctx.name:
+            self.ctx.raise_input("ELECTION", f"{dc} acts as DC, too")
+            return
+        if self.ctx.dc != dc:
+            self.ctx.log("info", f"DC is {dc}")
+        self.ctx.dc = dc
+        self.ctx.keep(feature_set)
+        leader = self.ctx.peers.get(dc)
+        self.ctx.led_by = leader.make if leader is not None else ""
+        self.ctx.emit(CancelTimer(ANNOUNCE_TIMER))  # it knows of us; to hear it again would have it begin anew
+        join_id = message.get("join_id", "")
+        self.offers += 1
+        number = self.offers
+        done = partial(self._request, dc=dc, join_id=join_id, number=number)
+        self.ctx.cib("cib_query", None, None, CallOption.NO_CHILDREN, done)
+
+    def _request(self, rc: int, root: etree._Element | None, dc: str, join_id: str, number: int) -> None:
+        if number != self.offers or self.ctx.dc != dc:
+            return
+        if rc or root is None:
+            self.ctx.log("error", f"cannot join: own CIB could not be read (error {rc})")
+            self.ctx.raise_input("ERROR")
+            return
+        generation = etree.Element("generation_tuple")
+        for key, value in root.items():
+            generation.set(key, value)
+        extra = {"join_id": join_id, "crm_feature_set": self.ctx.feature_set, TAKES_ORDERS: "1"}
+        message = self.ctx.request(
+            "join_request", "crmd", "dc", to=dc, payload=generation, origin="join_query_callback", extra=extra
+        )
+        self.ctx.send(message, to=dc)
+
+    def put_off(self, answer: etree._Element, stopping: Collection[str]) -> bool:
+        """Have the DC go on without us until we announce ourselves anew; False when it cannot.
+
+        It is told nothing of what is being stopped here: that counts as running nowhere, or where it was taken to.
+        """
+        ourselves = self.ctx.peers.get(self.ctx.name)
+        if answer.get(PUTS_OFF) != "1" or self.ctx.dc != answer.get("src") or ourselves is None:
+            return False
+        self._confirm(answer, ourselves, {PUTS_OFF: "1"}, stopping)
+        return True
+
+    def result(self, message: etree._Element) -> None:
+        """The DC's answer: confirm with our history, or stay out of the cluster."""
+        dc = message.get("src", "")
+        if message.get("join_ack_nack") != "true":
+            self.ctx.log("critical", f"DC {dc} refused us")
+            self.ctx.emit(Exit(100))
+            return
+        if self.ctx.dc != dc:
+            self.ctx.log("info", f"ignored join answer of {dc}: our DC is {self.ctx.dc}")
+            return
+        if (remotes := message.find("nodes")) is not None:
+            self.ctx.remotes.learn(remotes, self.ctx.now)
+        self.ctx.emit(AttrdUpdate(self.ctx.name, ((FEATURE_SET_ATTRIBUTE, self.ctx.feature_set),)))
+        if not self._joined and any(other.make == THEIRS for other in self.ctx.peers.active()):
+            # The original deletes the attributes of a node whose controller dies, and our manager still has them.
+            self.ctx.emit(AttrdRefresh(self.ctx.name))
+        self._joined = True
+        peer = self.ctx.peers.get(self.ctx.name)
+        if peer is None:
+            return
+        self._confirm(message, peer, {})
+        if not self.ctx.is_dc:
+            self.ctx.raise_input("NOT_DC")
+            self.ctx.emit(CancelTimer(ANNOUNCE_TIMER))
+
+    def _confirm(
+        self, answer: etree._Element, ourselves: Peer, extra: dict[str, str], stopping: Collection[str] = ()
+    ) -> None:
+        dc, extra = answer.get("src", ""), {"join_id": answer.get("join_id", ""), **extra}
+        state = node_state(ourselves, "controld_query_executor_state", "cluster", "peer")
+        state.append(self.executor.history(str(self.ctx.node_id), self.ctx.name, stopping))
+        self.ctx.fit(state)
+        confirm = self.ctx.request(
+            "join_confirm", "crmd", "dc", to=dc, payload=state, origin="do_cl_join_finalize_respond", extra=extra
+        )
+        self.ctx.send(confirm, to=dc)

@@ -1,0 +1,358 @@
+"""The DC's side of the join protocol: offers, requests, CIB synchronisation and acknowledgements.
+
+Rules: docs/reference/daemons.md 3.4. A round has a number; requests and confirmations of another round are
+ignored. Phases advance none, welcomed (offered), integrated (requested), finalized (acknowledged), confirmed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+
+from lxml import etree
+
+from hashell.model.coverage.nodes import is_member
+from hashell.model.document import CallOption, copy_tree
+from hashell.model.operation.history import was_active
+from hashell.model.operation.unfinished import carry_over
+from hashell.model.values import is_true
+from hashell.model.version import COUNTERS, counter
+from hashell.model.xmltext import literal
+from hashell.stack.crmd.context import Context, compatible
+from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.membership.peers import JoinPhase, Peer, set_phase
+from hashell.stack.crmd.node_state import nodes_element
+from hashell.stack.effects import SetTimer
+from hashell.stack.wire.pacemaker.envelope import payload
+
+_OLD_DATA = -205
+_SCHEMA_LIMIT = (4, 0)
+#: By this change of the CIB the DC replaces the history of a node that has confirmed.
+HISTORY_REPLACED = "cib_commit_transact"
+AGAIN_TIMER = "join-again"
+#: By this attribute of a join request a node says which form of standing orders it knows.
+TAKES_ORDERS = "standing-orders"
+#: By this attribute a DC says that it goes on without a node that is not ready, and a node that it is not.
+PUTS_OFF = "put-off"
+#: Seconds from a round that the CIB did not take to the next: it may refuse that one too, at once.
+_AGAIN = 1.0
+
+
+class DcJoin:
+    """The DC's view of a join round. `busy()` tells whether a transition is still running."""
+
+    def __init__(self, context: Context, busy: Callable[[], bool]) -> None:
+        self.ctx = context
+        self.join_id = 0
+        self.best: tuple[int, int, int] | None = None
+        self.best_node = ""
+        self.bad_sources: list[str] = []  #: nodes whose CIB could not be had, until they are started anew
+        self.syncing = False
+        self.finalize_due = False
+        self._spreads = ""  #: another node that was asked to spread its CIB, also before the round was interrupted
+        self._storing = 0
+        self._failed_round = 0
+        self._sync_call = 0
+        self._status_call = 0
+        self._unmarked: dict[str, etree._Element] = {}  #: by id, the states in the CIB of joiners that mark nothing
+        self._early: list[etree._Element] = []  #: their confirmations, until those states are read
+        self._former: list[etree._Element] = []  #: the states in our CIB, before another one has taken its place
+        self._busy = busy
+
+    def offer_all(self) -> None:
+        """A new round: offers to every active node, the local one included."""
+        self.join_id += 1
+        self._spreads = ""
+        self._forget_best()
+        for peer in self.ctx.peers.all():
+            peer.phase = JoinPhase.NONE
+        for peer in self.ctx.peers.active():
+            self._offer(peer)
+        self.ctx.log("info", f"join {self.join_id}: {self.ctx.peers.count(JoinPhase.WELCOMED)} offers")
+
+    def offer_one(self, message: etree._Element | None) -> None:
+        """Offer to the sender of `message` and to ourselves; without one, to every node not yet in the round."""
+        self.syncing = self.finalize_due = False
+        if message is None:
+            for peer in self.ctx.peers.active():
+                if peer.phase is JoinPhase.NONE:
+                    self._offer(peer)
+        else:
+            joiner = self.ctx.peers.get(message.get("src", ""))
+            if joiner is None or not joiner.active:
+                self.ctx.log("info", f"no offer to {message.get('src')}: not an active member")
+            else:
+                self._offer(joiner)
+        ourselves = self.ctx.peers.get(self.ctx.name)
+        if ourselves is not None and ourselves.phase is not JoinPhase.WELCOMED:
+            self._offer(ourselves)
+
+    def stop(self) -> None:
+        """We are DC no longer."""
+        self.syncing = self.finalize_due = False
+        self._former = []
+
+    def _forget_best(self) -> None:
+        """At the start of a round and once a CIB was spread; not between, or a better CIB of the round is lost."""
+        self.best, self.best_node = None, ""
+        self.syncing = False
+        self.finalize_due = False
+
+    def _offer(self, peer: Peer) -> None:
+        peer.phase = JoinPhase.NONE
+        set_phase(peer, JoinPhase.WELCOMED)
+        peer.expected = peer.expected if peer.expected == "down" and self.ctx.shutting_down else "pending"
+        self.ctx.send(self._dc_message("join_offer", peer.name), to=peer.name)
+
+    def _dc_message(self, task: str, to: str) -> etree._Element:
+        extra = {"join_id": str(self.join_id), "dc-leaving": "true" if self.ctx.shutting_down else "false"}
+        if task == "join_offer":
+            extra["crm_feature_set"] = self.ctx.kept
+        return self.ctx.request(task, "dc", "crmd", to=to, origin="create_dc_message", extra=extra)
+
+    def request(self, message: etree._Element) -> None:
+        """A node wants in: take it into the round, or refuse it."""
+        peer = self.ctx.peers.get(message.get("src", ""))
+        if peer is None or message.get("join_id") != str(self.join_id) or peer.phase is not JoinPhase.WELCOMED:
+            self.ctx.log("info", f"ignored join request of {message.get('src')} for round {message.get('join_id')}")
+            return
+        generation = payload(message)
+        refusal = self._refusal(peer, message, generation)
+        if refusal or generation is None:
+            self.ctx.log("error", f"node {peer.name} may not join: {refusal}")
+            set_phase(peer, JoinPhase.NACK)
+            peer.expected = "banned"
+            return
+        version = _version(generation)
+        ours = peer.name.lower() == self.ctx.name.lower()
+        if self.best is None or version > self.best or (version == self.best and ours):
+            self.best, self.best_node = version, peer.name
+        peer.takes_orders = message.get(TAKES_ORDERS) == "1"
+        set_phase(peer, JoinPhase.INTEGRATED)
+
+    def _refusal(self, peer: Peer, message: etree._Element, generation: etree._Element | None) -> str:
+        if peer.name in self.bad_sources:
+            return "its configuration could not be synchronised"
+        if not peer.active:
+            return "it is not an active member"
+        if generation is None:
+            return "it told nothing of its configuration"
+        feature_set = message.get("crm_feature_set")
+        if not compatible(self.ctx.kept, feature_set):
+            return f"feature set {feature_set} does not go with {self.ctx.kept}"
+        better = self.best is None or _version(generation) > self.best
+        if better and not _schema_known(generation.get("validate-with")):
+            return f"schema {generation.get('validate-with')} is not known here"
+        return ""
+
+    def finalize(self) -> None:
+        """Everybody has answered: synchronise the CIB from the best node, then acknowledge."""
+        if self._busy():
+            self.finalize_due = True
+            return
+        self.finalize_due = False
+        if self.syncing:
+            return
+        self.syncing = True
+        source = self.best_node or self.ctx.name
+        host = None if source.lower() == self.ctx.name.lower() else source
+        if host:
+            self._spreads = host
+            self.ctx.log("notice", f"join {self.join_id}: taking the CIB of {source} {self.best}")
+            self.ctx.cib("cib_query", "status", None, 0, partial(self._to_be_replaced, source))
+        round_number = self.join_id
+        self._sync_call = self.ctx.cib(
+            "cib_sync", None, None, 0, lambda rc, _o: self._synced(rc, source, round_number), host=host
+        )
+
+    def _to_be_replaced(self, source: str, rc: int, status: etree._Element | None) -> None:
+        states = _states(rc, status)
+        self._former += states if self.ctx.is_dc else []
+        self.ctx.unwritten.to_be_replaced(states, source)
+
+    def _synced(self, rc: int, source: str, round_number: int) -> None:
+        if not self.syncing or round_number != self.join_id or not self.ctx.is_dc:
+            return
+        if rc not in (0, _OLD_DATA):
+            self.ctx.log("error", f"join {self.join_id}: CIB of {source} could not be synchronised (error {rc})")
+            if source.lower() != self.ctx.name.lower():
+                self.bad_sources.append(source)
+            self._failed()
+            return
+        self._forget_best()
+        if self.ctx.state is not State.FIN:
+            return
+        spread_by, self._spreads = self._spreads, ""
+        if spread_by and self.ctx.peers.count(JoinPhase.CONFIRMED):
+            # Only those who join in this round tell it what they have done, and the others' histories are gone.
+            self.ctx.log("notice", f"join {self.join_id}: {spread_by} need not know what runs elsewhere: joining anew")
+            self.ctx.raise_input("ELECTION_DC")
+            return
+        self._status_call = self.ctx.cib("cib_query", "status", None, 0, self._status_read)
+        for peer in self.ctx.peers.all():
+            if peer.phase in (JoinPhase.INTEGRATED, JoinPhase.NACK):
+                self._answer(peer)
+        self.check()
+
+    def _status_read(self, rc: int, status: etree._Element | None) -> None:
+        states = _states(rc, status)
+        self.ctx.unwritten.replaced(states)
+        self._learn_nodes(states)
+        self._doubt_goodbyes(states)
+        theirs = {str(peer.node_id) for peer in self.ctx.peers.active() if not peer.takes_orders}
+        self._unmarked = {id: copy_tree(state) for state in states if (id := state.get("id", "")) in theirs}
+        early, self._early = self._early, []
+        for message in early if self.ctx.is_dc else ():
+            self.confirm(message)
+
+    def _learn_nodes(self, states: list[etree._Element]) -> None:
+        """Look into the common CIB for states of nodes that are not here.
+
+        A state that looks alive although this controller never met the node is that of a lost node. One that wanted
+        to shut down but left resources behind has not got that far: it is not expected down but must be fenced. One
+        that went in order before this controller had heard of its wish is.
+        One that was removed and is back under another id has left a state that would be taken for its own.
+        Nodes without a state stay without: that they were never seen is what startup fencing goes by.
+        """
+        for state in states:
+            name, node_id = state.get("uname", ""), state.get("id", "")
+            if not name or not node_id.isdecimal() or is_true(state.get("remote_node")):
+                continue
+            peer = self.ctx.peers.by_id(node_id) or self.ctx.peers.get(name)
+            if peer is not None and peer.active and str(peer.node_id) != node_id:
+                self.ctx.cib("cib_delete", f"//node_state[@id={literal(node_id)}]", None, CallOption.XPATH)
+            if peer is None and is_member(state):
+                peer = self.ctx.peers.ensure(name, int(node_id))
+            if peer is None or peer.active or {peer.expected, state.get("expected")} != {"down", "member"}:
+                continue
+            peer.expected = "member" if _left_some(state) else "down"
+
+    def _doubt_goodbyes(self, states: list[etree._Element]) -> None:
+        """The CIB of a node that has just started may have won. It does not know what was left behind; ours did."""
+        told = {state.get("id") for state in states if state.get("expected")}
+        former, self._former = self._former, []
+        for state in former:
+            peer = self.ctx.peers.by_id(state.get("id", "")) if state.get("id") not in told else None
+            if peer is not None and not peer.active and state.get("expected") == "member" and _left_some(state):
+                peer.expected = "member"
+
+    def _answer(self, peer: Peer) -> None:
+        accepted = peer.phase is JoinPhase.INTEGRATED
+        node = nodes_element([peer])[0]
+        self.ctx.cib("cib_modify", "nodes", node, CallOption.CAN_CREATE)
+        message = self._dc_message("join_ack_nack", peer.name)
+        message.set("join_ack_nack", "true" if accepted else "false")
+        if accepted:
+            set_phase(peer, JoinPhase.FINALIZED)
+            peer.expected = peer.expected if peer.expected == "down" else "member"
+            message.set(PUTS_OFF, "1")
+            message.append(self.ctx.remotes.element())
+        self.ctx.send(message, to=peer.name)
+
+    def confirm(self, message: etree._Element) -> None:
+        """A node confirmed: replace its history by the one it sent."""
+        peer = self.ctx.peers.get(message.get("src", ""))
+        state = payload(message)
+        if peer is None or peer.phase is not JoinPhase.FINALIZED or message.get("join_id") != str(self.join_id):
+            self.ctx.log("info", f"ignored join confirmation of {message.get('src')}")
+            return
+        if state is None or state.tag != "node_state":
+            self.ctx.log("error", f"ignored join confirmation of {peer.name}: no node state in it")
+            return
+        if not peer.takes_orders and self._status_call in self.ctx.pending_cib:
+            self._early.append(message)
+            return
+        if (known := self._unmarked.pop(str(peer.node_id), None)) is not None:
+            carry_over(known, state)
+        peer.was_down = False
+        if message.get(PUTS_OFF) == "1":
+            self.ctx.log("info", f"node {peer.name} joins later: it still stops what was taken from it")
+            set_phase(peer, JoinPhase.NONE)
+            peer.expected = "pending"
+        else:
+            set_phase(peer, JoinPhase.CONFIRMED)
+        transaction = etree.Element("cib_transaction")
+        path = f"//node_state[@uname={literal(peer.name)}]/lrm"
+        if self.ctx.options.shutdown_lock:
+            path += "/lrm_resources/lrm_resource[not(@shutdown-lock) or lrm_rsc_op]"
+        _member(transaction, "cib_delete", path, None, CallOption.XPATH | CallOption.TRANSACTION)
+        _member(transaction, "cib_modify", "status", state, CallOption.CAN_CREATE | CallOption.TRANSACTION)
+        self._storing += 1
+        self.ctx.cib(HISTORY_REPLACED, None, transaction, 0, lambda rc, _o: self._confirmed(rc, peer))
+
+    def _confirmed(self, rc: int, peer: Peer) -> None:
+        self._storing -= 1
+        if rc:
+            self.ctx.log("error", f"history of {peer.name} could not be stored: CIB error {rc}")
+            if peer.phase is JoinPhase.CONFIRMED:
+                peer.phase = JoinPhase.FINALIZED  # nothing may be decided without its history
+            self._failed()
+            return
+        self.check()
+
+    def _failed(self) -> None:
+        """The CIB did not take something of this round: begin another soon."""
+        self._failed_round = self.join_id
+        self.ctx.emit(SetTimer(AGAIN_TIMER, _AGAIN))
+
+    def again(self) -> None:
+        """The pause after a failed round is over."""
+        if self.ctx.is_dc and self.ctx.state in (State.INT, State.FIN) and self._failed_round == self.join_id:
+            self.ctx.raise_input("ELECTION_DC")
+
+    def check(self) -> None:
+        """See whether the running phase of the round is over."""
+        if not self.ctx.is_dc:
+            return
+        count = self.ctx.peers.count
+        if self.ctx.state is State.INT and count(JoinPhase.WELCOMED) == 0:
+            self.ctx.raise_input("INTEGRATED")
+        elif self.ctx.state is State.FIN and not (self.syncing or self.finalize_due):
+            if count(JoinPhase.INTEGRATED) and not count(JoinPhase.WELCOMED):
+                self.finalize()
+            elif not count(JoinPhase.WELCOMED) and not count(JoinPhase.FINALIZED) and not self._storing:
+                self.ctx.raise_input("FINALIZED")
+
+    def peer_lost(self, peer: Peer) -> None:
+        """A node left during the round: wait for it no longer."""
+        peer.phase = JoinPhase.NONE
+        if peer.name in self.bad_sources:
+            self.bad_sources.remove(peer.name)  # its CIB manager may only have been busy; the next one says it anew
+        if peer.name == self.best_node:
+            self.ctx.answered(self._sync_call)
+            self._forget_best()
+            self.ctx.raise_input("ELECTION_DC")
+            return
+        self.check()
+
+
+def _states(rc: int, status: etree._Element | None) -> list[etree._Element]:
+    return list(status.iterchildren("node_state")) if status is not None and not rc else []
+
+
+def _left_some(state: etree._Element) -> bool:
+    return any(was_active(resource) for resource in state.iter("lrm_resource"))
+
+
+def _member(transaction: etree._Element, op: str, section: str, element: etree._Element | None, options: int) -> None:
+    member = etree.SubElement(transaction, "cib_command", t="cib", cib_op=op, cib_section=section)
+    member.set("cib_callid", str(len(transaction)))
+    member.set("cib_callopt", str(options))
+    if element is not None:
+        etree.SubElement(member, "cib_calldata").append(etree.fromstring(etree.tostring(element)))
+
+
+def _version(generation: etree._Element) -> tuple[int, int, int]:
+    admin_epoch, epoch, num_updates = (counter(generation, name, -1) for name in COUNTERS)
+    return admin_epoch, epoch, num_updates
+
+
+def _schema_known(name: str | None) -> bool:
+    """True for schemas up to the highest of this release."""
+    if name in (None, "none"):
+        return True
+    head, _, version = (name or "").partition("-")
+    parts = version.split(".")
+    if head != "pacemaker" or not all(p.isdecimal() for p in parts):
+        return False
+    return tuple(int(p) for p in parts) <= _SCHEMA_LIMIT

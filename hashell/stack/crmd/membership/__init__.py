@@ -1,0 +1,1 @@
+"""The controller's view of cluster nodes and remote nodes."""

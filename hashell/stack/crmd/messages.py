@@ -1,0 +1,310 @@
+"""Messages of peers and local clients: who handles them here, and what is answered.
+
+Rules: docs/reference/daemons.md 1.4, 3.6, 3.7, 3.10; local IPC: docs/reference/ipc.md 3.3.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from lxml import etree
+
+from hashell.model.commandcodes import ExitCode
+from hashell.stack.crmd.compat.inheritance import Inheritance
+from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.effects import AttrdUpdate
+from hashell.stack.crmd.failover.lease_recovery import Clearance
+from hashell.stack.crmd.failover.planner import TASK
+from hashell.stack.crmd.failover.runner import StandingOrdersOfNode
+from hashell.stack.crmd.fencing.requests import Fencing
+from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.membership.peers import MAKE, OURS, hear
+from hashell.stack.crmd.membership.remote_nodes import LOST, MEMBER
+from hashell.stack.crmd.membership.remote_nodes import TASK as REMOTE_STATE
+from hashell.stack.crmd.remote.core import MAINTENANCE, Hosting
+from hashell.stack.crmd.transition.events import Results
+from hashell.stack.crmd.transition.graph import Completion
+from hashell.stack.effects import CancelTimer, SetTimer
+from hashell.stack.wire.access.verdicts import SHUTDOWN
+from hashell.stack.wire.pacemaker.envelope import is_envelope
+
+HOLD_TIMER = "hold"
+#: Seconds until a message to ourselves that has not come back is sent again.
+_HOLD_AGAIN = 5.0
+#: Messages that are inputs of the state machine: task and target system to input.
+_INPUTS: Final = {
+    ("join_announce", "dc"): "NODE_JOIN",
+    ("join_request", "dc"): "JOIN_REQUEST",
+    ("join_confirm", "dc"): "JOIN_RESULT",
+    ("join_offer", "crmd"): "JOIN_OFFER",
+    ("join_ack_nack", "crmd"): "JOIN_RESULT",
+}
+#: What a DC always says in them; a message without would end this node for want of an answer that it understands.
+_REQUIRED: Final = {"join_offer": ("crm_feature_set",), "join_ack_nack": ("join_ack_nack",)}
+#: Requests of clients that every node answers when they name none.
+_OF_ALL: Final = ("ping", "probe_again")
+
+
+class Router:
+    """Dispatches envelopes. `vote(sender, message)` takes election messages."""
+
+    def __init__(
+        self,
+        context: Context,
+        hosting: Hosting,
+        results: Results,
+        fencing: Fencing,
+        vote: Callable[[str, etree._Element], None],
+        standing: StandingOrdersOfNode,
+        clearance: Clearance,
+    ) -> None:
+        self.ctx = context
+        self.hosting = hosting
+        self.results = results
+        self.fencing = fencing
+        self.te = results.te
+        self.standing = standing
+        self.clearance = clearance
+        self.inheritance = Inheritance(context, clearance.lrm.state)
+        self._vote = vote
+        self._postponed: list[etree._Element] = []
+        self.handlers: dict[str, Callable[[etree._Element], None]] = {
+            "hello": _nothing,
+            "noop": _nothing,
+            "ping": self._ping,
+            "node-info": self._node_info,
+            "list-nodes": self._list_nodes,
+            "rm_node_cache": self._forget_node,
+            "req_shutdown": self._wants_to_stop,
+            "do_shutdown": self._ordered_to_stop,
+            "lrm_invoke": self._invoke,
+            "lrm_delete": self._order,
+            "lrm_fail": self._order,
+            "probe_again": lambda message: hosting.executor_for(message).reprobe(message),
+            "clear_failcount": lambda message: hosting.executor_for(message).clear_failures(message),
+            REMOTE_STATE: hosting.told,
+            MAINTENANCE: hosting.maintained,
+            "throttle": self._throttle,
+            TASK: standing.told,
+        }
+
+    def from_peer(self, sender: str, message: etree._Element) -> None:
+        """An envelope from the group, our own broadcasts included."""
+        task = message.get("crm_task", "")
+        message.set("src", sender)
+        if (peer := self.ctx.peers.get(sender)) is not None:
+            hear(peer, message, self.ctx.now)
+        if not is_envelope(message):
+            self.ctx.log("warning", f"ignored a {message.tag} from {sender}: not a controller message")
+        elif task in ("vote", "no-vote"):
+            self._vote(sender, message)
+        elif self.ctx.held and task == "noop" and message.get("reference") == self.ctx.held:
+            self._release()
+        elif self._other_dc(sender, message):
+            self.ctx.log("warning", f"another DC: {sender} ({task})")
+            if self.ctx.state is not State.ELEC:
+                self.ctx.raise_input("ELECTION")
+        else:
+            self._dispatch(message)
+
+    def _other_dc(self, sender: str, message: etree._Element) -> bool:
+        return self.ctx.is_dc and message.get("crm_sys_from") == "dc" and sender.lower() != self.ctx.name.lower()
+
+    def from_client(self, client_id: str, message: etree._Element) -> None:
+        """An envelope from a local IPC client; answers go to `client_id`."""
+        message.set("crm_sys_from", client_id)
+        host, system = message.get("crm_host_to", ""), message.get("crm_sys_to", "")
+        task = message.get("crm_task", "")
+        if not task or task == "hello":
+            return
+        if system == "dc" and not self.ctx.is_dc:
+            if self.ctx.dc:
+                self.ctx.send(message, to=self.ctx.dc)
+            return
+        if host and host.lower() != self.ctx.name.lower():
+            self.ctx.send(message, to=host)
+            return
+        message.set("src", self.ctx.name)
+        if task == "rm_node_cache" or (not host and system == "crmd" and task in _OF_ALL):
+            self.ctx.send(message)
+            return
+        self._dispatch(message)
+
+    def refuse(self, message: etree._Element) -> None:
+        """Tell a client that its user may not have something done.
+
+        The tools know a refused cleanup. For the rest they know no such answer, and wait for a minute without one; one
+        without `reference` they take for a failure, and `status`, an exit code, is for our own.
+        """
+        if message.get("crm_task") == "lrm_delete":
+            self.hosting.executor_for(message).refuse_deletion(message)
+            return
+        answer = etree.Element("message", origin="refuse", t="crmd", subt="response", version=self.ctx.feature_set)
+        host = message.get("src", self.ctx.name)
+        for name, value in (
+            ("crm_sys_from", "crmd"),
+            ("crm_host_to", host),
+            ("crm_sys_to", message.get("crm_sys_from", "")),
+            ("crm_task", message.get("crm_task", "")),
+            ("status", str(int(ExitCode.INSUFFICIENT_PRIV))),
+        ):
+            answer.set(name, value)
+        self.ctx.deliver(answer, host)
+
+    def local(self, message: etree._Element) -> None:
+        """A request of our own transition engine."""
+        self._dispatch(message)
+
+    def _dispatch(self, message: etree._Element) -> None:
+        system, task = message.get("crm_sys_to", ""), message.get("crm_task", "")
+        if system == "dc" and not self.ctx.is_dc:
+            return
+        if message.get("subt") == "response" or system == "tengine":
+            self._response(message, system)
+            return
+        event = _INPUTS.get((task, system))
+        missing = [name for name in _REQUIRED.get(task, ()) if not message.get(name)]
+        if event is not None and missing:
+            self.ctx.log("warning", f"ignored {task} of {message.get('src')}: no {missing[0]} in it")
+        elif event is not None:
+            self.ctx.raise_input(event, message)
+        elif system in ("dc", "crmd", "lrmd", ""):
+            handler = self.handlers.get(task)
+            if handler is not None:
+                handler(message)
+            else:
+                self.ctx.log("debug", f"ignored {task} from {message.get('src')}: unknown here")
+        else:
+            self._response(message, system)
+
+    def _response(self, message: etree._Element, system: str) -> None:
+        if system == "tengine":
+            if self.ctx.is_dc:
+                self.results.acknowledged(message)
+        elif system not in ("dc", "crmd", "lrmd", ""):
+            host = message.get("crm_host_to")
+            if not host or host.lower() == self.ctx.name.lower():
+                self.ctx.deliver(message, None)
+
+    # Handlers by task
+
+    def _ping(self, message: etree._Element) -> None:
+        answer = etree.Element("ping_response", crm_subsystem=message.get("crm_sys_to", "crmd"))
+        answer.set("crmd_state", str(self.ctx.state))
+        answer.set("result", "ok")
+        answer.set(MAKE, OURS)
+        self.ctx.reply(message, answer, "handle_ping")
+
+    def _node_info(self, message: etree._Element) -> None:
+        answer = etree.Element("node", crm_subsystem=message.get("crm_sys_to", "crmd"))
+        answer.set("have-quorum", "true" if self.ctx.have_quorum else "false")
+        wanted, name = message.get("id"), message.get("uname")
+        peer = self.ctx.peers.by_id(wanted) if wanted else self.ctx.peers.get(name or self.ctx.name)
+        remote = self.ctx.remotes.get(wanted or name or "") if peer is None else None
+        if peer is not None:
+            answer.set("id", str(peer.node_id))
+            answer.set("uname", peer.name)
+            answer.set("crmd", MEMBER if peer.member else LOST)
+            answer.set("remote_node", "false")
+        elif remote is not None:
+            answer.set("id", remote.name)
+            answer.set("uname", remote.name)
+            answer.set("crmd", MEMBER if remote.here else LOST)
+            answer.set("remote_node", "true")
+        self.ctx.reply(message, answer, "handle_node_info_request")
+
+    def _list_nodes(self, message: etree._Element) -> None:
+        answer = etree.Element("nodes")
+        for peer in self.ctx.peers.all():
+            node = etree.SubElement(answer, "node", id=str(peer.node_id), uname=peer.name)
+            if not peer.glimpsed:
+                node.set("in_ccm", "member" if peer.member else "lost")
+        self.ctx.reply(message, answer, "handle_node_list")
+
+    def _wants_to_stop(self, message: etree._Element) -> None:
+        peer = self.ctx.peers.get(message.get("src", ""))
+        if peer is None:
+            return
+        peer.expected, peer.leaving = "down", True
+        if self.ctx.is_dc:
+            self.ctx.log("notice", f"node {peer.name} wants to shut down")
+            self.ctx.emit(AttrdUpdate(peer.name, ((SHUTDOWN, str(int(self.ctx.epoch))),)))
+
+    def _ordered_to_stop(self, message: etree._Element) -> None:
+        sender = message.get("src", "")
+        if self.ctx.dc is None or sender.lower() != self.ctx.dc.lower():
+            self.ctx.log("error", f"ignored shutdown order of {sender}: our DC is {self.ctx.dc}")
+            return
+        if not self.ctx.shutting_down:
+            self.ctx.log("warning", f"ignored shutdown order of {sender}: this node does not want to stop")
+            self.ctx.emit(AttrdUpdate(self.ctx.name, ((SHUTDOWN, None),)))
+            return
+        if self.clearance.put_off:
+            # What is being put down was told as stopped. The DC orders it again when this node has joined.
+            self.ctx.log("notice", "this node goes when it has put down what was taken from it")
+            return
+        if self.ctx.is_dc:  # we have given the order ourselves, and go when our transition is over
+            self.te.graph.abort(0, Completion.SHUTDOWN, "local shutdown")
+        elif not self.inheritance.holds_back():
+            self.ctx.raise_input("STOP")
+
+    def hold(self) -> None:
+        """This process did not run for a while: begin nothing until the ring has told what happened meanwhile.
+
+        A message to ourselves comes back after all that the ring has for us, first of all that we were out of it. It is
+        sent again until one comes back: a controller that waits for ever has nobody fenced.
+        """
+        self._ask_the_ring(self.ctx.reference("noop", "crmd"))
+
+    def _ask_the_ring(self, reference: str) -> None:
+        message = self.ctx.request("noop", "crmd", "crmd", to=self.ctx.name, origin="hold")
+        message.set("reference", reference)
+        self.ctx.held = reference
+        self.ctx.send(message, to=self.ctx.name)
+        self.ctx.emit(SetTimer(HOLD_TIMER, _HOLD_AGAIN))
+
+    def still_held(self) -> None:
+        """Our message has not come back for a while."""
+        if self.ctx.held:
+            self.ctx.log("warning", f"the ring was not heard for {_HOLD_AGAIN:.0f} s: asking again")
+            self._ask_the_ring(self.ctx.held)  # any copy that comes back will do
+
+    def _release(self) -> None:
+        self.ctx.heard()
+        self.ctx.emit(CancelTimer(HOLD_TIMER))
+        postponed, self._postponed = self._postponed, []
+        for message in postponed:
+            self._dispatch(message)
+        self.te.advance()
+
+    def _invoke(self, message: etree._Element) -> None:
+        self.standing.end()
+        if self.ctx.held:
+            self._postponed.append(message)
+        else:
+            self._order(message)
+
+    def _order(self, message: etree._Element) -> None:
+        self.hosting.executor_for(message).invoke(message)
+
+    def _throttle(self, message: etree._Element) -> None:
+        self.te.throttle.said(message.get("src", ""), message.get("crm-limit-mode"), message.get("crm-limit-max"))
+        if self.ctx.is_dc:
+            self.te.advance()
+
+    def _forget_node(self, message: etree._Element) -> None:
+        wanted, name = message.get("id"), message.get("uname", "")
+        peer = self.ctx.peers.by_id(wanted) if wanted else self.ctx.peers.get(name)
+        if peer is None and name in self.ctx.remotes:
+            self.ctx.remotes.forget(name)
+        if peer is None or peer.active:
+            self.ctx.log("info", f"nothing to forget of node {name or wanted}")
+            return
+        self.ctx.log("notice", f"forgetting node {peer.name}")
+        self.ctx.peers.forget(peer.name)
+        self.fencing.failures.pop(peer.name, None)
+
+
+def _nothing(_message: etree._Element) -> None:
+    """A peer has made itself known; its name stood in the frame."""

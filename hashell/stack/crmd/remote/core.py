@@ -1,0 +1,382 @@
+"""The remote nodes of this controller: their connections, what runs on them, and what the cluster is told of them.
+
+Rules: docs/reference/remote.md 5.2 (what follows a start and a stop), 5.5 (the former host has died) and 5.7.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+
+from lxml import etree
+
+from hashell.model.document import CallOption, Rc
+from hashell.model.operation import Operation, OperationResult
+from hashell.model.operation.history import was_active
+from hashell.model.query import CibQuery
+from hashell.model.query.fencing import find_fence_devices
+from hashell.model.values import integer_of
+from hashell.model.xmltext import literal
+from hashell.ra.agent import AgentId
+from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.effects import (
+    AnswerRemoteStop,
+    AttrdPurge,
+    AttrdUpdate,
+    CancelOperation,
+    ExecuteOperation,
+    ExecutorEffect,
+    TellWatchdogTimeout,
+    UnregisterResource,
+)
+from hashell.stack.crmd.executor.local import LocalExecutor
+from hashell.stack.crmd.executor.operations import NodeExecutor
+from hashell.stack.crmd.membership.remote_nodes import DOUBLE, NEWS, PLACE, TASK
+from hashell.stack.crmd.remote.connection import TIMER, Connection, Phase, Trace
+from hashell.stack.crmd.remote.executor import RemoteExecutor
+from hashell.stack.effects import FetchMetadata
+from hashell.stack.wire.access.verdicts import SHUTDOWN
+from hashell.stack.wire.pacemaker.envelope import payload
+
+#: What the DC tells the hosts of nodes that go into maintenance mode, or leave it.
+MAINTENANCE = "maintenance_nodes"
+#: Seconds by which a remote node may have begun before its host was lost, and still be the one that was connected.
+_SLACK = 20.0
+
+
+class Hosting:
+    """`own` runs what is ordered on this node, also connections; `integrated(name)` hears of remote nodes that came."""
+
+    def __init__(self, context: Context, own: LocalExecutor, integrated: Callable[[str], None]) -> None:
+        self.ctx = context
+        self.connections: dict[str, Connection] = {}
+        self.executors: dict[str, RemoteExecutor] = {}
+        self._own = own
+        self._integrated = integrated
+        self._calls = 0  #: operations on connections are counted by themselves
+        self._fetching: dict[AgentId, None] = {}
+        self._maintained: dict[str, None] = {}  #: nodes in maintenance mode, by whatever option, as the DC finds
+        self._following: dict[str, str] = {}  #: nodes that are to go, and who was refused for them
+        self._released: dict[str, None] = {}  #: nodes that were told that they may go at once
+
+    # -- connections as resources ----------------------------------------------------------------------------
+
+    def do(self, effect: ExecutorEffect) -> None:
+        """What the executor would do if a connection were a resource like others."""
+        if isinstance(effect, ExecuteOperation):
+            name = effect.operation.resource
+            connection = self.connections.setdefault(name.lower(), Connection(self.ctx, name, self))
+            connection.execute(effect)
+        elif isinstance(effect, CancelOperation):
+            if found := self.connections.get(effect.resource.lower()):
+                found.cancel(effect)
+            self._own.cancelled(effect.token, 0)
+        elif isinstance(effect, UnregisterResource) and (found := self.connections.get(effect.resource.lower())):
+            found.forget_monitors()
+
+    def done(self, op: Operation, rc: int, status: int, reason: str, began: float) -> None:
+        """An operation on a connection has ended."""
+        self._calls += 1
+        now, taken = int(self.ctx.epoch), self.ctx.now - began
+        result = OperationResult(rc, status, reason, run_time=now - int(taken), change_time=now)
+        self._own.result(replace(op, call_id=self._calls, result=replace(result, exec_ms=int(1000 * taken))))
+
+    def came(self, connection: Connection, uptime: float, start_state: str, *, moved: bool) -> None:
+        """A connection is up: the cluster has a node more, or one that changes its host."""
+        executor = self._executor(connection.name)
+        executor.begin()
+        self._released.pop(connection.name.lower(), None)
+        self._ask_for_maintenance(connection.name)
+        if not connection.is_guest and self.ctx.options.have_watchdog and self.ctx.options.watchdog_timeout:
+            self._rely_on_watchdog(connection.name)
+        if moved:
+            executor.hold_results()
+            path = f"//node_state[@uname={literal(connection.name)}]/lrm"
+
+            def adopt(rc: int, history: etree._Element | None) -> None:
+                executor.begin_with(history if not rc else None)
+                connection.ready()
+
+            self.ctx.cib("cib_query", path, None, CallOption.XPATH, adopt)
+            self._tell(connection.name, here=True, place=connection.place)
+            return
+        self._clean_up(connection.name, uptime)
+        self._tell(connection.name, here=True, place=connection.place)
+        self._write_state(connection.name, "remote_node_up", in_ccm=str(int(self.ctx.epoch)), node_fenced="0")
+        if start_state in ("standby", "online"):
+            self._write_standby(connection.name, standby=start_state == "standby")
+        connection.ready()
+
+    def _ask_for_maintenance(self, name: str) -> None:
+        """The DC tells only what changes, and may have told it to the former host."""
+        self._maintained.pop(name.lower(), None)
+
+        def read(rc: int, state: etree._Element | None) -> None:
+            if not rc and state is not None and integer_of(state, "node_in_maintenance"):
+                self._maintained[name.lower()] = None
+
+        path = f"//node_state[@uname={literal(name)}]"
+        self.ctx.cib("cib_query", path, None, CallOption.XPATH | CallOption.NO_CHILDREN, read)
+
+    def _rely_on_watchdog(self, name: str) -> None:
+        """Tell a node that is taken for dead after a time: all nodes, or those that the device for that names."""
+
+        def read(rc: int, found: etree._Element | None) -> None:
+            devices = find_fence_devices(CibQuery(found)) if not rc and found is not None else []
+            watchdogs = (device.params for device in devices if device.agent == "fence_watchdog")
+            lists = [params["pcmk_host_list"] for params in watchdogs if "pcmk_host_list" in params]
+            if not lists or any(name.lower() in re.split(r"[,;\s]+", text.lower()) for text in lists):
+                self.ctx.emit(TellWatchdogTimeout(name, self.ctx.options.watchdog_timeout))
+
+        path = "/cib/configuration[resources//*[@type='fence_watchdog']]"
+        self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
+
+    def _clean_up(self, name: str, uptime: float) -> None:
+        """Forget what an earlier life of a node has left, so that everything is looked for there.
+
+        It is the same life when only its host has died: then its attributes go on.
+        """
+        known = self.ctx.remote(name)
+        orphaned = known.orphaned if known is not None else None
+        same_life = orphaned is not None and uptime + _SLACK >= self.ctx.now - orphaned
+        if not same_life:
+            self.ctx.emit(AttrdPurge(name))
+        # Managers of attributes that have never heard of this node learn by this that it is a remote one.
+        self.ctx.emit(AttrdUpdate(name, (("probe_complete", None),), remote=True))
+        self._delete(name, "lrm" if same_life else "*")
+
+    def look_for_services(self, name: str, found: Callable[[bool], None]) -> None:
+        """By the history, which stays when a connection is closed."""
+
+        def read(rc: int, history: etree._Element | None) -> None:
+            found(not rc and history is not None and any(map(was_active, history.iter("lrm_resource"))))
+
+        self.ctx.cib("cib_query", f"//node_state[@uname={literal(name)}]/lrm", None, CallOption.XPATH, read)
+
+    def dismiss(self, connection: Connection) -> None:
+        """As if the node itself wanted to stop."""
+        self._ask_to_leave(connection.name)
+
+    def try_again(self) -> None:
+        self._own.refresh_marker()
+
+    def _ask_to_leave(self, name: str) -> None:
+        self.ctx.emit(AttrdUpdate(name, ((SHUTDOWN, str(int(self.ctx.epoch))),), remote=True))
+
+    def went(self, connection: Connection, place: str) -> None:
+        """A connection was stopped. What ran there is known until the next start."""
+        known, host = self.ctx.remote(connection.name), self.ctx.name.lower()
+        elsewhere = known is not None and known.here and known.host.lower() not in ("", host)
+        if elsewhere or self.ctx.peers.get(connection.name) is not None:
+            return  # it is there: connected to another node, or a member, for which no connection was made
+        self.ctx.emit(AttrdPurge(connection.name))
+        self._delete(connection.name, "transient_attributes")
+        self._tell(connection.name, here=False, place=place)
+        self._write_state(connection.name, "remote_node_down", in_ccm="0")
+
+    def no_machine(self, connection: Connection) -> None:
+        """A connection is refused for good. The scheduler wants the node fenced then, which would hit another one."""
+        if self.ctx.peers.get(connection.name) is None:
+            self._broadcast({"id": connection.name, "in_ccm": "false", DOUBLE: "true"})
+
+    def look_for(self, name: str, found: Callable[[Trace], None]) -> None:
+        """What was told of a node may be out of date: nobody tells that a lost one was removed."""
+        node, bundle = literal(name), literal(name.rpartition("-")[0])
+        configured = (
+            f"//primitive[@id={node}] | //nvpair[@name='remote-node' and @value={node}] | //bundle[@id={bundle}]"
+        )
+
+        def read(rc: int, output: etree._Element | None) -> None:
+            if rc == Rc.ENXIO:
+                found(Trace.NONE)
+            elif rc or output is None or next(output.iter("primitive", "nvpair", "bundle"), None) is not None:
+                found(Trace.CONFIGURED)
+            else:
+                found(Trace.HISTORY)
+
+        path = f"{configured} | //lrm_resource[@id={node}]"
+        self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
+
+    def follows(self, connection: Connection, name: str) -> None:
+        """A node was given another name. The scheduler has the old connection stopped when the new one has failed."""
+        self._following[name.lower()] = connection.name
+
+    def failed(self, connection: Connection, reason: str) -> None:
+        """A connection was lost, and no monitor of it says so."""
+        resource = self._own.state.resources.get(connection.name)
+        if resource is not None:
+            self._calls += 1
+            self._own.call_failed(resource, reason, self._calls)
+
+    def answers_again(self, connection: Connection) -> None:
+        known, remote = self._own.state.resources.get(connection.name), self.ctx.remote(connection.name)
+        self.ctx.log("notice", f"{connection.name} can be reached again")
+        if known is not None and known.failed is not None:
+            self._own.forget_failures(connection.name)
+        elif remote is not None and not remote.here:
+            self.try_again()
+
+    def let_go(self, connection: Connection) -> bool:
+        name = connection.name.lower()
+        known = connection.name in self._own.state.resources
+        return known and (name in self._maintained or name in self._released)
+
+    def put_down(self, connection: Connection) -> None:
+        """Record a stop: the node is offline then, what runs there goes on, and the next start finds it."""
+        self._own.put_down(self._own.state.resources[connection.name])
+
+    def dropped(self, connection: Connection) -> None:
+        """A connection is over."""
+        self._executor(connection.name).end()
+
+    # -- what the cluster knows ------------------------------------------------------------------------------
+
+    def _tell(self, name: str, *, here: bool, place: str) -> None:
+        """Tell all controllers that a node is there, connected at `place`, or that it has left from there."""
+        extra = {"id": name, "in_ccm": "true" if here else "false"}
+        if here:
+            extra["connection_host"] = self.ctx.name
+        if place:
+            extra[PLACE] = place
+        self._broadcast(extra)
+
+    def _broadcast(self, extra: dict[str, str]) -> None:
+        self._heard(extra)
+        self.ctx.send(self.ctx.request(TASK, "crmd", "crmd", origin="hosting", extra=extra))
+
+    def told(self, message: etree._Element) -> None:
+        """Some controller tells that a remote node came or went."""
+        self._heard({str(key): str(value) for key, value in message.attrib.items()})
+
+    def _heard(self, attributes: Mapping[str, str]) -> None:
+        if self.ctx.remotes.told(attributes, self.ctx.now):
+            self._integrated(attributes["id"])
+        known = self.ctx.remotes.get(attributes.get("id", ""))
+        if known is not None and not known.here and (heir := self._following.pop(known.name.lower(), "")):
+            self._own.forget_failures(heir)
+
+    def write_anew(self, then: Callable[[], None]) -> None:
+        """A DC takes us in. The CIB that all have now may be of nodes that have not heard what we did on remote ones.
+
+        Where a connection has ended, the next one has everything probed anyway.
+        """
+
+        def held() -> list[RemoteExecutor]:
+            return [self._executor(name) for name, each in self.connections.items() if each.phase is Phase.UP]
+
+        def compare(rc: int, known: etree._Element | None) -> None:
+            states = {state.get("id"): state for state in known} if known is not None else {}
+            missing = (executor.missing_in(states.get(executor.node_id)) for executor in (() if rc else held()))
+            status = etree.Element("status")
+            status.extend(state for state in missing if state is not None)
+            if len(status):
+                self.ctx.cib("cib_modify", "status", status, CallOption.CAN_CREATE, lambda _rc, _output: then())
+            else:
+                then()
+
+        if held():
+            self.ctx.cib("cib_query", "status", None, 0, compare)
+        else:
+            then()
+
+    def _delete(self, name: str, what: str) -> None:
+        path = f"//node_state[@uname={literal(name)}]/{what}"
+        self.ctx.cib("cib_delete", path, None, CallOption.XPATH | CallOption.MULTIPLE)
+
+    def _write_state(self, name: str, origin: str, **values: str) -> None:
+        state = etree.Element("node_state", remote_node="true", id=name, uname=name)
+        state.set("crm-debug-origin", origin)
+        for key, value in values.items():
+            state.set(key, value)
+        self.ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE)
+
+    def _write_standby(self, name: str, *, standby: bool) -> None:
+        """A node may say itself whether it begins in standby; that is a permanent attribute."""
+        nodes = etree.Element("nodes")
+        node = etree.SubElement(nodes, "node", type="remote", id=name, uname=name)
+        block = etree.SubElement(node, "instance_attributes", id=f"nodes-{name}")
+        value = "true" if standby else "false"
+        etree.SubElement(block, "nvpair", id=f"nodes-{name}-standby", name="standby", value=value)
+        self.ctx.cib("cib_modify", "nodes", nodes, CallOption.CAN_CREATE)
+
+    def maintained(self, message: etree._Element) -> None:
+        """The DC tells which remote nodes are in maintenance mode now: their hosts write it down."""
+        request = payload(message)
+        for node in request.iterfind("maintenance/node") if request is not None else ():
+            name, flag = node.get("id", ""), node.get("node_in_maintenance", "0")
+            if name.lower() not in self.connections:
+                continue
+            self._maintained.pop(name.lower(), None)
+            if flag == "1":
+                self._maintained[name.lower()] = None
+            self._write_state(name, "maintenance", node_in_maintenance=flag)
+
+    # -- what runs there -------------------------------------------------------------------------------------
+
+    def executor_for(self, message: etree._Element) -> NodeExecutor:
+        """Whose operations a request is about: this node's, or those of a remote node that it names."""
+        request = payload(message)
+        name = request.get("on_node", "") if request is not None else ""
+        ours = not name or name.lower() == self.ctx.name.lower()
+        if request is None or ours or not (request.get("router_node") or self.ctx.remote(name)):
+            return self._own
+        return self._executor(name)
+
+    def _executor(self, name: str) -> RemoteExecutor:
+        return self.executors.setdefault(name.lower(), RemoteExecutor(self.ctx, name, self._fetch))
+
+    def _fetch(self, agent: AgentId) -> None:
+        if agent not in self._fetching:
+            self._fetching[agent] = None
+            self.ctx.emit(FetchMetadata(agent))
+
+    def metadata(self, agent: AgentId, text: etree._Element | None) -> None:
+        """The metadata of an agent were read, for this node or a remote one."""
+        self._fetching.pop(agent, None)
+        for executor in self.executors.values():
+            executor.metadata(agent, text)
+
+    def result(self, node: str, done: Operation) -> None:
+        """The executor of a remote node completed an operation."""
+        connection = self.connections.get(node.lower())
+        if connection is not None and connection.phase is Phase.UP:
+            self._executor(node).result(done)
+
+    def refused(self, token: int, rc: int, reason: str) -> None:
+        for executor in self.executors.values():
+            executor.refused(token, rc, reason)
+
+    def cancelled(self, token: int, rc: int) -> None:
+        for executor in self.executors.values():
+            executor.cancelled(token, rc)
+
+    # -- news of a node --------------------------------------------------------------------------------------
+
+    def connection(self, node: str) -> Connection | None:
+        return self.connections.get(node.lower())
+
+    def wants_to_stop(self, node: str) -> None:
+        """A remote node is to be shut down: have everything moved away, unless the cluster may touch nothing there."""
+        if node.lower() in self._maintained:
+            self.ctx.log("notice", f"{node} stops in maintenance mode: what runs there goes on")
+            self._released[node.lower()] = None
+            self.ctx.emit(AnswerRemoteStop(node, wait=False))
+            return
+        self.ctx.log("notice", f"{node} wants to shut down")
+        if (connection := self.connection(node)) is not None:
+            connection.leaves = True
+        self._ask_to_leave(node)
+        self.ctx.emit(AnswerRemoteStop(node, wait=True))
+
+    def fenced(self, node: str) -> None:
+        """A node was fenced, at whose request ever: its connection is of no use, though that may take long to show."""
+        connection = self.connection(node)
+        if connection is not None and self.ctx.now - connection.since > NEWS:
+            connection.break_off("it was fenced")
+
+    def timer(self, name: str) -> None:
+        """A timer of a connection, whose names begin with `TIMER`, has run out."""
+        node, _, what = name.removeprefix(TIMER).rpartition(":")
+        if connection := self.connection(node):
+            connection.timer(what)

@@ -1,0 +1,140 @@
+"""Operations on a remote node, for which the controller that holds its connection keeps the history.
+
+Rules: docs/reference/remote.md 2.3 and 5.6. What was asked for and not answered when the connection ends has failed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from lxml import etree
+
+from hashell.model.agentcodes import ExecStatus
+from hashell.model.document import copy_tree
+from hashell.model.operation import Operation, OperationResult
+from hashell.model.operation.history import record
+from hashell.model.query.agents import is_fence_agent
+from hashell.model.values import integer_of
+from hashell.ra.agent import AgentId
+from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.effects import CancelOperation, ExecutorEffect, OnRemote
+from hashell.stack.crmd.executor.history import ExecutorState, Resource, agent_of
+from hashell.stack.crmd.executor.operations import Asker, NodeExecutor
+
+_DROPPED = "Action was pending when executor connection was dropped"
+_NOT_CONNECTED = "Not connected to remote executor"
+
+
+class RemoteExecutor(NodeExecutor):
+    """The resources of one remote node. `fetch(agent)` has the metadata of an agent read here, where it must be too."""
+
+    def __init__(self, context: Context, node: str, fetch: Callable[[AgentId], None]) -> None:
+        super().__init__(context, node, node)
+        self.connected = False
+        self._fetch = fetch
+        self._early: list[Operation] | None = None  #: results that came before it was known what runs there
+
+    def begin(self) -> None:
+        """There is a new connection, and nothing is known of what runs there."""
+        self.state, self.connected = ExecutorState(), True
+
+    def begin_with(self, history: etree._Element | None) -> None:
+        """There is a connection in place of another cluster node's: what recurs there goes on and reports to us."""
+        for entry in history.iter("lrm_resource") if history is not None else ():
+            resource = Resource(entry.get("id", ""), agent_of(entry), traits=self.traits_of(agent_of(entry)))
+            self.state.resources[resource.id] = resource
+            for each in entry.iterchildren("lrm_rsc_op"):
+                interval, key = integer_of(each, "interval"), each.get("transition-key", "")
+                if interval and each.get("id") == each.get("operation_key"):
+                    op = Operation(resource.id, each.get("operation", ""), interval, key)
+                    resource.recurring[op.key] = self.state.running[self.ctx.next_token()] = op
+        early, self._early = self._early or [], None
+        for done in early:
+            self.result(done)
+
+    def hold_results(self) -> None:
+        """What comes now is of operations that another cluster node has ordered."""
+        self._early = []
+
+    def result(self, done: Operation) -> None:
+        if self._early is not None:
+            self._early.append(done)
+        else:
+            super().result(done)
+
+    def end(self) -> None:
+        """The connection is over: say so to all who wait for something."""
+        if not self.connected:
+            return
+        self.connected, self._early = False, None
+        for token in list(self._cancels):
+            self.cancelled(token, 0)
+        now = int(self.ctx.epoch)
+        for token, op in list(self.state.running.items()):
+            resource = self.state.resources.get(op.resource)
+            if resource is None or op.key not in resource.recurring:
+                op.result = OperationResult(1, ExecStatus.NOT_CONNECTED, _DROPPED, run_time=now, change_time=now)
+                self._finish(token, op)
+        self.state.running.clear()
+        self._askers.clear()
+
+    def _write(self, resource: Resource, op: Operation, origin: str) -> None:
+        super()._write(resource, op, origin)
+        resource.written |= {each.get("id", ""): each for each in record(op, self.ctx.name, origin, resource.traits)}
+
+    def reprobe(self, message: etree._Element) -> None:
+        for resource in self.state.resources.values():
+            resource.written.clear()
+        super().reprobe(message)
+
+    def missing_in(self, known: etree._Element | None) -> etree._Element | None:
+        """A `<node_state>` with the records that we have made and not taken back, and that a state of the CIB lacks."""
+        state = etree.Element("node_state", remote_node="true", id=self.node_id, uname=self.node)
+        resources = etree.SubElement(etree.SubElement(state, "lrm", id=self.node_id), "lrm_resources")
+        there = {each.get("id"): each for each in known.iter("lrm_rsc_op")} if known is not None else {}
+        for resource in self.state.resources.values():
+            last = f"{resource.id}_last_0"
+            if last not in resource.written and last not in there:
+                continue  # a former host has started it: with a piece of a history it would not be probed
+            ours = (each for id, each in resource.written.items() if _stands(id, each, resource))
+            if records := [copy_tree(each) for each in ours if _is_newer(each, there.get(each.get("id")))]:
+                resources.append(resource.element())
+                resources[-1].extend(records)
+        return state if len(resources) else None
+
+    def order(self, effect: ExecutorEffect, agent: AgentId) -> None:
+        if self.connected:
+            self.ctx.emit(OnRemote(self.node, effect))
+        elif isinstance(effect, CancelOperation):
+            self.cancelled(effect.token, 0)  # it has ended with the connection
+
+    def _execute(self, target: etree._Element, op: Operation, asker: Asker) -> None:
+        if self.connected:
+            super()._execute(target, op, asker)
+            return
+        self.ctx.log("warning", f"{op.key} on {self.node} is not possible: there is no connection")
+        op.result = OperationResult(1, ExecStatus.NOT_CONNECTED, _NOT_CONNECTED)
+        self.ack(op, asker)
+
+    def _look_up(self, resource: Resource, op: Operation) -> None:
+        """Once is enough: a service may begin on hundreds of remote nodes at the same time."""
+        agent = resource.agent
+        if not self.knows(agent) and not is_fence_agent(agent.klass):
+            self._awaited.setdefault(agent, [])
+            self._fetch(agent)
+
+
+def _stands(id: str, entry: etree._Element, resource: Resource) -> bool:
+    if id == f"{resource.id}_last_failure_0":
+        return resource.failed is not None
+    return not integer_of(entry, "interval") or id in resource.recurring
+
+
+def _is_newer(ours: etree._Element, theirs: etree._Element | None) -> bool:
+    """Of two records with one id. Other hosts write some, and the DC one for an action that it gives up."""
+    if theirs is None:
+        return True
+    if ours.get("transition-key") == theirs.get("transition-key"):
+        return integer_of(ours, "call-id") >= 0 and ours.get("transition-magic") != theirs.get("transition-magic")
+    is_ours = ours.get("on_node") == theirs.get("on_node")
+    return is_ours or 0 <= integer_of(theirs, "call-id") < integer_of(ours, "call-id")

@@ -1,0 +1,57 @@
+"""Resources of which a part without quorum knows only that a probe has failed.
+
+The scheduler takes such a one for running, and under `no-quorum-policy=freeze` has it restarted where it is. But it may
+never have run there, and serve in the other part. Once it is stopped, the next decision leaves it so.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from lxml import etree
+
+from hashell.model.agentcodes import OcfCode
+from hashell.model.operation.history import was_active
+from hashell.model.values import integer, integer_of, is_true
+from hashell.stack.crmd.transition.graph import Action
+
+_FOUND = (OcfCode.OK, OcfCode.PROMOTED, OcfCode.DEGRADED, OcfCode.DEGRADED_PROMOTED)
+
+
+@dataclass(frozen=True)
+class Suspects:
+    """Ids of resources: those of which a node knows only a failed probe, and those that a node knows to run."""
+
+    doubted: frozenset[str] = frozenset()
+    running: frozenset[str] = frozenset()
+
+    @classmethod
+    def of(cls, cib: etree._Element) -> Suspects:
+        """It counts only what nodes say whose controllers are here."""
+        doubted: set[str] = set()
+        running: set[str] = set()
+        for state in cib.iterfind("status/node_state"):
+            if state.get("crmd") not in ("0", "offline"):
+                for resource in filter(was_active, state.iterfind("lrm/lrm_resources/lrm_resource")):
+                    (doubted if _probe_failed(resource) else running).add(resource.get("id", ""))
+        return cls(frozenset(doubted), frozenset(running))
+
+    def unstarted(self, actions: Iterable[Action]) -> frozenset[str]:
+        """What a transition stops and must not start again. That one instance runs says nothing of another."""
+        stops = (action for action in actions if action.task == "stop" and action.resource_id in self.doubted)
+        return frozenset(stop.resource_id for stop in stops if stop.resource_id not in self.running or _shares_id(stop))
+
+
+def _shares_id(action: Action) -> bool:
+    """Whether other instances have the id of its resource: they have in a clone that is not unique."""
+    several = integer(action.attributes.get("CRM_meta_clone_max"), 1) > 1
+    return several and not is_true(action.attributes.get("CRM_meta_globally_unique"))
+
+
+def _probe_failed(resource: etree._Element) -> bool:
+    """And nothing has followed that says more: the recovery of what seems promoted begins with a demote."""
+    ops = (op for op in resource.iterchildren("lrm_rsc_op") if op.get("operation") != "demote")
+    telling = [op for op in ops if not integer_of(op, "interval") or integer_of(op, "rc-code") in _FOUND]
+    last = max(telling, key=lambda op: integer_of(op, "call-id", -1), default=None)
+    return last is not None and last.get("operation") == "monitor" and integer_of(last, "rc-code") not in _FOUND

@@ -1,0 +1,395 @@
+"""The transition engine of the DC: fires a graph's actions and decides when to compute anew.
+
+Rules: docs/reference/daemons.md 3.9 (aborts, limits).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from lxml import etree
+
+from hashell.model.agentcodes import ExecStatus
+from hashell.model.document import CallOption, copy_tree
+from hashell.model.operation import Operation, OperationResult, TransitionKey
+from hashell.model.operation.history import AgentTraits, node_history, record
+from hashell.model.scores import INFINITY
+from hashell.model.xmltext import literal
+from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.executor.history import Resource, agent_of
+from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.membership.peers import Peer
+from hashell.stack.crmd.transition.backoff import Backoff
+from hashell.stack.crmd.transition.fail_counts import AwaitedCounts
+from hashell.stack.crmd.transition.graph import Action, Completion, Transition
+from hashell.stack.crmd.transition.interlocks import Holds
+from hashell.stack.crmd.transition.promotions import probe_first
+from hashell.stack.crmd.transition.remote_batching import Newcomers
+from hashell.stack.crmd.transition.remote_probes import go_ahead
+from hashell.stack.crmd.transition.slow_remotes import Latecomers
+from hashell.stack.crmd.transition.throttle import Throttle
+from hashell.stack.effects import CancelTimer, SetTimer
+
+#: Prefix of the timers of single actions.
+ACTION_TIMER = "action-"
+#: A node that refuses an action does so until its state changes, which we hear of: asking on at once is a busy loop.
+_REFUSED_PAUSE = 1.0
+_INTEGRATED = "Pacemaker Remote node integrated"
+_DEAF_STATES = frozenset({State.STA, State.PEN, State.NDC, State.HLT, State.STO, State.TER})
+
+
+class Transitioner:
+    """Executes one transition at a time. `local(message)` hands a request to this node's own executor,
+    `fence(action)` has a node fenced."""
+
+    def __init__(
+        self, context: Context, local: Callable[[etree._Element], None], fence: Callable[[Action], None]
+    ) -> None:
+        self.ctx = context
+        self.uuid = ""
+        self.active = False
+        self.graph = Transition.empty()
+        self.throttle = Throttle()
+        self.backoff = Backoff()
+        self.counts = AwaitedCounts()
+        self.failing: set[str] = set()  #: resources whose last change failed
+        self._local, self._fence = local, fence
+        self._dismissed: dict[str, None] = {}
+        self._newcomers = Newcomers(context)
+        self.latecomers = Latecomers(context)
+        self.holds = Holds(context)
+        self._unstarted: frozenset[str] = frozenset()
+        self._advancing = False
+        self._limit = 0
+
+    def take_over(self, uuid: str) -> None:
+        """Become active as part of the DC; transitions of this term carry `uuid`."""
+        if not self.active:
+            self.uuid, self.active = uuid, True
+
+    def start(
+        self, graph: Transition, unstarted: frozenset[str] = frozenset(), second: Transition | None = None
+    ) -> None:
+        """Begin a new transition; the former one must be complete.
+
+        unstarted: resources that the next one may start. second: the answer to `EarlierStops.second_question`.
+        """
+        assert self.graph.complete, "a transition would overtake another"
+        self.graph, self._unstarted = graph, unstarted
+        go_ahead(graph, len(self.ctx.peers.active()) + len(self.ctx.remotes))
+        probe_first(graph)
+        graph.put_in_order(self.failing, self.ctx.questions.covered if self.ctx.counted_silent else ())
+        for action in self.latecomers.among(graph):
+            graph.confirm(action)
+            graph.fail(action)
+        for action, cause in self.holds.of(graph, second):
+            self._go_on_without(action, cause)
+        self._limit = graph.batch_limit
+        self._newcomers.expect(graph)
+        self.ctx.log("notice", f"transition {graph.id} with {len(graph.actions)} actions ({graph.source or 'unsaved'})")
+        self.advance()
+
+    def offered(self) -> None:
+        """Nodes were asked to join."""
+        if not self.graph.complete:
+            for action in self.holds.earlier_stops.told_anew(self.graph):
+                self._go_on_without(action, "its node to tell of it at the join")
+            self.advance()
+
+    def _go_on_without(self, action: Action, cause: str) -> None:
+        self.ctx.log("info", f"{action.key} on {action.node} waits for {cause}")
+        self.graph.unawaited.add(action.id)
+
+    def stop(self) -> None:
+        """Leave the DC's office: what runs goes on, nobody waits for it here."""
+        self._drop_timers()
+        self.graph = Transition.empty()
+        self._dismissed.clear()
+        self.latecomers.clear()
+        self.failing.clear()
+        self.active = False
+
+    def abort(self, priority: int, completion: Completion, reason: str) -> None:
+        """Something changed: stop firing, or compute anew when nothing is under way."""
+        if not self.active or self.ctx.state in _DEAF_STATES:
+            return
+        if self.graph.complete:
+            self.ctx.log("info", f"computing anew: {reason}")
+            self.ctx.raise_input("PE_CALC", reason)
+            return
+        if self.graph.abort_priority < priority:
+            self.ctx.log("notice", f"transition {self.graph.id} aborted: {reason}")
+        self.graph.abort(priority, completion, reason)
+        self.advance()
+
+    def restart(self, reason: str) -> None:
+        self.abort(INFINITY, Completion.RESTART, reason)
+
+    def halt(self, reason: str) -> None:
+        """Let the running actions end, start no other."""
+        self.abort(INFINITY, Completion.WAIT, reason)
+
+    def advance(self) -> None:
+        """Fire what is ready until nothing is; then see whether the transition is complete."""
+        if self._advancing or self.graph.complete or self.ctx.held:
+            return
+        if self._newcomers.complete:
+            self._take_in()
+        self._advancing = True
+        graph = self.graph
+        graph.batch_limit = self.throttle.batch_limit(self._limit, len(self.ctx.peers.active()))
+        fired = True
+        while fired:
+            fired = False
+            for synapse in graph.ready(self._allowed):
+                fired = True
+                for action in synapse.actions:
+                    self._fire(action)
+        self._advancing = False
+        if not graph.complete and not self._awaits():
+            if self._newcomers.waiting:
+                self._take_in()
+            self._completed()
+
+    def _awaits(self) -> bool:
+        """Whether the transition cannot end before an answer comes.
+
+        A node that is being fenced holds up no newer decision: what does not depend on it may need help meanwhile. The
+        next transition waits for the same answer. Nor does a fence device, which may start only when it has fenced, or
+        a remote node that may never come, or a stop from before a join.
+        """
+        if self.graph.unawaited and self.graph.completion is Completion.DONE:
+            return True
+        pending = [a for a in self.graph.pending() if not (self.latecomers.is_late(a) or a.id in self.graph.unawaited)]
+        if self.graph.completion is not Completion.RESTART:
+            return bool(pending)
+        fences = any(action.removes_node for action in pending)
+        return any(not (action.removes_node or (fences and action.is_fence_device)) for action in pending)
+
+    def owns(self, action: Action) -> bool:
+        """Whether the action belongs to the present transition and is still to be confirmed."""
+        return not self.graph.complete and not action.confirmed and self.graph.actions.get(action.id) is action
+
+    def _is_probed(self, node: str) -> bool:
+        """Whether it is still to be found out what runs there: a node that is sent away meanwhile takes with it what an
+        earlier run of its controller left behind, and nobody would know."""
+        return any(a.is_probe and not a.confirmed and a.node == node for a in self.graph.actions.values())
+
+    def _allowed(self, action: Action) -> bool:
+        if action.task == "do_shutdown" and self._is_probed(action.node):
+            return False
+        if action.task == "start" and action.resource_id in self._unstarted:
+            return False
+        return self.throttle.allows(action, self.graph.charges, self.graph.migration_limit)
+
+    def _completed(self) -> None:
+        graph = self.graph
+        self._drop_timers()
+        graph.complete = True
+        incomplete = len(graph.incomplete())
+        foreseen = graph.put_off or graph.unawaited or self.latecomers.among(graph)
+        if incomplete and graph.abort_priority <= 0 and not foreseen:
+            self.ctx.log("warning", f"transition {graph.id} terminated with {incomplete} actions that cannot start")
+            if graph.has_changed_something():  # Perhaps they waited for each other, and need not any more.
+                graph.setback = True
+                graph.abort(0, Completion.RESTART, "Actions that cannot start")
+        if graph.setback:
+            self.backoff.failed(self.ctx.now)
+        self.ctx.log("notice", f"transition {graph.id} {'stopped' if incomplete else 'complete'}")
+        if graph.completion is Completion.SHUTDOWN:
+            self.ctx.raise_input("STOP")
+        elif self.ctx.state is State.FIN:
+            self.ctx.raise_input("RESTART")
+        elif graph.completion is Completion.RESTART or self.ctx.state is State.PE:
+            nothing_new = graph.refused or (graph.put_off and graph.abort_priority < INFINITY)
+            delay = max(self.ctx.options.transition_delay, _REFUSED_PAUSE if nothing_new else 0.0)
+            if delay > 0:
+                self.ctx.emit(SetTimer("transition-delay", delay))
+            else:
+                self.ctx.raise_input("PE_CALC", graph.abort_reason)
+        elif self.ctx.state is State.TE:
+            self.ctx.raise_input("TE_SUCCESS", graph.abort_reason)
+
+    def _fire(self, action: Action) -> None:
+        self.graph.execute(action)
+        if action.kind == "pseudo_event":
+            self._mark(action)
+            self.graph.confirm(action)
+        elif action.kind == "crm_event":
+            self._fire_cluster(action)
+        else:
+            self._fire_resource(action)
+
+    def _mark(self, action: Action) -> None:
+        """Most events only mark that something is reached. Two of them concern remote nodes and have to be told."""
+        if action.task == "stonith":
+            self.fenced(action.node)  # a guest: the end of its history is no news that could abort its recovery
+            self._fence(action)
+        elif action.task == "maintenance_nodes":
+            self.ctx.send(self._invocation(action.task, "crmd", action, copy_tree(action.element)))
+
+    def _fire_resource(self, action: Action) -> None:
+        for node in action.element.iterfind("downed/node"):
+            self._dismissed[node.get("id", "").lower()] = None  # a remote node, whose connection is stopped
+        request = _with_key(action.element, self._key(action))
+        message = self._invocation("lrm_invoke", "lrmd", action, request)
+        seconds = (action.timeout_ms + action.start_delay_ms) / 1000 if action.timeout_ms > 0 else 0.0
+        self.ctx.emit(SetTimer(f"{ACTION_TIMER}{action.id}", seconds + self.graph.cluster_delay))
+        self.latecomers.fired(action, self._key(action), seconds + self.graph.cluster_delay)
+        if action.no_wait:
+            self.confirm(action)
+        if self._is_local(action):
+            message.set("src", self.ctx.name)
+            self._local(message)
+        else:
+            self.ctx.send(message, to=action.runs_on, to_daemon="lrmd")
+
+    def _fire_cluster(self, action: Action) -> None:
+        if action.task == "stonith":
+            self._fence(action)
+            return
+        if action.task == "do_shutdown":
+            self._dismissed[action.node.lower()] = None
+        if action.task == "lrm_delete" and action.element.get("mode") == "cib":
+            self._delete_history(action)
+            return
+        if action.task == "clear_failcount":
+            self.counts.cleared(action.node_id, action.resource_id, self.ctx.now)
+        system = "crmd"
+        request = _with_key(action.element, self._key(action))
+        message = self._invocation(action.task, system, action, request)
+        message.set("transition-key", self._key(action))
+        self.confirm(action)
+        if self._is_local(action):
+            message.set("src", self.ctx.name)
+            self._local(message)
+        else:
+            self.ctx.send(message, to=action.runs_on)
+
+    def _invocation(self, task: str, system: str, action: Action, request: etree._Element) -> etree._Element:
+        origin = "execute_rsc_action" if system == "lrmd" else "execute_cluster_action"
+        return self.ctx.request(task, "tengine", system, to=action.runs_on, payload=request, origin=origin)
+
+    def _delete_history(self, action: Action) -> None:
+        resource = action.resource
+        if resource is not None:
+            state, name = literal(action.node), literal(resource.get("id", ""))
+            path = f"//node_state[@uname={state}]/lrm/lrm_resources/lrm_resource[@id={name}]"
+            self.ctx.cib("cib_delete", path, None, CallOption.XPATH)
+        self.confirm(action)
+
+    def _key(self, action: Action) -> str:
+        return str(TransitionKey(action.id, self.graph.id, action.target_rc, self.uuid))
+
+    def _is_local(self, action: Action) -> bool:
+        return action.runs_on.lower() == self.ctx.name.lower()
+
+    def confirm(self, action: Action) -> None:
+        """The action is done, or nobody waits for it any more."""
+        self.graph.confirm(action)
+        self.ctx.emit(CancelTimer(f"{ACTION_TIMER}{action.id}"))
+
+    # Trouble
+
+    def action_timeout(self, action_id: int) -> None:
+        """Nobody answered: the action is lost, and the CIB says so."""
+        action = self.graph.actions.get(action_id)
+        if action is None or action.confirmed or self.graph.complete:
+            return
+        if self.ctx.held:
+            self.ctx.emit(SetTimer(f"{ACTION_TIMER}{action_id}", self.graph.cluster_delay))
+            return
+        self.ctx.log("error", f"{action.key} on {action.node}: no result in time")
+        self.graph.confirm(action)
+        self.graph.fail(action)
+        self._record_lost(action)
+        self.graph.abort(INFINITY, Completion.RESTART, "Action lost")
+        self.advance()
+
+    def _record_lost(self, action: Action) -> None:
+        target, node = action.resource, self.ctx.identity(action.node)
+        if target is None or node is None or action.task in ("cancel", "delete", "notify"):
+            return
+        resource = Resource(target.get("id", ""), agent_of(target))
+        result = OperationResult(1, ExecStatus.TIMEOUT, run_time=int(self.ctx.epoch))
+        op = Operation(resource.id, action.task, action.interval_ms, self._key(action), result, action.attributes)
+        element = resource.element()
+        element.extend(record(op, node.name, "cib_action_update", AgentTraits()))
+        update = node_history(node.id, node.name, "cib_action_update", element)
+        self.ctx.cib("cib_modify", "status", update, CallOption.CAN_CREATE)
+
+    def node_lost(self, peer: Peer) -> None:
+        """A node is gone: nothing it was asked for will be answered."""
+        lost = []
+        for action in self.graph.actions.values():
+            if action.kind == "pseudo_event" or action.confirmed or action.task == "stonith":
+                continue
+            if peer.name.lower() in (action.node.lower(), action.router.lower()):
+                self.confirm(action)
+                self.graph.fail(action)
+                lost.append(action.key)
+        if lost:
+            self.restart("Node failure")
+        self.advance()
+
+    def expects_down(self, peer: Peer) -> bool:
+        """True when this DC told the node to go, or had it fenced, since it came."""
+        return self.has_dismissed(peer.name)
+
+    def has_dismissed(self, node: str) -> bool:
+        """The same by name, for remote nodes as well."""
+        return node.lower() in self._dismissed
+
+    def fenced(self, target: str) -> None:
+        """A node was fenced, by whomever: its departure is expected."""
+        self._dismissed[target.lower()] = None
+
+    def node_came(self, node: str) -> None:
+        """A node is there again: it is no longer expected to go."""
+        self._dismissed.pop(node.lower(), None)
+
+    def remote_came(self, node: str) -> None:
+        """A remote node is there: what runs on it has to be found out."""
+        self.node_came(node)
+        if self.graph.complete:
+            self.restart(_INTEGRATED)
+        else:
+            self._newcomers.came(node)
+            self.advance()
+
+    def look_for_newcomers(self) -> None:
+        """See whether those who have come wait in vain for others."""
+        if not self.graph.complete and self._newcomers.stuck():
+            self._take_in()
+            self.advance()
+
+    def look_for_latecomers(self) -> None:
+        """See whether the transition waits only for remote nodes that may never come."""
+        if self.latecomers.give_up() and not self.graph.complete:
+            if all(map(self.latecomers.is_late, self.graph.pending())):
+                self.graph.abort(INFINITY, Completion.RESTART, "Remote nodes do not come")
+            self.advance()
+
+    def _take_in(self) -> None:
+        """Compute anew with all remote nodes that have come."""
+        if self.graph.abort_priority < INFINITY:
+            self.ctx.log("notice", f"transition {self.graph.id} aborted: {_INTEGRATED}")
+        self.graph.abort(INFINITY, Completion.RESTART, _INTEGRATED)
+
+    def _drop_timers(self) -> None:
+        for action in self.graph.pending():
+            self.ctx.emit(CancelTimer(f"{ACTION_TIMER}{action.id}"))
+
+    def check_invariants(self) -> None:
+        """Raises AssertionError when the state contradicts itself."""
+        assert not self._advancing, "the graph is being walked between two inputs"
+        self.graph.check_invariants()
+        for action in self.graph.actions.values():
+            assert action.executed or not action.confirmed or action.failed, f"{action.key} confirmed unasked"
+
+
+def _with_key(element: etree._Element, key: str) -> etree._Element:
+    """A copy of an action's element, marked with its transition key before the children."""
+    copy = etree.fromstring(etree.tostring(element))
+    copy.set("transition-key", key)
+    return copy

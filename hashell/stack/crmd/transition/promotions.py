@@ -1,0 +1,80 @@
+"""Nothing is promoted while another node may have the role. Pure.
+
+The policy engine, as the original, has only starts wait for what it does not know or cannot stop. So it would promote
+beside the primary of a node that has not joined yet, or whose controller was restarted and has lost its history.
+See docs/reference/daemons.md 3.9.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from lxml import etree
+
+from hashell.model.coverage.chains import reached
+from hashell.model.coverage.nodes import is_joining
+from hashell.model.ids import base_name
+from hashell.model.operation.history import may_be_promoted, was_active
+from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, agent_of
+from hashell.stack.crmd.transition.graph import Action, Transition
+
+
+@dataclass(frozen=True)
+class Outsider:
+    """A node that is there and takes no orders yet. `harmless`: the resources that it is known not to have promoted."""
+
+    name: str
+    harmless: frozenset[str]
+
+
+def outsiders(question: etree._Element) -> list[Outsider]:
+    """Those of a question to the policy engine; mostly none."""
+    found = []
+    for state in filter(is_joining, question.iterfind("status/node_state")):
+        histories = state.findall("lrm/lrm_resources/lrm_resource")
+        hosts = any(agent_of(each) == CONNECTION and was_active(each) for each in histories)
+        known = {base_name(each.get("id", "")) for each in histories if not hosts}
+        known -= {base_name(each.get("id", "")) for each in histories if may_be_promoted(each)}
+        found.append(Outsider(state.get("uname", ""), frozenset(known)))
+    return found
+
+
+def contested(graph: Transition, waiting: list[Outsider]) -> list[Action]:
+    """The promotions that have to wait until these have joined. Whoever is fenced is so before any promotion."""
+    fenced = {action.node for action in graph.actions.values() if action.removes_node} if waiting else ()
+    staying = [outsider for outsider in waiting if outsider.name not in fenced]
+    promotions = filter(_promotes, graph.actions.values()) if staying else ()
+    return [a for a in promotions if any(base_name(a.resource_id) not in outsider.harmless for outsider in staying)]
+
+
+def probe_first(graph: Transition) -> None:
+    """Have each promotion wait for the probes of its resource; what they find ends the transition.
+
+    Not for those on remote nodes that are still to be connected, which may never come. But for those that may find
+    such a node connected after all, or its machine running.
+    """
+    promotions = [s for s in graph.synapses if any(map(_promotes, s.actions))]
+    if not promotions:
+        return
+    connections = [action for action in graph.actions.values() if action.connects]
+    unreached = {action.resource_id.lower() for action in connections}
+    probes = [a for a in graph.actions.values() if a.is_probe and a.node.lower() not in unreached]
+    carriers = {name for action in connections for name in (action.resource_id, action.attributes.get(CONTAINER))}
+    followers = graph.followers() if probes else {}
+    for synapse in promotions:
+        promotion = synapse.actions[0]
+        wanted = [probe.id for probe in probes if probe.resource_id in carriers or _may_find(probe, promotion)]
+        later = reached([promotion.id], followers) if wanted else set()
+        for number in (number for number in wanted if number not in later and number not in synapse.inputs):
+            synapse.inputs += (number,)
+            followers.setdefault(number, []).append(promotion.id)
+
+
+def _promotes(action: Action) -> bool:
+    return action.is_change and action.task == "promote"
+
+
+def _may_find(probe: Action, promotion: Action) -> bool:
+    """In a bundle or a guest the primary is found by way of its container, whose name the transition does not tell."""
+    in_container = bool(promotion.router) and not probe.router
+    return in_container or base_name(probe.resource_id) == base_name(promotion.resource_id)

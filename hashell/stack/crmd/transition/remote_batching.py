@@ -1,0 +1,67 @@
+"""Remote nodes that come one soon after the other are one reason to compute anew, not as many as there are nodes.
+
+Each transition would connect a few, be aborted by the first of them, and wait for a new decision: fifty remote nodes
+took seven minutes on a busy machine. So whoever comes waits for the others whose connection the transition starts, but
+not for long: one of them may be dead.
+"""
+
+from __future__ import annotations
+
+from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.transition.graph import Action, Transition
+from hashell.stack.effects import SetTimer
+
+TIMER = "newcomers"
+#: Seconds without progress after which nobody else is waited for, and the longest that anybody waits.
+_STUCK, _LIMIT = 5.0, 60.0
+
+
+class Newcomers:
+    """Those of which the decisions under way know nothing."""
+
+    def __init__(self, context: Context) -> None:
+        self._ctx = context
+        self._names: dict[str, None] = {}
+        self._since = 0.0
+        self._steps: list[Action] = []  #: what has to be done until all are connected
+        self._left = 0  #: how many of them there were when last looked at
+
+    def expect(self, graph: Transition) -> None:
+        """A new transition knows all that were there, and may bring others."""
+        self._names.clear()
+        self._steps = [action for action in graph.actions.values() if _is_step(action)]
+
+    def came(self, node: str) -> None:
+        first = not self._names
+        self._names[node.lower()] = None
+        if first:
+            self._since = self._ctx.now
+            self._look_again()
+
+    def _look_again(self) -> None:
+        self._steps = [step for step in self._steps if not step.confirmed]
+        self._left = len(self._steps)
+        if self._left:
+            self._ctx.emit(SetTimer(TIMER, _STUCK))
+
+    @property
+    def waiting(self) -> bool:
+        return bool(self._names)
+
+    @property
+    def complete(self) -> bool:
+        """Whether somebody has come, and nobody else is on the way."""
+        return self.waiting and not any(
+            not step.confirmed and step.resource_id.lower() not in self._names for step in self._steps
+        )
+
+    def stuck(self) -> bool:
+        """Whether those who have come should not wait any longer. If they should, the timer runs again."""
+        before = self._left
+        self._look_again()
+        return self.waiting and (self._left >= before or self._ctx.now - self._since >= _LIMIT)
+
+
+def _is_step(action: Action) -> bool:
+    """Is it part of connecting to a remote node? That begins with looking who has a connection."""
+    return action.counted_as == "connection" and not action.interval_ms and action.task in ("start", "monitor")

@@ -1,0 +1,136 @@
+"""Remote nodes that may never come hold up no newer decision.
+
+A node that has no power is tried for as long as the start of its connection may take, often a minute, and then from the
+next member. If a transition waited for that, whatever failed or was changed meanwhile would wait as long. So after some
+seconds without progress nobody waits any more: what is decided then takes the connection for one that stays closed, and
+when it is open after all, that is news like any other.
+
+Where nothing can run on the node, as it is new, was fenced, or has left in order, nobody asks for it any more. Of any
+other it has to be known first whether it comes, or its services would be started elsewhere: they wait, and only they.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from lxml import etree
+
+from hashell.model.agentcodes import ExecStatus, OcfCode
+from hashell.model.values import integer_of
+from hashell.model.xmltext import literal
+from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.executor.history import CONTAINER
+from hashell.stack.crmd.target_role import have_stopped
+from hashell.stack.crmd.transition.graph import Action, Transition
+from hashell.stack.effects import SetTimer
+
+TIMER = "latecomers"
+#: Seconds without progress after which nobody waits.
+_PATIENCE = 5.0
+
+
+@dataclass(frozen=True, slots=True)
+class _Start:
+    """A connection that a member was told to open; its answer comes until a time of the clock that nobody sets."""
+
+    action: Action
+    key: str
+    until: float
+    misled: bool  #: the node was still taken for connected, as its host was lost: that does not mean that it has come
+
+
+class Latecomers:
+    """The connections that are being opened, and those of them for which nobody waits."""
+
+    def __init__(self, context: Context) -> None:
+        self._ctx = context
+        self._awaited: list[_Start] = []
+        self._late: dict[str, _Start] = {}  #: by the name of the node
+        self._recorded: dict[str, str] = {}  #: by the same, the key of the last start that a history had as pending
+
+    def clear(self) -> None:
+        """We are DC no longer."""
+        self._awaited.clear()
+        self._late.clear()
+
+    def fired(self, action: Action, key: str, seconds: float) -> None:
+        """An action was ordered, which has `seconds` to be answered."""
+        if not action.connects or CONTAINER in action.attributes:
+            return  # the machine of a guest was started just before, and takes its time
+        self._late.pop(action.resource_id, None)
+        self._awaited = [start for start in self._awaited if not start.action.confirmed]
+        if not self._awaited:
+            self._ctx.emit(SetTimer(TIMER, _PATIENCE))
+        node = self._ctx.remote(action.resource_id)
+        self._awaited.append(_Start(action, key, self._ctx.now + seconds, node is not None and node.here))
+
+    def is_late(self, action: Action) -> bool:
+        """Whether nobody waits for this one."""
+        start = self._late.get(action.resource_id)
+        return start is not None and start.action is action
+
+    def give_up(self) -> bool:
+        """Some time has passed: stop waiting if nobody has come since. True when that changes anything."""
+        before = len(self._awaited)
+        self._awaited = [start for start in self._awaited if not start.action.confirmed]
+        late = self._awaited
+        if late and len(late) == before:
+            self._late |= {start.action.resource_id: start for start in late}
+            self._awaited = []
+            names = " ".join(start.action.resource_id for start in late)
+            self._ctx.log("notice", f"not waiting for {names} any longer: connecting goes on")
+            return True
+        if late:
+            self._ctx.emit(SetTimer(TIMER, _PATIENCE))
+        return False
+
+    def among(self, graph: Transition) -> list[Action]:
+        """What a new transition would begin a second time."""
+        return [action for action in graph.actions.values() if action.connects and action.resource_id in self._late]
+
+    def _is_empty(self, name: str) -> bool:
+        node = self._ctx.remote(name)
+        return node is not None and node.unused
+
+    def hide(self, cib: etree._Element) -> None:
+        """Have a copy of the CIB say that late connections are closed, and stay so where nothing can run."""
+        for name, start in list(self._late.items()):
+            histories = list(_histories(cib, name, start.action.node))
+            if self._is_over(start, histories):
+                del self._late[name]
+                continue
+            for history in histories:
+                for entry in history.iterfind("lrm_rsc_op"):
+                    if integer_of(entry, "op-status") == ExecStatus.PENDING:
+                        _call_stopped(entry, name)
+            for element in cib.iterfind(f"configuration/resources//primitive[@id={literal(name)}]"):
+                if self._is_empty(name):
+                    have_stopped(element)
+
+    def _is_over(self, start: _Start, histories: list[etree._Element]) -> bool:
+        node, host = self._ctx.remote(start.action.resource_id), self._ctx.peers.get(start.action.node)
+        came = node is None or (node.here and not start.misled)
+        if came or host is None or not host.active or self._ctx.now > start.until:
+            return True
+        answers = [entry for history in histories for entry in history if entry.get("transition-key") == start.key]
+        if not answers:  # where a record was cleaned up, no result will take its place
+            return self._recorded.get(start.action.resource_id) == start.key
+        self._recorded[start.action.resource_id] = start.key
+        return any(integer_of(entry, "op-status") != ExecStatus.PENDING for entry in answers)
+
+
+def _histories(cib: etree._Element, name: str, host: str) -> Iterator[etree._Element]:
+    path = f"status/node_state[@uname={literal(host)}]/lrm/lrm_resources/lrm_resource[@id={literal(name)}]"
+    return cib.iterfind(path)
+
+
+def _call_stopped(entry: etree._Element, name: str) -> None:
+    entry.attrib.update(
+        {
+            "operation": "stop",
+            "operation_key": f"{name}_stop_0",
+            "op-status": str(int(ExecStatus.DONE)),
+            "rc-code": str(int(OcfCode.OK)),
+        }
+    )

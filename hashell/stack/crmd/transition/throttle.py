@@ -1,0 +1,139 @@
+"""How much a node may do at once: load modes and job limits (docs/reference/daemons.md 3.9)."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from enum import IntEnum
+
+from hashell.model.values import integer
+from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.transition.graph import Action
+
+#: How many connections to remote nodes may begin in the place of one other operation.
+_CONNECTIONS = 4
+
+
+class Mode(IntEnum):
+    """Load of a node; the number travels as `crm-limit-mode`."""
+
+    NONE = 0
+    LOW = 1
+    MEDIUM = 16
+    HIGH = 256
+    EXTREME = 4096
+
+
+def load_mode(load1: float, cib_share: float, cores: int, threshold: float) -> Mode:
+    """The mode of a node: 1-minute load average, CPU share of its CIB manager (0..1), cores, load-threshold (0..1)."""
+    peak = min(0.4 if cores == 1 else 0.95, threshold) if threshold > 0 else 0.95
+    by_cib = Mode.NONE
+    for factor, mode in ((1.5, Mode.EXTREME), (1.0, Mode.HIGH), (0.9, Mode.MEDIUM), (0.8, Mode.LOW)):
+        if cib_share > factor * peak:
+            by_cib = mode
+            break
+    units = 0.6 if cores == 1 else float(cores)
+    by_load = Mode.NONE
+    for factor, mode in ((2.0, Mode.HIGH), (1.6, Mode.MEDIUM), (1.2, Mode.LOW)):
+        if load1 > threshold * units * factor:
+            by_load = mode
+            break
+    return max(by_cib, by_load)
+
+
+@dataclass(slots=True)
+class NodeLoad:
+    """What a node last said of itself; `limit` is its own maximum of parallel jobs."""
+
+    mode: Mode = Mode.LOW
+    limit: int = 0
+
+    def jobs(self, otherwise: int = 1) -> int:
+        """How many operations it is given at once. `otherwise` is the maximum of a node that has named none."""
+        limit = self.limit or otherwise
+        if self.mode is Mode.NONE:
+            return max(1, limit)
+        if self.mode is Mode.LOW:
+            return max(1, limit // 2)
+        return max(1, limit // 4) if self.mode is Mode.MEDIUM else 1
+
+    def in_words(self) -> str:
+        """For the node's own log: a start that waits for its turn looks like one that was forgotten."""
+        if self.jobs() == self.limit:
+            return f"operations that this node is given at once: {self.limit}"
+        return (
+            f"operations that this node is given at once: {self.jobs()} of {self.limit}, as it is busy; "
+            "for more, lower its load or raise the property load-threshold"
+        )
+
+
+class OwnLoad:
+    """What this node says of itself."""
+
+    def __init__(self, context: Context) -> None:
+        self.ctx = context
+        self._load: NodeLoad | None = None
+        self._told = False
+
+    def joined(self) -> None:
+        """The DC may have started after we last said it. There is no hurry: the next measurement tells it."""
+        self._told = False
+
+    def measured(self, load: NodeLoad) -> None:
+        """Tell the peers, unless they know."""
+        if load != self._load:
+            self.ctx.log("info" if load.jobs() == load.limit else "notice", load.in_words())
+        elif self._told:
+            return
+        self._load, self._told = load, True
+        extra = {"crm-limit-mode": str(load.mode.value), "crm-limit-max": str(load.limit)}
+        self.ctx.send(self.ctx.request("throttle", "crmd", "crmd", origin="throttle_send_command", extra=extra))
+
+
+@dataclass(slots=True)
+class Throttle:
+    """Job limits as the DC applies them. `local_limit` is this node's maximum, used for nodes that said nothing."""
+
+    local_limit: int = 4
+    nodes: dict[str, NodeLoad] = field(default_factory=dict)
+
+    def said(self, node: str, mode: str | None, limit: str | None) -> None:
+        """Take over a throttle message; what is not a known mode counts as low."""
+        number = integer(mode, 1)
+        found = next((m for m in Mode if m == number), Mode.LOW)
+        self.nodes[node.lower()] = NodeLoad(found, max(0, integer(limit)))
+
+    def forget(self, node: str) -> None:
+        self.nodes.pop(node.lower(), None)
+
+    def job_limit(self, node: str) -> int:
+        """How many operations may run on a node at once."""
+        return self.nodes.get(node.lower(), NodeLoad()).jobs(self.local_limit)
+
+    def batch_limit(self, wanted: int, active: int) -> int:
+        """The cluster-wide limit: the graph's own (0 none) lowered while nodes are overloaded."""
+        limit = wanted
+        for load in self.nodes.values():
+            if load.mode in (Mode.HIGH, Mode.EXTREME):
+                share = max(1, active // (2 if load.mode is Mode.HIGH else 4))
+                limit = share if limit <= 0 else min(limit, share)
+        return limit
+
+    def allows(self, action: Action, charges: Mapping[str, Mapping[int, Action]], migration_limit: int) -> bool:
+        """True when the nodes an operation burdens have room for it; `charges` is what each has to do already.
+
+        Fence devices are counted by themselves: one that starts slowly, or never, would hold up every service. So are
+        connections to remote nodes, for which no agent runs: there may be hundreds.
+        """
+        if action.kind != "rsc_op":
+            return True
+        kind = action.counted_as
+        for node in action.burdened:
+            jobs = [job for job in charges.get(node, {}).values() if job.counted_as == kind]
+            if len(jobs) >= self.job_limit(node) * (_CONNECTIONS if kind == "connection" else 1):
+                return False
+            if action.is_migration and migration_limit > 0:
+                moves = sum(job.is_migration for job in jobs)
+                if moves >= migration_limit:
+                    return False
+        return True

@@ -1,0 +1,224 @@
+"""The DC and the heir hear of one loss at different moments, and the CIB is slow to tell what the heir has begun."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from hashell.model.document import CallOption
+from hashell.stack.crmd.failover.planner import TASK
+from hashell.stack.effects import AskCib
+from tests.simulation.perfect import PerfectWorld
+from tests.stack.crmd.failover.test_runner import (
+    cluster,
+    logged,
+    lose,
+    lost_after_a_change,
+    run_watched,
+    slow_cib_managers,
+    starting_slowly,
+    starts,
+    tell,
+)
+
+HEIR, WANTED = 2, 3
+
+
+def prefer(world: PerfectWorld, resource: str, node_id: int, score: int) -> None:
+    place = f'<rsc_location id="{resource}-{node_id}" rsc="{resource}" node="n{node_id}" score="{score}"/>'
+    world.configure("constraints", f"<constraints>{place}</constraints>")
+
+
+def planned(count: int = 3) -> PerfectWorld:
+    """The group runs on n1 and would go to n2; the last node is the DC, and has the fence device."""
+    world = cluster(count, on=1)
+    prefer(world, "dev", count, 100)
+    prefer(world, "g", HEIR, 50)
+    world.run(10)
+    return world
+
+
+def heir_begins_unheard(world: PerfectWorld, seconds: float, device: float = 5.0) -> None:
+    """Only n2 knows that n1 is silent; what it writes takes so long. Then the group is wanted on another node."""
+    lose(world, 1, silent=False, device=device)
+    slow_cib_managers(world, HEIR, seconds=seconds)
+    world.at(0.002, lambda: world.hosts[HEIR].do(lambda core: core.lease("held", [1], world.now)))
+    world.run(0.003)
+    assert starts(world, "vip") == ["n2"]
+    prefer(world, "g", WANTED, 1000)
+
+
+def moves_in_order(world: PerfectWorld) -> None:
+    run_watched(world, 60)
+    assert world.holders("web") == [WANTED] and sorted(starts(world, "vip")) == ["n2", "n3"]
+
+
+def busy(world: PerfectWorld, seconds: float) -> None:
+    """The DC's transition waits so much longer for a start."""
+    quick = world.operation_time
+    world.operation_time = lambda: 10.0  # type: ignore[method-assign]
+    world.configure(
+        "resources", '<resources><primitive id="db" class="ocf" provider="heartbeat" type="Dummy"/></resources>'
+    )
+    prefer(world, "db", WANTED, 1000)
+    world.run(20 - seconds)
+    world.operation_time = quick  # type: ignore[method-assign]
+
+
+@pytest.mark.parametrize("late", [0.1, 1.2])
+def test_the_dc_hears_of_the_silence_later(late: float) -> None:
+    world = planned()
+    world.at(late, lambda: tell(world, 1))
+    heir_begins_unheard(world, 2.0)
+    moves_in_order(world)
+
+
+def test_the_fencing_ends_before_it_does() -> None:
+    world = planned()
+    heir_begins_unheard(world, 3.0, device=0.2)
+    world.at(0.5, lambda: tell(world, 1))
+    moves_in_order(world)
+
+
+def test_the_plan_expires_before_it_does() -> None:
+    world = planned()
+    for host in world.hosts.values():
+        known = host.core.standing._known
+        assert known is not None
+        losses = {node: replace(plan, until=world.now + 0.05) for node, plan in known.losses.items()}
+        host.core.standing._known = replace(known, losses=losses)
+    world.at(0.1, lambda: tell(world, 1))
+    heir_begins_unheard(world, 2.0)
+    moves_in_order(world)
+
+
+def test_another_node_is_lost_before_it_does() -> None:
+    world = planned(5)
+    heir_begins_unheard(world, 2.0)
+    world.run(0.3)
+    world.crash(4)
+    world.at(0.001, lambda: tell(world, 1, 4))
+    moves_in_order(world)
+
+
+def test_its_transition_lasts_long() -> None:
+    world = planned()
+    busy(world, 6.0)
+    world.at(0.002, lambda: tell(world, 1))
+    heir_begins_unheard(world, 7.0)
+    moves_in_order(world)
+
+
+@pytest.mark.parametrize("hangs", [0.5, 1.5])
+def test_an_heir_that_hears_of_the_loss_after_the_dcs_word_begins_nothing(hangs: float) -> None:
+    world = planned()
+    core = world.hosts[HEIR].core
+    saw = core.cib_saw_leave
+
+    def later(node_ids: list[int], version: str, _now: float) -> list:
+        world.at(hangs, lambda: world.hosts[HEIR].do(lambda _core: saw(node_ids, version, world.now)))
+        return []
+
+    core.cib_saw_leave = later  # type: ignore[method-assign, assignment]
+    lose(world, 1)
+    prefer(world, "g", WANTED, 1000)
+    run_watched(world, 60)
+    assert world.holders("web") == [WANTED] and starts(world, "vip") == ["n3"]
+
+
+def test_what_runs_elsewhere_by_now_is_not_restarted_for_an_order_that_nobody_carried_out() -> None:
+    world = planned()
+    world.machines[HEIR].fail["vip", "start"] = 1
+    lose(world, 1, silent=False, device=0.2)
+    world.run_until(lambda: world.holders("web") == [WANTED], 30)
+    tell(world, 1)
+    prefer(world, "dev", HEIR, 1)
+    run_watched(world, 30)
+    assert starts(world, "vip") == ["n2", "n3"]
+
+
+def test_nor_is_what_has_waited_for_no_fencing() -> None:
+    world = planned()
+    needs = '<meta_attributes id="needs"><nvpair id="needs-1" name="requires" value="quorum"/></meta_attributes>'
+    world.configure("resources", f'<resources><group id="g">{needs}</group></resources>')
+    world.run(10)
+    lose(world, 1, silent=False)
+    prefer(world, "g", WANTED, 1000)
+    world.run(10)
+    prefer(world, "dev", HEIR, 1)
+    run_watched(world, 30)
+    assert starts(world, "vip") == ["n3"]
+
+
+def test_orders_that_nobody_carried_out_in_time_are_given_again() -> None:
+    world = starting_slowly()
+    lose(world, 1, silent=False)
+    world.run(1.5)
+    tell(world, 1)
+    world.run(0.2)
+    assert world.holders("web") and not world.holders("db")
+
+
+def maintenance(world: PerfectWorld, value: str, *, of_node: bool = False) -> None:
+    pair = f'<nvpair id="rest-1" name="maintenance" value="{value}"/>'
+    if of_node:
+        node = f'<node id="{HEIR}" uname="n{HEIR}"><instance_attributes id="rest">{pair}</instance_attributes></node>'
+        world.configure("nodes", f"<nodes>{node}</nodes>")
+    else:
+        group = f'<group id="g"><meta_attributes id="rest">{pair}</meta_attributes></group>'
+        world.configure("resources", f"<resources>{group}</resources>")
+
+
+def test_another_node_joins_while_the_transition_lasts() -> None:
+    world = planned(5)
+    busy(world, 6.0)
+    world.at(0.002, lambda: tell(world, 1))
+    heir_begins_unheard(world, 8.0, device=30)
+    world.run(0.5)
+    world.crash(4, machine=False)
+    world.at(0.3, lambda: (world.start(4), tell(world, 1)))
+    moves_in_order(world)
+
+
+def test_the_service_is_in_maintenance_for_a_moment() -> None:
+    world = planned()
+    busy(world, 1.0)
+    world.at(0.002, lambda: tell(world, 1))
+    heir_begins_unheard(world, 3.0)
+    world.at(0.3, lambda: maintenance(world, "true"))
+    world.at(1.3, lambda: maintenance(world, "false"))
+    moves_in_order(world)
+
+
+def test_an_heir_that_goes_into_maintenance_before_it_has_begun_keeps_the_service_from_nobody() -> None:
+    world = planned()
+    lose(world, 1, silent=False, device=3)
+    world.at(0.5, lambda: maintenance(world, "true", of_node=True))
+    world.at(1.5, lambda: tell(world, 1))
+    run_watched(world, 10)
+    assert world.holders("web") == [WANTED] and world.settled()
+
+
+def test_what_the_dc_has_started_after_the_fencing_is_expected_no_more() -> None:
+    world = planned()
+    lose(world, 1, silent=False, device=3)
+    world.run(300)
+    history = f"//node_state[@id='{HEIR}']//lrm_resource[@id='vip']"
+    world.cib_request(WANTED, AskCib(-1, "cib_delete", history, None, int(CallOption.XPATH)))
+    world.run(10)
+    assert starts(world, "vip") == ["n2"] and "vip_monitor_0" in world.hosts[HEIR].operations
+
+
+@pytest.mark.parametrize("same_ring", [True, False])
+def test_belated_orders_hold_only_in_the_ring_in_which_they_were_made(same_ring: bool) -> None:
+    world = lost_after_a_change()
+    send, kept = world.send_peer, []
+    world.send_peer = lambda *sent: kept.append(sent) if sent[1].get("crm_task") == TASK else send(*sent)  # type: ignore[method-assign, assignment]
+    world.run(0.3)
+    if not same_ring:
+        world._views()
+    (orders,) = kept
+    send(*orders)
+    world.run(0.01)
+    assert bool(logged(world, "standing orders for the loss of")) is same_ring

@@ -1,0 +1,57 @@
+"""What the DC tells the scheduler of starts that the CIB does not know yet."""
+
+from __future__ import annotations
+
+import pytest
+from lxml import etree
+
+from hashell.model.coverage.question import Questions
+from hashell.stack.crmd.failover.plans import Basis, Order, Plan, StandingOrders
+from hashell.stack.crmd.failover.scheduler_input import after_loss, mark_started
+
+REQUEST = """<rsc_op id="3" operation="start" operation_key="web_start_0" on_node="n1" on_node_uuid="1"
+ transition-key="3:0:0:standing-xxxx-xxxx-xxxx-xxxxxxxxxxxx">
+<primitive id="web" class="ocf" provider="heartbeat" type="nginx"/><attributes CRM_meta_timeout="20000"/></rsc_op>"""
+CIB = """<cib><status><node_state id="1" uname="n1"><lrm id="1"><lrm_resources><lrm_resource id="web">
+<lrm_rsc_op id="web_last_failure_0" operation="monitor" rc-code="1"/><lrm_rsc_op id="web_last_0" operation="stop"/>
+</lrm_resource></lrm_resources></lrm></node_state></status></cib>"""
+
+
+def test_what_failed_before_a_service_was_down_is_no_reason_to_stop_it() -> None:
+    """The stop was the only record that the failure was over, and the start takes its place."""
+    cib = etree.fromstring(CIB)
+    mark_started(cib, 1, "n1", etree.fromstring(REQUEST))
+    assert [entry.get("operation") for entry in cib.iter("lrm_rsc_op")] == ["start"]
+
+
+def test_nor_when_the_node_itself_has_told_of_the_start() -> None:
+    cib = etree.fromstring(CIB.replace('operation="stop"', 'operation="start" op-status="-1"'))
+    mark_started(cib, 1, "n1", etree.fromstring(REQUEST))
+    assert [entry.get("operation") for entry in cib.iter("lrm_rsc_op")] == ["start"]
+
+
+def _request(version: str) -> etree._Element:
+    """The same order, as it is heard for one version of the CIB or another."""
+    plan = Plan((Order(3, "n1", frozenset(), etree.fromstring(REQUEST)),))
+    sent = StandingOrders(Basis(version, frozenset(), frozenset()), {2: plan}).element()
+    return StandingOrders.read(sent).losses[2].orders[0].request
+
+
+@pytest.mark.parametrize(("failed_for", "told"), [("0.5.1", ["start"]), ("0.5.9", ["start", "stop"])])
+def test_a_start_that_has_failed_counts_only_if_it_was_that_of_this_order(failed_for: str, told: list[str]) -> None:
+    key = _request(failed_for).get("transition-key")
+    cib = etree.fromstring(CIB.replace('operation="monitor"', f'operation="start" transition-key="{key}"'))
+    mark_started(cib, 1, "n1", _request("0.5.9"))
+    assert [entry.get("operation") for entry in cib.iter("lrm_rsc_op")] == told
+
+
+def test_orders_are_asked_for_with_the_options_that_the_dc_would_add() -> None:
+    """Else an address would be sent after a second primary, which the DC does not promote."""
+    cib = etree.fromstring(
+        """<cib><configuration><crm_config/><resources><clone id="c"><group id="g"/></clone></resources>
+        <nodes><node id="1"><instance_attributes><nvpair name="maintenance"/></instance_attributes></node></nodes>
+        </configuration><status/></cib>"""
+    )
+    beforehand = after_loss(cib, 2, 1)
+    Questions().prepare(cib, ())
+    assert [pair.get("name") for pair in beforehand.iter("nvpair")] == [pair.get("name") for pair in cib.iter("nvpair")]

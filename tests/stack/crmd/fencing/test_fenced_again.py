@@ -1,0 +1,178 @@
+"""A node that was fenced, came back and is lost again is fenced again, whoever is the DC by then."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+
+import pytest
+
+from hashell.stack.crmd.membership.peers import PeerTable
+from tests.simulation.perfect import PerfectWorld
+from tests.simulation.policy import decide
+from tests.stack.crmd.test_unmet_nodes import FENCE, RESOURCES, fenced
+
+
+def world_of(count: int) -> PerfectWorld:
+    world = PerfectWorld(count, listed=True, scheduler=decide)
+    world.start(*world.machines)
+    world.run_until(world.settled, 60)
+    world.configure("crm_config", FENCE)
+    world.configure("resources", RESOURCES)
+    world.run_until(lambda: world.settled() and bool(world.holders("a")), 60)
+    return world
+
+
+def leader(world: PerfectWorld) -> int:
+    return next(number for number, host in world.hosts.items() if host.core.ctx.is_dc)
+
+
+def lose(world: PerfectWorld, *victims: int) -> None:
+    """Until they have been fenced and what they ran runs elsewhere."""
+    for victim in victims:
+        world.crash(victim)
+    before = Counter(fenced(world))
+    names = {world.name(victim) for victim in victims}
+    world.run_until(lambda: names <= set(Counter(fenced(world)) - before) and world.settled(), 90)
+    assert world.holders("a")
+
+
+def test_each_controller_knows_that_a_fenced_node_is_back() -> None:
+    world = world_of(3)
+    follower = next(number for number in world.hosts if number != leader(world))
+    for victim in (follower, leader(world), follower):
+        lose(world, victim)
+        world.start(victim)
+        world.run_until(world.settled, 60)
+
+
+def test_a_fencing_that_nobody_wrote_down_counts_until_the_node_comes_back() -> None:
+    """Without a DC each controller remembers it for the case that it becomes the DC: that may be days later."""
+    world = world_of(5)
+    first = leader(world)
+    world.crash(first)
+    for host in world.hosts.values():
+        host.do(lambda core: core.fencing_notice(world.name(first), "off", "human", True, world.now))
+    world.run_until(world.settled, 60)
+    world.start(first)
+    world.run_until(world.settled, 60)
+    lose(world, first, leader(world))
+
+
+def test_failed_attempts_of_an_earlier_loss_are_forgotten() -> None:
+    """The node came back by itself; to give up at the first failure next time would keep its services down."""
+    world = world_of(3)
+    asked: list[str] = []
+
+    def refuse(by: int, target: str, action: str, done: Callable[[bool], None]) -> None:
+        asked.append(target)
+        world.at(0.01, lambda: done(False))
+
+    world.fence = refuse  # type: ignore[method-assign]
+    victim = next(number for number in world.hosts if number != leader(world))
+    for attempts in (10, 20):
+        world.crash(victim)
+        world.run(60)
+        assert len(asked) == attempts
+        world.start(victim)
+        world.run_until(world.settled, 60)
+
+
+def test_a_node_that_was_lost_under_load_slows_no_later_dc_down() -> None:
+    world = world_of(3)
+    first = leader(world)
+    for host in world.hosts.values():
+        host.core.te.throttle.said(world.name(first), "4096", "4")
+    lose(world, first)
+    assert all(host.core.te.throttle.batch_limit(0, 2) == 0 for host in world.hosts.values())
+
+
+def test_a_node_whose_name_is_learned_late_stays_a_member() -> None:
+    peers = PeerTable()
+    peers.set_members([(1, "n1"), (2, "node2")], 1)
+    peers.set_online([(1, "n1"), (2, "node2")], 1, 1)
+    peers.set_online([(1, "n1"), (2, "beta")], 2, 2)
+    assert peers.active_names() == ["n1", "beta"] and peers.get("node2") is None
+
+
+def test_late_news_of_a_fencing_cover_no_later_loss() -> None:
+    """The node was back before the news came, and there is no DC at that moment that would know."""
+    world = world_of(5)
+    first = leader(world)
+    victim = next(number for number in world.hosts if number != first)
+    world.crash(first)
+    for host in world.hosts.values():
+        host.do(lambda core: core.fencing_notice(world.name(victim), "reboot", "human", True, world.now))
+    world.crash(victim)
+    world.run(60)
+    assert {world.name(first), world.name(victim)} <= set(fenced(world))
+
+
+def test_an_answer_that_comes_late_covers_no_later_loss() -> None:
+    """The node was back before the device's answer came, and then it is cut off: what it runs runs on."""
+    world = world_of(3)
+    answers: list[Callable[[bool], None]] = []
+    world.fence = lambda by, target, action, done: answers.append(done)  # type: ignore[method-assign]
+    victim = next(number for number in world.hosts if number != leader(world))
+    world.crash(victim)
+    world.run_until(lambda: bool(answers), 10)
+    world.start(victim)
+    world.run_until(world.settled, 60)
+    world.hosts.pop(victim).alive = False
+    world._views()
+    world.run(5)
+    answers[0](True)
+    world.run(1)
+    state = world.cib.find(f"status/node_state[@uname='{world.name(victim)}']")
+    assert state is not None and state.get("expected") == "member"
+
+
+def test_a_cluster_that_decides_anew_asks_once_for_the_fencing_of_a_loss() -> None:
+    """Each further request would reboot the node again, which may have just come up."""
+    world = world_of(3)
+    answers: list[Callable[[bool], None]] = []
+    world.fence = lambda by, target, action, done: answers.append(done)  # type: ignore[method-assign]
+    victim = next(number for number in world.hosts if number != leader(world))
+    world.crash(victim)
+    world.run_until(lambda: bool(answers), 10)
+    for number in range(3):
+        world.configure("crm_config", FENCE.replace('id="', f'id="again{number}-'))
+        world.run(2)
+    assert len(answers) == 1
+    answers[0](True)
+    world.run_until(world.settled, 60)
+    assert world.holders("a")
+
+
+@pytest.mark.parametrize("told_first", [False, True])
+@pytest.mark.parametrize("frozen", [False, True])
+def test_a_slow_device_ends_the_life_that_it_was_asked_to_end(frozen: bool, told_first: bool) -> None:
+    """A node that was only frozen is back long before its power is cut: that is the fencing which was asked for. One
+    that was started anew runs what nobody has asked to end."""
+    world = world_of(3)
+    answers: list[Callable[[bool], None]] = []
+    world.fence = lambda by, target, action, done: answers.append(done)  # type: ignore[method-assign]
+    victim = next(number for number in world.hosts if number != leader(world))
+    host = world.freeze(victim)
+    world.run_until(lambda: bool(answers), 10)
+    world.run(1.3)
+    if frozen:
+        world.thaw(host)
+    else:
+        world.start(victim)
+    world.run(13)
+    assert world.settled()
+    if told_first and frozen:
+        answers[0](True)
+        world.run(0.5)
+    world.crash(victim)
+    world.run(1)
+    if not told_first or not frozen:
+        answers[0](True)
+    world.run(20)
+    assert len(answers) == (1 if frozen else 2)
+    answers[-1](True)
+    world.run_until(world.settled, 60)
+    state = world.cib.find(f"status/node_state[@uname='{world.name(victim)}']")
+    assert state is not None and state.get("expected") == "down"
+    assert world.holders("a")

@@ -1,0 +1,46 @@
+"""Unfencing of a node is written down, or the scheduler starts nothing there."""
+
+from __future__ import annotations
+
+import pytest
+from lxml import etree
+
+from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.effects import AttrdUpdate, RequestFencing
+from hashell.stack.crmd.fencing.requests import Fencing
+from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.graph import unpack
+
+GRAPH = """<transition_graph cluster-delay="60s" stonith-timeout="60s" failed-stop-offset="INFINITY"
+ failed-start-offset="INFINITY" transition_id="3"><synapse id="0"><action_set>
+<crm_event id="7" operation="stonith" operation_key="stonith-n2-{0}" on_node="n2" on_node_uuid="2"><attributes
+ CRM_meta_on_node="n2" CRM_meta_on_node_uuid="2" CRM_meta_stonith_action="{0}" CRM_meta_digests_all="u:fence_scsi:1,"
+ CRM_meta_digests_secure="u:fence_scsi:2,"/></crm_event></action_set><inputs/></synapse></transition_graph>"""
+
+
+@pytest.mark.parametrize(
+    ("action", "written"),
+    [
+        (
+            "on",
+            [
+                ("#node-unfenced", "1700000000"),
+                ("#digests-all", "u:fence_scsi:1,"),
+                ("#digests-secure", "u:fence_scsi:2,"),
+            ],
+        ),
+        ("reboot", []),
+    ],
+)
+def test_what_is_written_after_fencing(action: str, written: list[tuple[str, str]]) -> None:
+    context = Context(1, "n1")
+    context.epoch = 1_700_000_000.5
+    te = Transitioner(context, lambda message: None, lambda action: fencing.request(action))
+    fencing = Fencing(context, te, list)
+    te.take_over("uuid")
+    te.start(unpack(etree.fromstring(GRAPH.format(action))))
+    (asked,) = [effect for effect in context.out if isinstance(effect, RequestFencing)]
+    assert (asked.target, asked.action) == ("n2", action)
+    fencing.result(asked.token, True, True)
+    updates = [effect for effect in context.out if isinstance(effect, AttrdUpdate)]
+    assert [(update.host, *update.values) for update in updates] == ([("n2", *written)] if written else [])

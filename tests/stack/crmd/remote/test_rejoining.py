@@ -1,0 +1,111 @@
+"""The host of a remote node joins, and the CIB that has won does not know what it has done there."""
+
+from __future__ import annotations
+
+import pytest
+from lxml import etree
+
+from hashell.model.document import copy_tree
+from tests.simulation.perfect import PerfectWorld
+from tests.stack.crmd.remote.remotecluster import CONNECTION, cluster, records, state
+
+_STAYS = '<meta_attributes id="r1-a"><nvpair id="r1-n" name="requires" value="nothing"/></meta_attributes>'
+_ROLE = (
+    '<resources><primitive id="d"><meta_attributes id="d-a"><nvpair id="d-r" name="target-role" value="{}"/>'
+    "</meta_attributes></primitive></resources>"
+)
+
+
+def go_back_to(world: PerfectWorld, former: etree._Element) -> None:
+    now = state(world)
+    now.getparent().replace(now, former)
+
+
+@pytest.mark.parametrize("stays", [True, False])
+def test_what_was_stopped_there_for_want_of_quorum_starts_again(stays: bool) -> None:
+    """The connection stays, as it does while something slow is being stopped."""
+    world, remote = cluster(connection=CONNECTION.replace("<operations>", _STAYS * stays + "<operations>"))
+    former = copy_tree(state(world))
+    others = [world.freeze(3), world.freeze(2)]
+    world.run_until(lambda: "d" not in remote.active, 30)
+    world.run(1)
+    assert bool(remote.links) == stays
+    go_back_to(world, former)
+    for host in others:
+        world.thaw(host)
+    world.run(60)
+    assert list(remote.active) == ["d"] and remote.recurring
+    assert not any(host.fencing for host in world.hosts.values())
+
+
+def join_anew(world: PerfectWorld) -> None:
+    """All others, as the DC is gone."""
+    world.crash(next(number for number in (2, 3) if world.name(number) == world.dc()))
+    world.run(30)
+
+
+def test_what_was_started_there_is_not_started_again() -> None:
+    world, remote = cluster()
+    world.configure("resources", _ROLE.format("Stopped"))
+    world.run(10)
+    former = copy_tree(state(world))
+    world.configure("resources", _ROLE.format("Started"))
+    world.run(10)
+    done = list(remote.operations)
+    go_back_to(world, former)
+    join_anew(world)
+    assert remote.operations == done and not world.holders("d")
+
+
+def test_an_ordinary_join_changes_nothing_there() -> None:
+    world, remote = cluster()
+    world.remotes.resource_dies(remote, "d")
+    world.run(30)
+    before, done = etree.tostring(state(world)), list(remote.operations)
+    assert "d_last_failure_0" in records(world, "r1", "d")
+    join_anew(world)
+    assert (etree.tostring(state(world)), remote.operations) == (before, done)
+
+
+def move_to(world: PerfectWorld, host: str) -> None:
+    world.configure(
+        "constraints", f'<constraints><rsc_location id="l3" rsc="r1" node="{host}" score="5000"/></constraints>'
+    )
+
+
+def test_a_former_host_does_not_write_its_old_failure_over_a_new_one() -> None:
+    world, remote = cluster(2)
+    world.remotes.resource_dies(remote, "d")
+    world.run(5)
+    move_to(world, "n1")
+    world.run_until(lambda: "n1" in remote.links, 10)
+    world.crash(3)
+    world.remotes.resource_dies(remote, "d")
+    world.run(100)
+    assert "d" in remote.active or world.holders("d")
+
+
+def test_a_piece_of_a_history_does_not_take_the_place_of_a_probe() -> None:
+    world, remote = cluster()
+    move_to(world, "n2")
+    world.run(10)
+    interval = '<operations><op id="d-m" interval="7s"/></operations>'
+    world.configure("resources", f'<resources><primitive id="d">{interval}</primitive></resources>')
+    world.run(10)
+    state(world).remove(state(world).findall("lrm")[0])
+    join_anew(world)
+    assert "d_last_0" in records(world, "r1", "d") and list(remote.active) == ["d"]
+
+
+def test_a_start_that_the_dc_has_given_up_is_not_pending_again() -> None:
+    world, remote = cluster()
+    start = '<operations><op id="d-x" name="start" interval="0" timeout="20s" on-fail="block"/></operations>'
+    world.configure("resources", f'<resources><primitive id="d">{start}</primitive></resources>')
+    world.configure("resources", _ROLE.format("Stopped"))
+    world.run(5)
+    remote.slow = True
+    world.configure("resources", _ROLE.format("Started"))
+    world.run(100)
+    before, done = records(world, "r1", "d"), list(remote.operations)
+    join_anew(world)
+    assert (records(world, "r1", "d"), remote.operations) == (before, done)

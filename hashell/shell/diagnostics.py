@@ -7,6 +7,8 @@ from typing import ClassVar
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic
 
+_EQUIVALENT = "that is pcs syntax; use `{}`"
+
 
 class UnknownCommand(Diagnostic):
     code: ClassVar[str] = "H101"
@@ -15,12 +17,15 @@ class UnknownCommand(Diagnostic):
     near: str = ""
     known: tuple[str, ...] = ()
     elsewhere: tuple[str, ...] = ()  #: commands of that name at other levels, from the top level on
+    equivalent: str = ""  #: hashell's command, if the line is one of pcs
 
     def text(self) -> str:
         where = f"{self.level}.{self.word}" if self.level else self.word
         return f"{where}: no such command"
 
     def remedy(self) -> str:
+        if self.equivalent:
+            return _EQUIVALENT.format(self.equivalent)
         if self.word in self.elsewhere:
             return f"`{self.word}` belongs to the top level: type `up` first"
         if self.elsewhere:
@@ -47,7 +52,10 @@ class WrongArguments(Diagnostic):
     usage: str = ""
     given: int = 0
     problem: str = ""
-    helps = "usage: {usage}"
+    equivalent: str = ""  #: hashell's command, if the line is one of pcs
+
+    def remedy(self) -> str:
+        return _EQUIVALENT.format(self.equivalent) if self.equivalent else f"usage: {self.usage}"
 
     def text(self) -> str:
         return f"{self.command}: {self.problem or f'{self.given} arguments given'}"

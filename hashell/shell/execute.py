@@ -99,13 +99,23 @@ def run_words(session: Session, words: list[Word]) -> ExitCode:
             index += 1
             continue
         if child is None:
-            known = tuple(session.level.children())
-            near = nearest(text, known)
-            level, other = session.path().replace(" ", "."), elsewhere(session.root, session.path(), text)
+            unknown = _describe_unknown(session, [word.text for word in words[index:]])
             session.stack[:] = start
-            raise HashellError(UnknownCommand(level=level, word=text, near=near, known=known, elsewhere=other))
+            raise HashellError(unknown)
         return _run_in_form(session, child, words[index:], start)
     return ExitCode.OK
+
+
+def _describe_unknown(session: Session, words: list[str]) -> UnknownCommand:
+    """Return the error for an unknown first word, with the equivalent of a pcs command or else similar commands."""
+    from hashell.shell.pcsverbs import find_equivalent
+
+    word, path, known = words[0], session.path(), tuple(session.level.children())
+    unknown = UnknownCommand(level=path.replace(" ", "."), word=word, known=known)
+    if equivalent := find_equivalent([*path.split(), *words]) or find_equivalent(words):
+        return unknown.but(equivalent=equivalent)
+    near = nearest(word, known)
+    return unknown.but(near="" if word == f"un{near}" else near, elsewhere=elsewhere(session.root, path, word))
 
 
 def _run_in_form(session: Session, command: Command, words: list[Word], start: list[Level]) -> ExitCode:
@@ -133,6 +143,14 @@ def _run_command(session: Session, command: Command, words: list[Word], start: l
     def run() -> ExitCode:
         try:
             return call(session, command, words)
+        except HashellError as error:
+            from hashell.shell.pcsverbs import find_equivalent
+
+            match error.diagnostics:
+                case [WrongArguments() as wrong]:
+                    equivalent = find_equivalent([*session.path().split(), *(word.text for word in words)])
+                    raise HashellError(wrong.but(equivalent=equivalent), exit_code=error.exit_code) from None
+            raise
         finally:
             return_to(session, start)
 

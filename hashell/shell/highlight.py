@@ -10,6 +10,7 @@ from hashell.grammar.lines import Word
 from hashell.model.misspelt import nearest
 from hashell.shell.commandtypes import Command, Level
 from hashell.shell.execute import without_program
+from hashell.shell.pcsverbs import find_equivalent
 
 _COMMON = ("up", "end", "back", "quit", "bye", "exit", "cd", "ls", "help", "?")  # fmt: skip
 _LEVEL_ONLY = ("cd", "help", "?")
@@ -70,7 +71,9 @@ class _Line:
             self._marks.add(word, "wrong", f"'{word.text}' could be {' or '.join(matches[:4])}")
             return None
         near = nearest(word.text, level.children())
-        hint = f"; did you mean '{near}'?" if near else ""
+        hint = f"; did you mean '{near}'?" if near and word.text != f"un{near}" else ""
+        if equivalent := find_equivalent([level.name, word.text]):
+            hint = f"; use: {equivalent}"
         self._marks.add(word, "wrong", f"there is no '{word.text}' here{hint}")
         return None
 

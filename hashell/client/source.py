@@ -60,7 +60,7 @@ def find_source(environ: Mapping[str, str] | None = None, node: str = "") -> Sou
     if path := env.get("CIB_file"):
         return FileSource(Path(path))
     if shadow := env.get("CIB_shadow"):
-        return FileSource(shadow_folder(env) / f"shadow.{shadow}")
+        return FileSource(find_shadow(env, shadow))
     node = node or env.get("HASHELL_TALK_TO", "")
     embedded = embedded_nodes(embedded_dir(env))
     if node:
@@ -93,6 +93,37 @@ def shadow_folder(environ: Mapping[str, str]) -> Path:
         return Path(chosen)
     beside = NodeSettings().cib_dir
     return beside if os.geteuid() == 0 and beside.is_dir() else Path(environ.get("HOME") or "/") / ".cib"
+
+
+def find_shadow(environ: Mapping[str, str], name: str) -> Path:
+    """Return the file of a shadow CIB, or the path at which to create it.
+
+    Releases before 1.0 kept shadow CIBs directly in the home directory. Those are used in place.
+    """
+    path = shadow_folder(environ) / f"shadow.{name}"
+    former = _former_shadow_folder(environ) / f"shadow.{name}"
+    return former if not os.path.exists(path) and _looks_like_cib(former) else path
+
+
+def list_shadows(environ: Mapping[str, str]) -> list[str]:
+    """Return the sorted names of all shadow CIBs. Raises OSError."""
+    former = filter(_looks_like_cib, _former_shadow_folder(environ).glob("shadow.*"))
+    return sorted({path.name.removeprefix("shadow.") for path in (*shadow_folder(environ).glob("shadow.*"), *former)})
+
+
+def _former_shadow_folder(environ: Mapping[str, str]) -> Path:
+    return Path(environ.get("CIB_shadow_dir") or environ.get("HOME") or "/")
+
+
+def _looks_like_cib(path: Path) -> bool:
+    """Distinguish a shadow CIB from another file with such a name, like a backup of /etc/shadow."""
+    try:
+        if not path.is_file():
+            return False
+        with path.open("rb") as file:
+            return b"<cib" in file.read(1024)
+    except OSError:
+        return False
 
 
 def embedded_nodes(base: Path) -> list[NodeSettings]:

@@ -1,4 +1,4 @@
-"""Handlers of the cib level. A shadow CIB is the file shadow.NAME in the folder that `source.shadow_folder` says."""
+"""Handlers of the cib level. A shadow CIB is the file shadow.NAME that `source.find_shadow` locates."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from hashell.authoring.interruption import resources_of, taken_away
 from hashell.client.cluster import Cluster
 from hashell.client.connect import open_cluster
 from hashell.client.diagnostics import NotConnected, Note, failed
-from hashell.client.source import FileSource, Source, find_source, shadow_folder
+from hashell.client.source import FileSource, Source, find_shadow, find_source, list_shadows
 from hashell.grammar.checkorders import list_order_cycles
 from hashell.grammar.cib import Cib
 from hashell.grammar.configuration import Configuration
@@ -37,7 +37,7 @@ def shadow_path(session: Session, name: str) -> Path:
         raise failed(
             f"'{name}' cannot be the name of a shadow CIB", "use letters, digits, . _ -", reason="invalid-name"
         )
-    return shadow_folder(session.environ()) / f"shadow.{name}"
+    return find_shadow(session.environ(), name)
 
 
 def _existing(session: Session, name: str) -> Path:
@@ -55,7 +55,7 @@ def _existing(session: Session, name: str) -> Path:
 def shadows(session: Session) -> list[str]:
     """Names of the shadow CIBs there are."""
     try:
-        return sorted(p.name.removeprefix("shadow.") for p in shadow_folder(session.environ()).glob("shadow.*"))
+        return list_shadows(session.environ())
     except OSError:
         return []
 

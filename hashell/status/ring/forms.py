@@ -61,7 +61,8 @@ def _ago(seconds: float) -> str:
 
 
 def status_json(view: RingView) -> str:
-    return json.dumps({**asdict(view), "advice": advice(view)}, indent=2)
+    common = {"command": "corosync status", "code": 0, "lines": status_text(view).splitlines()}
+    return json.dumps({**common, **asdict(view), "advice": advice(view)}, indent=2)
 
 
 def status_xml(view: RingView) -> str:

@@ -267,6 +267,8 @@ def _shortens(text: str, name: str) -> bool:
 
 def call(session: Session, command: Command, words: list[Word]) -> ExitCode:
     """Parse the arguments and run the handler."""
+    if session.one_line and (command.statement or command.edits) and session.preferences.on("core.add_quotes"):
+        words = [word.named(_unquote(word.text)) for word in words]
     given = [w.text for w in words[1:]]
     if _asks_for_help(command, words):
         if command.explains and len(given) > 1:
@@ -282,6 +284,15 @@ def call(session: Session, command: Command, words: list[Word]) -> ExitCode:
         return _call(session, command, words, arguments)
     finally:
         session.options = options
+
+
+def _unquote(argument: str) -> str:
+    """Remove quotes that the login shell left around a value without blanks, as in `'ip="192.0.2.1"'`.
+
+    crmsh removes them too. Unlike crmsh, this keeps quotes inside a value, such as those of JSON.
+    """
+    match = re.fullmatch(r"""([\w$#.:-]+=)?(["'])((?:(?!\2)\S)*)\2""", argument)
+    return (match[1] or "") + match[3] if match else argument
 
 
 def _call(session: Session, command: Command, words: list[Word], given: list[str]) -> ExitCode:

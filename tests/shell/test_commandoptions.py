@@ -7,6 +7,7 @@ import re
 from pathlib import Path
 
 import pytest
+from lxml import etree
 
 from hashell.shell import commands
 from hashell.shell.commandline import parse_options
@@ -111,3 +112,13 @@ def test_every_option_in_a_usage_line_is_completed(hashell: Hashell) -> None:
 def test_no_handler_looks_for_an_option_among_its_positional_arguments() -> None:
     pattern = re.compile(r'"--?[A-Za-z][\w-]*" (not )?in words\b')
     assert not [path.name for path in Path(commands.__file__).parent.glob("*.py") if pattern.search(path.read_text())]
+
+
+@pytest.mark.parametrize(
+    ("typed", "stored"),
+    [('"ab"', "ab"), ("'ab'", "ab"), ("'\"ab\"'", '"ab"'), ("a b", "a b"), ("it's", "it's"), ('["a"]', '["a"]')],
+)
+def test_quotes_around_a_value_in_an_argument(hashell: Hashell, cib_file: Path, typed: str, stored: str) -> None:
+    assert hashell("configure", "node", "node1", "attributes", f"note={typed}").code == 0
+    assert hashell("node", "attribute", "node2", "set", "note", typed).code == 0
+    assert etree.parse(cib_file).xpath("//nvpair[@name='note']/@value") == [stored, stored]

@@ -34,10 +34,25 @@ class Host:
     settings: NodeSettings
     local: bool = False
     seconds: float = _SECONDS
+    user: str = ""  #: the ssh login, if one was named; any but root runs commands through sudo
+
+    @property
+    def login(self) -> str:
+        """The destination for ssh: HOST or USER@HOST."""
+        return f"{self.user}@{self.name}" if self.user else self.name
+
+    @property
+    def needs_sudo(self) -> bool:
+        return self.user not in ("", "root")
+
+    def _build_argv(self, command: str) -> list[str]:
+        if self.local:
+            return ["sh", "-c", command]
+        return [*_SSH, self.login, f"sudo -n -H sh -c {shlex.quote(command)}" if self.needs_sudo else command]
 
     def run(self, command: str, data: bytes | None = None) -> subprocess.CompletedProcess[bytes]:
         """Run a shell command. Raises HashellError when the machine is not reached or it takes too long."""
-        words = ["sh", "-c", command] if self.local else [*_SSH, self.name, command]
+        words = self._build_argv(command)
         env = {**os.environ, "HASHELL_TALK_TO": self.name} if self.settings.embedded else None
         try:
             result = subprocess.run(
@@ -57,9 +72,18 @@ class Host:
         if result.returncode == 255 and not self.local:
             raise failed(
                 f"{self.name} cannot be reached: {last_line(result.stderr, 'no answer')}",
-                f"check that this works without a password: ssh {self.name} true",
+                f"check that this works without a password: ssh {self.login} true",
                 reason="host-unreachable",
             )
+        # Callers take a failed command for an answer, such as "no such file", so a refusal by sudo must not pass.
+        if result.returncode and self.needs_sudo:
+            if command == "true":
+                raise failed(
+                    f"cannot run commands as root on {self.login}: {last_line(result.stderr)}",
+                    f"allow {self.user} to use sudo without a password, or name root@{self.name}",
+                    reason="permission-denied",
+                )
+            self.run("true")
         return result
 
     def open(self, command: str) -> subprocess.Popen[bytes]:
@@ -67,7 +91,7 @@ class Host:
 
         The keys of the terminal do not reach it: Ctrl-C is for who opened it, and may have something left to do.
         """
-        words = ["sh", "-c", command] if self.local else [*_SSH, self.name, command]
+        words = self._build_argv(command)
         return subprocess.Popen(
             words,
             bufsize=0,
@@ -138,7 +162,8 @@ def this_host(settings: NodeSettings | None = None) -> Host:
 
 def other_host(word: str, settings: NodeSettings | None = None) -> Host:
     """A machine as people name it for ssh: HOST or USER@HOST."""
-    return Host(word.rpartition("@")[2], settings or NodeSettings())
+    user, _, name = word.rpartition("@")
+    return Host(name, settings or NodeSettings(), user=user)
 
 
 def own_cluster(settings: NodeSettings) -> CorosyncText | None:

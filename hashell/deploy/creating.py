@@ -24,7 +24,7 @@ from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, remark
 from hashell.deploy.ring import conffile
 from hashell.deploy.ring.check import checked
-from hashell.deploy.ring.quorumdevice import certification
+from hashell.deploy.ring.quorumdevice import certification, strip_login
 from hashell.deploy.running import Running, cluster_property
 from hashell.deploy.sbd import applying
 from hashell.deploy.sbd.machine import disable_if_unconfigured
@@ -75,7 +75,11 @@ def is_made(old: CorosyncText, options: Options) -> bool:
     links = old.links().values()
     known = {*old.names(), *(address for of_link in links for address in of_link.values())}
     own = [of_link.get(this_machine(), "") for of_link in links]
-    return old.cluster == options.cluster and own == own_addresses(options) and known.issuperset(options.hosts)
+    return (
+        old.cluster == options.cluster
+        and own == own_addresses(options)
+        and known.issuperset(other_host(word).name for word in options.hosts)
+    )
 
 
 def others(tell: Tell, options: Options) -> list[Host]:
@@ -175,7 +179,7 @@ def conf_text(links: Sequence[Mapping[str, str]], options: Options, token_ms: in
         text.add_link(link, {})
     text.settle_pings()
     if options.device:
-        text.add_device(options.device, options.heuristics)
+        text.add_device(strip_login(options.device), options.heuristics)
     return str(text)
 
 
@@ -213,7 +217,7 @@ def _exchange(hosts: Sequence[Host]) -> Step:
     names = [this_machine(), *(host.name for host in hosts)]
     return Step(
         f"let root of {', '.join(names)} into each other's machines by ssh",
-        lambda tell: sshkeys.exchange(tell, names, hosts[0]),
+        lambda tell: sshkeys.exchange(tell, names, hosts[0], hosts),
     )
 
 

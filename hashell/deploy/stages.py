@@ -42,7 +42,7 @@ def _ssh(options: Options, hosts: Sequence[Host], names: Callable[[], Sequence[s
     """names: all machines but this one, asked for once `hosts` are reached."""
 
     def exchange(tell: Tell) -> None:
-        sshkeys.exchange(tell, [this_machine(), *names()], hosts[0])
+        sshkeys.exchange(tell, [this_machine(), *names()], hosts[0], hosts)
 
     keys = Step("give root a key here", lambda tell: sshkeys.own_keys(tell, agent=options.agent))
     ways = [

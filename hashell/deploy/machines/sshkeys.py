@@ -14,6 +14,7 @@ from pathlib import Path
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line, this_host, this_machine
 from hashell.deploy.events import Tell, note, warn
+from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 
 #: A machine that is met for the first time is believed; one whose key has changed is not.
@@ -72,11 +73,11 @@ def ensure_login(tell: Tell, host: Host, *, terminal: bool) -> None:
         return
     if b"ermission denied" in reached.stderr and terminal:
         own_keys(tell)
-        if subprocess.run(["ssh-copy-id", *_FIRST, "--", host.name]).returncode == 0:
+        if subprocess.run(["ssh-copy-id", *_FIRST, "--", host.login]).returncode == 0:
             return
     raise failed(
         f"{host.name} cannot be reached: {last_line(reached.stderr, 'no answer')}",
-        f"check that this works without a password: ssh {host.name} true; {_way_in(host.name)}",
+        f"check that this works without a password: ssh {host.login} true; {_way_in(host.login)}",
         reason="host-unreachable",
     )
 
@@ -91,22 +92,23 @@ def need_exchange(contact: Host, others: Sequence[Host]) -> bool:
     """Whether ssh does not work yet from here to one of the others, or from `contact` to here."""
     if _run_through(contact, this_machine(), "true").returncode:
         return True
-    return any(_try(host).returncode == _UNREACHED for host in others)
+    return any(_try(replace(host, user="")).returncode == _UNREACHED for host in others)
 
 
 def _try(host: Host) -> subprocess.CompletedProcess[bytes]:
     return subprocess.run(
-        ["ssh", *_CONNECT, *_FIRST, "--", host.name, "true"], capture_output=True, stdin=subprocess.DEVNULL
+        ["ssh", *_CONNECT, *_FIRST, "--", host.login, "true"], capture_output=True, stdin=subprocess.DEVNULL
     )
 
 
-def exchange(tell: Tell, names: Sequence[str], through: Host) -> None:
+def exchange(tell: Tell, names: Sequence[str], through: Host, logins: Sequence[Host] = ()) -> None:
     """Let root of each machine into all of them, and make them known to each other.
 
     through: a machine that reaches those which this one does not reach yet. Raises HashellError.
+    logins: hosts that were named with a user, who is needed until root can log in.
     """
-    settings = through.settings
-    hosts = [Host(name, settings, local=name == this_machine()) for name in names]
+    settings, users = through.settings, {host.name: host.user for host in (through, *logins)}
+    hosts = [Host(name, settings, local=name == this_machine(), user=users.get(name, "")) for name in names]
     keys: list[str] = []
     known: list[str] = []
     for host in hosts:

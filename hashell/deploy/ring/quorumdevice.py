@@ -33,8 +33,13 @@ def add(
     """Give a cluster a device, with certificates by its server where it is to be spoken to over TLS."""
     with locked(tell, _machines(hosts)):
         hosts = machines_of(own_of(hosts).conf(), hosts)  # others may have joined meanwhile
-        carry_out(plan(hosts, lambda text: text.add_device(net, heuristics), net), tell)
+        carry_out(plan(hosts, lambda text: text.add_device(strip_login(net), heuristics), net), tell)
     return _put_into_force(tell, running, hosts, f"the quorum device at {net['host']} is configured")
+
+
+def strip_login(net: Mapping[str, str]) -> dict[str, str]:
+    """Return the device's settings for corosync.conf, which takes the server without the user of USER@HOST."""
+    return {**net, "host": other_host(net["host"]).name}
 
 
 def remove(tell: Tell, running: Running, hosts: Sequence[Host]) -> ExitCode:
@@ -106,7 +111,7 @@ def server_status(hosts: Sequence[Host]) -> str:
 
 def certification(hosts: Sequence[Host], net: Mapping[str, str], cluster: str) -> Step:
     """The step that has the server of a new device run, and sign a certificate for all nodes."""
-    server = Host(net["host"], hosts[0].settings)
+    server = other_host(net["host"], hosts[0].settings)
 
     def do(tell: Tell) -> None:
         _serve(tell, server, int(net.get("port", _PORT)))

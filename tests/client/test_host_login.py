@@ -1,0 +1,42 @@
+"""The user in USER@HOST is the ssh login, and becomes root through sudo."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+import pytest
+
+from hashell.client.hosts import other_host
+from hashell.deploy.ring.quorumdevice import strip_login
+from hashell.model.diagnostics import HashellError
+
+
+@pytest.fixture(autouse=True)
+def fake_programs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Replace ssh and sudo with scripts that run the command locally. Only `admin` may use sudo."""
+    scripts = {
+        "ssh": 'while [ "$1" != -- ]; do shift; done; LOGIN=$2 exec sh -c "$3"',
+        "sudo": '[ "$LOGIN" = admin@h ] || { echo refused >&2; exit 1; }; shift 2; VIA=sudo exec "$@"',
+    }
+    for name, text in scripts.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\n{text}\n")
+        (tmp_path / name).chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+
+
+@pytest.mark.parametrize(("word", "via"), [("h", ""), ("root@h", ""), ("admin@h", "sudo")])
+def test_commands_run_under_the_named_login(word: str, via: str) -> None:
+    host = other_host(word)
+    result = host.run('echo "$LOGIN,$VIA"; cat; exit 3', b"it's")
+    assert (host.name, result.returncode, result.stdout.decode()) == ("h", 3, f"{word},{via}\nit's")
+
+
+def test_a_refusal_by_sudo_is_not_taken_for_a_missing_file(tmp_path: Path) -> None:
+    with pytest.raises(HashellError) as caught:
+        other_host("guest@h").read_optional(tmp_path / "ssh")
+    assert caught.value.diagnostics[0].stable_reason() == "permission-denied"
+
+
+def test_the_login_stays_out_of_corosync_conf() -> None:
+    assert strip_login({"host": "admin@h", "tls": "on"}) == {"host": "h", "tls": "on"}

@@ -1,0 +1,1 @@
+"""Compatibility with release 1.0.0, checked by running it from git history."""

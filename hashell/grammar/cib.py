@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterator
 
 from lxml import etree
 
-from hashell.grammar.diagnostics import ChangeNote, NoNode, NoSuchObject, ObjectFault
+from hashell.grammar.diagnostics import ChangeNote, NoNode, NoResource, NoSuchObject, ObjectFault
 from hashell.grammar.ids import IdStore
 from hashell.grammar.tree import CONTAINERS, RESOURCES, keyword_of
 from hashell.model.diagnostics import Diagnostic, HashellError
@@ -229,9 +229,8 @@ class Cib:
                 return element
             known.append(element.get("id", ""))
         near = nearest(name, known)
-        raise fault(
-            f"resource {name} does not exist", f"did you mean '{near}'?" if near else "`resource status` lists all"
-        )
+        hint = f"did you mean '{near}'?" if near else "`resource status` lists all"
+        raise HashellError(NoResource(message=f"resource {name} does not exist", hint=hint))
 
     def untagged(self, names: list[str]) -> list[str]:
         """The names with those of tags replaced by the resources that have the tag, each once."""

@@ -119,6 +119,16 @@ class NoNode(ObjectFault):
 
     node: str
 
+    def stable_reason(self) -> str:
+        return "no-such-node"
+
+
+class NoResource(ObjectFault):
+    """A resource is named that the CIB does not have."""
+
+    def stable_reason(self) -> str:
+        return "no-such-resource"
+
 
 class NoSuchObject(SourceDiagnostic):
     """An id that no object of the configuration has."""

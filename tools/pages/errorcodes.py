@@ -44,7 +44,8 @@ _MEANINGS = {
     "H201": "Syntax error",
     "H202": "Well-formed but invalid statement",
     "H206": "A group, clone or bundle names a missing or unsuitable resource",
-    "H210": "The operation cannot be applied to this object",
+    "H210": "The operation cannot be applied to this object. The reason is `no-such-node` or `no-such-resource` "
+    "if it does not exist",
     "H212": "Duplicate object id",
     "H220": "A validation error blocks the commit",
     "H221": "Validation warning",

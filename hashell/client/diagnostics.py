@@ -199,6 +199,10 @@ class Note(Diagnostic):
     says = "{message}"
 
 
+class HostChanged(Note):
+    """Signals that a host was modified, for `changed` in a command's result. It is not printed."""
+
+
 class Warned(Worded):
     code: ClassVar[str] = "H109"
     severity: ClassVar[Severity] = Severity.WARNING

@@ -118,6 +118,13 @@ class Host:
         """The text of its corosync.conf. Raises HashellError."""
         return self.read(self.settings.corosync_conf).decode("utf-8", "replace")
 
+    def update(self, path: Path, data: bytes, mode: int = 0o644) -> bool:
+        """Write a file, and return whether that changed its content or mode. Raises HashellError."""
+        target = shlex.quote(str(path))
+        differs = self.run(f'cmp -s - {target} && test "$(stat -c %a {target})" = {mode:o}', data).returncode != 0
+        self.write(path, data, mode)
+        return differs
+
     def write(self, path: Path, data: bytes, mode: int = 0o644) -> None:
         """Replace a file as a whole, or leave it when the connection ends on the way. Raises HashellError.
 

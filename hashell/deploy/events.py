@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from hashell.client.diagnostics import Note, Warned
+from hashell.client.diagnostics import HostChanged, Note, Warned
 from hashell.model.diagnostics import Diagnostic
 
 Tell = Callable[[Diagnostic], object]
@@ -12,6 +12,11 @@ Tell = Callable[[Diagnostic], object]
 
 def note(tell: Tell, message: str) -> None:
     tell(Note(message=message))
+
+
+def mark_changed(tell: Tell) -> None:
+    """Report that a host was modified."""
+    tell(HostChanged())
 
 
 def warn(tell: Tell, message: str, hint: str = "") -> None:

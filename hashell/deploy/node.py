@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from hashell.client.diagnostics import FIRST_STEP, CommandFailed, failed
 from hashell.client.hosts import Host, last_line
 from hashell.client.source import is_running
-from hashell.deploy.events import Tell, note
+from hashell.deploy.events import Tell, mark_changed, note
 from hashell.deploy.machines.unit import UNIT, elsewhere, has_unit
 from hashell.deploy.sbd.machine import sbd_delay
 from hashell.model.commandcodes import ExitCode
@@ -23,6 +23,8 @@ from hashell.stack.supervisor.prepare import running_pid
 
 _STOP_SECONDS = 180.0
 _POLL_SECONDS = 0.2
+#: What `start` and `stop` print when there is nothing to do. Other nodes look for these texts, so keep them.
+_UNCHANGED = {"start": "the cluster runs already on this machine", "stop": "no cluster runs on this machine"}
 _DONE = {"start": "the cluster is started", "stop": "the cluster is stopped", "restart": "the cluster is restarted"}
 
 
@@ -60,6 +62,8 @@ def _together(tell: Tell, verb: str, hosts: Sequence[Host], agreed: bool) -> lis
             result = elsewhere(host, f"{'-y ' if agreed else ''}cluster {verb}")
         except HashellError as error:
             return error.diagnostics[0].text()
+        if result.returncode == 0 and (verb not in _UNCHANGED or _UNCHANGED[verb].encode() not in result.stdout):
+            mark_changed(tell)
         return "" if result.returncode in (0, fine) else f"{host.name}: {last_line(result.stderr)}"
 
     with ThreadPoolExecutor(max_workers=16) as pool:
@@ -88,7 +92,7 @@ def _here(tell: Tell, verb: str, fine: ExitCode | None) -> str:
 def start(tell: Tell) -> None:
     """Start the node of this machine, in the way in which it is started at boot. Raises HashellError."""
     if running_pid(NodeSettings()):
-        note(tell, "the cluster runs already on this machine")
+        note(tell, _UNCHANGED["start"])
         return
     if not NodeSettings().corosync_conf.exists():
         raise failed("this machine is in no cluster", FIRST_STEP, reason="not-in-cluster")
@@ -121,6 +125,7 @@ def start(tell: Tell) -> None:
             ),
             exit_code=ExitCode(number) if number in ExitCode._value2member_map_ else ExitCode.ERROR,
         )
+    mark_changed(tell)
     note(tell, "the cluster is started on this machine")
 
 
@@ -142,12 +147,13 @@ def stop(tell: Tell) -> None:
         )
     if not pid:
         _break_off_start()
-        note(tell, "no cluster runs on this machine")
+        note(tell, _UNCHANGED["stop"])
         return
     try:
         os.kill(pid, signal.SIGTERM)
     except PermissionError:
         raise failed("stopping the cluster: permission denied", "run as root", reason="permission-denied") from None
+    mark_changed(tell)
     note(tell, f"waiting for the cluster to stop, at most {_STOP_SECONDS:.0f} s; what it manages is moved away first")
     deadline = time.monotonic() + _STOP_SECONDS
     while running_pid(settings) == pid:

@@ -10,12 +10,14 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
 from pathlib import Path
 
+from hashell.client.diagnostics import HostChanged
 from hashell.client.hosts import Host
-from hashell.deploy.events import Tell, note
+from hashell.deploy.events import Tell, mark_changed, note
 from hashell.deploy.snapshot import Snapshot
 from hashell.deploy.transaction import all_or_nothing, uninterrupted
 from hashell.lightclass import dataclass, field
 from hashell.model.commandcodes import ExitCode
+from hashell.model.diagnostics import Diagnostic
 
 
 @dataclass(frozen=True)
@@ -25,6 +27,14 @@ class Step:
     what: str  #: in words that name the machines; "" for what need not be said before
     do: Callable[[Tell], ExitCode | None]  #: raises HashellError when it fails
     undo: Callable[[], object] | None = None  #: what is taken back besides the files of the ring
+    idempotent: bool = False  #: may find nothing to do, so it reports a change itself
+
+    def run(self, tell: Tell) -> ExitCode | None:
+        """Do the work and report the change."""
+        code = self.do(tell)
+        if self.what and not self.idempotent:
+            mark_changed(tell)
+        return code
 
 
 def remark(message: str) -> Step:
@@ -57,9 +67,17 @@ class Plan:
 
 def carry_out(plan: Plan, tell: Tell) -> ExitCode:
     """Do all that is planned, or nothing; the first exit code of a step that is not OK. Raises HashellError."""
-    codes = [step.do(tell) for step in plan.preparations]
+    codes = [step.run(tell) for step in plan.preparations]
     before = Snapshot(plan.machines, plan.files)
     begun: list[Step] = []
+    held: list[Diagnostic] = []
+
+    def hold_changes(event: Diagnostic) -> None:
+        """Keep changes from being reported while they may still be rolled back."""
+        if isinstance(event, HostChanged):
+            held.append(event)
+        else:
+            tell(event)
 
     def take_back() -> None:
         before.put_back(tell, plan.new, *(step.undo for step in reversed(begun) if step.undo is not None))
@@ -67,8 +85,10 @@ def carry_out(plan: Plan, tell: Tell) -> ExitCode:
     with all_or_nothing(tell, take_back) if plan.can_be_taken_back else nullcontext():
         for step in plan.steps:
             begun.append(step)
-            codes.append(step.do(tell))
+            codes.append(step.run(hold_changes if plan.can_be_taken_back else tell))
+    if held:
+        mark_changed(tell)
     if plan.endings:
         with uninterrupted():
-            codes += [step.do(tell) for step in plan.endings]
+            codes += [step.run(tell) for step in plan.endings]
     return next((code for code in codes if code), ExitCode.OK)

@@ -11,7 +11,7 @@ from pathlib import Path
 from hashell.atomicfile import write_atomically
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
-from hashell.deploy.events import Tell, note, warn
+from hashell.deploy.events import Tell, mark_changed, note, warn
 from hashell.deploy.machines.unit import NODE_SECONDS, RELEASE_UNITS, UNIT
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
@@ -86,7 +86,9 @@ class Snapshot:
                 f"not taken back: {error.diagnostics[0].text()}",
                 f"see there: cluster status, {NodeSettings().corosync_conf}",
             )
-        if not faults:
+        if faults:
+            mark_changed(tell)
+        else:
             note(tell, "taken back: the machines are as they were before")
 
     def _restore(self, host: Host, *, ended: bool) -> None:

@@ -8,10 +8,10 @@ from functools import partial
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, other_host, own_cluster, this_host, this_machine
 from hashell.deploy import creating
-from hashell.deploy.events import Tell, note
+from hashell.deploy.events import Tell, mark_changed, note
 from hashell.deploy.machines import sshkeys
 from hashell.deploy.machines.addresses import check_free
-from hashell.deploy.machines.unit import open_firewall
+from hashell.deploy.machines.unit import is_firewall_open, open_firewall
 from hashell.deploy.node import runs
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, remark
@@ -44,12 +44,16 @@ def _ssh(options: Options, hosts: Sequence[Host], names: Callable[[], Sequence[s
     def exchange(tell: Tell) -> None:
         sshkeys.exchange(tell, [this_machine(), *names()], hosts[0], hosts)
 
-    keys = Step("give root a key here", lambda tell: sshkeys.own_keys(tell, agent=options.agent))
+    keys = Step("give root a key here", lambda tell: sshkeys.own_keys(tell, agent=options.agent), idempotent=True)
     ways = [
-        Step(f"reach {host.name} without a password", partial(_open_way, host, terminal=options.terminal))
+        Step(
+            f"reach {host.name} without a password",
+            partial(_open_way, host, terminal=options.terminal),
+            idempotent=True,
+        )
         for host in hosts
     ]
-    between = Step("let root of all machines into each other's", exchange)
+    between = Step("let root of all machines into each other's", exchange, idempotent=True)
     return Plan([], [*([keys] if own_keys else []), *ways, *([between] if hosts else [])])
 
 
@@ -97,7 +101,10 @@ def firewall() -> Plan:
     """firewalld lets the ring through, where it runs."""
 
     def do(tell: Tell) -> None:
+        was_open = is_firewall_open(this_host())
         opened = open_firewall(this_host())
+        if opened and not was_open:
+            mark_changed(tell)
         note(tell, "firewalld lets the cluster through" if opened else "firewalld does not run here: nothing to do")
 
-    return Plan([], [Step("let the cluster through firewalld", do)])
+    return Plan([], [Step("let the cluster through firewalld", do, idempotent=True)])

@@ -49,6 +49,7 @@ class Command:
     explains: str = ""  #: a handler that is asked for help on the word before --help
     forms: bool = False  #: gives --output-as=json|xml a form of its own; of others the lines are handed out
     changes: bool = False  #: makes a running cluster act, so -w waits after it
+    changes_hosts: bool = False  #: may modify files or services of hosts, so its result has `changed`
     tells: bool = False  #: only tells something, whatever its arguments are: changes nothing, and writes no file
     edits: bool = False  #: changes the CIB and touches nothing else, so that it can be tried on a copy
     grave: str = ""  #: what to beware of, if it cannot be taken back

@@ -21,7 +21,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.misspelt import nearest
 from hashell.shell.commandoptions import FORM, find_form
 from hashell.shell.commandtypes import Command, Level, load_handler, shown_levels
-from hashell.shell.diagnostics import AmbiguousCommand, BadOption, UnknownCommand
+from hashell.shell.diagnostics import AmbiguousCommand, BadOption, UnknownCommand, WrongArguments
 from hashell.shell.directions import elsewhere
 from hashell.shell.outcome import Work, report_change, report_errors, run_and_wait
 from hashell.shell.output import table
@@ -160,14 +160,25 @@ def _run_command(session: Session, command: Command, words: list[Word], start: l
     name = " ".join([*levels, command.name])
     commits = not command.tells and any(level.leave for level in session.stack[len(start) :])
     work: Work = partial(run_and_wait, session, run, always=command.changes) if command.changes or commits else run
-    has_own_form = command.forms or command.handler.startswith("programs:")
+    has_own_form = _has_own_form(command, words)
     if session.output.form == "text" or has_own_form or (command.statement and not commits):
         return work()
-    if command.changes or command.edits or (not command.tells and _CHANGING_LEVELS.intersection(levels)):
+    modifies = command.changes or command.changes_hosts or command.edits
+    if modifies or (not command.tells and _CHANGING_LEVELS.intersection(levels)):
         return report_change(session, name, work)
     code, lines = session.output.collected(work)
     session.output.document(name, int(code), lines)
     return code
+
+
+def _has_own_form(command: Command, words: list[Word]) -> bool:
+    """Return whether the handler prints JSON or XML itself. One that changes hosts does so only for `--check`."""
+    if command.forms and command.changes_hosts:
+        try:
+            return command.parse([word.text for word in words[1:]], command.name).has("--check")
+        except HashellError:
+            return False
+    return command.forms or command.handler.startswith("programs:")
 
 
 def _asks_for_help(command: Command, words: list[Word]) -> bool:

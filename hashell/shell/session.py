@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from hashell.client.connection import Connection
-from hashell.client.diagnostics import Note, Warned
+from hashell.client.diagnostics import HostChanged, Note, Warned
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import Diagnostic, HashellError, printable
 from hashell.shell.commandtable.root import root_level
@@ -148,7 +148,10 @@ class Session:
 
     def tell(self, *diagnostics: Diagnostic) -> None:
         for diagnostic in diagnostics:
-            self.output.tell(diagnostic, self.directed)
+            if isinstance(diagnostic, HostChanged):
+                self.connection.count_change()
+            else:
+                self.output.tell(diagnostic, self.directed)
 
     def directed(self, hint: str) -> str:
         """A text whose commands work where the user is."""

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import subprocess
+from contextlib import suppress
 from pathlib import Path
 from typing import cast
 
 import pytest
 
-from hashell.client.diagnostics import Note, failed
+from hashell.client.diagnostics import HostChanged, Note, failed
 from hashell.client.hosts import Host
 from hashell.deploy import creating, removing
 from hashell.deploy.events import Tell, note
@@ -50,6 +51,17 @@ def test_a_plan_ends_with_what_did_not_go_well() -> None:
     steps = [step(done, "start", code=ExitCode.TIMEOUT), step(done, "announce")]
     assert carry_out(Plan([], steps, endings=[step(done, "end")]), lambda _: None) == ExitCode.TIMEOUT
     assert done == ["start", "announce", "end"]
+
+
+@pytest.mark.parametrize(
+    ("prepares", "fails", "changed"), [(False, False, True), (False, True, False), (True, True, True)]
+)
+def test_only_lasting_changes_are_reported(prepares: bool, fails: bool, changed: bool) -> None:
+    events: list[Diagnostic] = []
+    plan = Plan([], [step([], "write"), step([], "start", fails=fails)], preparations=[step([], "prepare")] * prepares)
+    with suppress(HashellError):
+        carry_out(plan, events.append)
+    assert (HostChanged() in events) == changed
 
 
 class Reached(Host):

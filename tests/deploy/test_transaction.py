@@ -13,7 +13,7 @@ from typing import cast
 
 import pytest
 
-from hashell.client.diagnostics import CommandFailed
+from hashell.client.diagnostics import CommandFailed, HostChanged
 from hashell.client.hosts import Host
 from hashell.deploy import joining, lock, node, removing, snapshot, witness
 from hashell.deploy.joining import Joining
@@ -44,7 +44,7 @@ class Told(list[str]):
     """Hears what is said."""
 
     def __call__(self, *diagnostics: Diagnostic) -> None:
-        self.extend(map(str, diagnostics))
+        self.extend(str(one) for one in diagnostics if not isinstance(one, HostChanged))
 
 
 RUNNING = cast(Running, SimpleNamespace(is_idle=lambda: False, check_leaves_nothing=check_leaves_nothing))

@@ -84,3 +84,26 @@ def test_clones_are_checked_by_their_own_and_their_members_names() -> None:
         succeed(f"resource {line}")
     succeed("configure location nowhere db rule -inf: defined #uname")
     assert [run("-w", "resource", "start", name).code for name in ("db", "s")] == [1, 1]
+
+
+def test_commands_on_hosts_report_whether_they_changed_anything() -> None:
+    for line, code, changed in [
+        ("cluster start node2", 0, False),
+        ("cluster start nosuch", 105, False),
+        ("cluster migrate --to hashell", 1, False),
+        ("corosync set totem.token nonsense", 78, False),
+        ("corosync set totem.token 4321", 0, True),
+        ("corosync set totem.token 4321", 0, False),
+        ("corosync push", 0, False),
+        ("corosync reload", 0, True),
+        ("corosync reload", 0, False),
+        ("cluster run false", 1, True),
+        ("cluster stop -y node2", 0, True),
+        ("cluster stop -y node2", 0, False),
+        ("cluster start node2", 0, True),
+    ]:
+        result = run(*line.split(), "--output-as", "json")
+        document = json.loads(result.out)
+        assert (result.code, document["code"], document["changed"]) == (code, code, changed), line
+    ring = json.loads(run("--output-as=json", "corosync", "status").out)
+    assert (ring["command"], ring["code"]) == ("corosync status", 0) and ring["lines"] and ring["links"]

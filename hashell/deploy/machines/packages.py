@@ -12,7 +12,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, at_once, last_line, this_host
-from hashell.deploy.events import Tell, note
+from hashell.deploy.events import Tell, mark_changed, note
 from hashell.lightclass import dataclass, replace
 from hashell.model.release import VERSION
 
@@ -82,6 +82,7 @@ def install_missing(tell: Tell, hosts: Sequence[Host], program: str) -> None:
     def install(host: Host) -> None:
         _install(replace(host, seconds=_SECONDS), place, program)
         note(tell, f"{host.name}: {program} is installed")
+        mark_changed(tell)
 
     at_once(lacking, install)
 
@@ -97,6 +98,7 @@ def renew(tell: Tell, host: Host) -> None:
         )
     note(tell, f"installing {program} {VERSION} on {host.name}, which may take some minutes")
     _install(replace(host, seconds=_SECONDS), repository(), program)
+    mark_changed(tell)
 
 
 def _has(host: Host, program: str) -> bool:

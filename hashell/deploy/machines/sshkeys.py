@@ -13,7 +13,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line, this_host, this_machine
-from hashell.deploy.events import Tell, note, warn
+from hashell.deploy.events import Tell, mark_changed, note, warn
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 
@@ -40,6 +40,7 @@ while IFS= read -r line; do
     grep -qxF -e "$line" "$file" 2>/dev/null && continue
     [ -z "$(tail -c 1 "$file" 2>/dev/null)" ] || echo >>"$file"
     printf '%s\\n' "$line" >>"$file"
+    echo key-added >&2
 done
 cat "$home"/id_*.pub
 echo known
@@ -57,8 +58,8 @@ def own_keys(tell: Tell, *, agent: bool = True) -> None:
         listed = subprocess.run(["ssh-add", "-L"], capture_output=True, text=True)
         held = listed.stdout.splitlines() if listed.returncode == 0 else []
     here = this_host()
-    keys, known = _meet(here, held, [])
-    _meet(here, keys, _named(here.name, known))
+    keys, known = _meet(tell, here, held, [])
+    _meet(tell, here, keys, _named(here.name, known))
     agents = ", as with those of the agent" * bool(held)
     note(tell, f"{here.name}: root has a key, and is let in with it{agents}")
 
@@ -74,6 +75,7 @@ def ensure_login(tell: Tell, host: Host, *, terminal: bool) -> None:
     if b"ermission denied" in reached.stderr and terminal:
         own_keys(tell)
         if subprocess.run(["ssh-copy-id", *_FIRST, "--", host.login]).returncode == 0:
+            mark_changed(tell)
             return
     raise failed(
         f"{host.name} cannot be reached: {last_line(reached.stderr, 'no answer')}",
@@ -112,11 +114,11 @@ def exchange(tell: Tell, names: Sequence[str], through: Host, logins: Sequence[H
     keys: list[str] = []
     known: list[str] = []
     for host in hosts:
-        theirs, machine = _meet(host, [], [], through)
+        theirs, machine = _meet(tell, host, [], [], through)
         keys += theirs
         known += _named(host.name, machine)
     for host in hosts:
-        _meet(host, keys, known, through)
+        _meet(tell, host, keys, known, through)
     # The others were reached just now. Nobody has come to this machine yet, which may have no server for ssh.
     back = _run_through(through, this_machine(), "true")
     if back.returncode:
@@ -141,7 +143,9 @@ def _named(name: str, keys: list[str]) -> list[str]:
     return [f"{name} {' '.join(key.split()[:2])}" for key in keys]
 
 
-def _meet(host: Host, keys: list[str], known: list[str], through: Host | None = None) -> tuple[list[str], list[str]]:
+def _meet(
+    tell: Tell, host: Host, keys: list[str], known: list[str], through: Host | None = None
+) -> tuple[list[str], list[str]]:
     """The root's keys of a machine and its own, after it has learnt those that are given. Raises HashellError."""
     data = "".join(f"{line}\n" for line in [*keys, _MARK, *known]).encode()
     try:
@@ -163,6 +167,8 @@ def _meet(host: Host, keys: list[str], known: list[str], through: Host | None = 
             f"make them by hand: ssh-keygen, and ssh-copy-id {host.name}",
             reason="program-failed",
         )
+    if b"key-added" in result.stderr:
+        mark_changed(tell)
     lines = result.stdout.decode("utf-8", "replace").splitlines()
     cut = lines.index(_MARK)
     return lines[:cut], lines[cut + 1 :]

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, last_line
-from hashell.deploy.events import Tell, note, warn
+from hashell.deploy.events import Tell, mark_changed, note, warn
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 
@@ -33,6 +33,7 @@ _BESIDE = {"sbd": "sbd.service", "booth": "booth@.service", "corosync": "corosyn
 #: True in a shell where systemd is the first process and knows our unit.
 _UNIT_THERE = f"test -d /run/systemd/system && systemctl cat {UNIT} >/dev/null 2>&1"
 #: Opens the ring and its tools where firewalld runs, with the service that it has for this.
+_BOOT_STATE = f"for one in {UNIT} pacemaker corosync; do systemctl is-enabled $one; done"
 _FIREWALL = (
     "if command -v firewall-cmd >/dev/null && firewall-cmd --state >/dev/null 2>&1; then "
     "firewall-cmd -q --permanent --add-service=high-availability && firewall-cmd -q --reload && echo open; fi"
@@ -159,6 +160,12 @@ def man_pages() -> bytes:
     return packed.getvalue()
 
 
+def is_firewall_open(host: Host) -> bool:
+    """Return whether firewalld allows the cluster's ports, both now and permanently."""
+    query = "firewall-cmd -q --query-service=high-availability"
+    return host.run(f"{query} && {query} --permanent").returncode == 0
+
+
 def open_firewall(host: Host) -> bool:
     """Let the ring through firewalld; False where it does not run. Raises HashellError."""
     result = host.run(_FIREWALL)
@@ -203,6 +210,7 @@ def set_at_boot(tell: Tell, hosts: Sequence[Host], *, wanted: bool) -> None:
     """Have systemd start the nodes of machines after a boot, or no longer. Raises HashellError."""
     verb = "enable" if wanted else "disable"
     for host in hosts:
+        before = host.run(_BOOT_STATE).stdout
         there = host.run(_UNIT_THERE).returncode == 0
         if not there and wanted:
             _write_node_unit(host)
@@ -214,6 +222,8 @@ def set_at_boot(tell: Tell, hosts: Sequence[Host], *, wanted: bool) -> None:
                 raise _not_enabled(host, verb, result.stderr)
         if wanted:
             enable_at_boot(tell, host)
+        if host.run(_BOOT_STATE).stdout != before:
+            mark_changed(tell)
         note(tell, f"{host.name}: the cluster is {'' if wanted else 'not '}started at boot")
 
 

@@ -10,7 +10,7 @@ from collections.abc import Callable, Collection, Sequence
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, at_once, last_line, own_of
 from hashell.client.source import is_running
-from hashell.deploy.events import Tell, warn
+from hashell.deploy.events import Tell, mark_changed, warn
 from hashell.deploy.options import check_name
 from hashell.deploy.plan import Plan, Step, remark
 from hashell.deploy.ring.check import addresses_in, check_machines, checked, doubts, machines_of, runs_bundled
@@ -119,7 +119,11 @@ def plan_name(tell: Tell, running: Running, hosts: Sequence[Host], own: Host, na
     """Another name for the cluster, in corosync.conf and as a property. Raises HashellError."""
     check_name(name)
     endings = [
-        Step(f"set the property cluster-name={name}", lambda _: running.configure(f"property cluster-name={name}\n")),
+        Step(
+            f"set the property cluster-name={name}",
+            lambda _: running.configure(f"property cluster-name={name}\n"),
+            idempotent=True,
+        ),
         _reload(running),
         remark(f"the cluster is named {name}; the ring itself takes the name at its next start"),
     ]
@@ -127,7 +131,7 @@ def plan_name(tell: Tell, running: Running, hosts: Sequence[Host], own: Host, na
 
 
 def _reload(running: Running) -> Step:
-    return Step("have the ring read it", lambda _: running.reload_ring())
+    return Step("have the ring read it", lambda _: running.reload_ring(), idempotent=True)
 
 
 def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Collection[str] = ()) -> None:
@@ -175,11 +179,14 @@ def writing(
     if not force:
         check_current(text, own.name, targets, leaving)
 
-    def do(_tell: Tell) -> None:
+    def do(tell: Tell) -> None:
         for host in targets:
-            host.write(host.settings.corosync_conf, text_for(text, own, host).encode())
+            if host.update(host.settings.corosync_conf, text_for(text, own, host).encode()):
+                mark_changed(tell)
 
-    return Step(f"write {own.settings.corosync_conf} on {', '.join(host.name for host in targets)}", do)
+    return Step(
+        f"write {own.settings.corosync_conf} on {', '.join(host.name for host in targets)}", do, idempotent=True
+    )
 
 
 def text_for(text: str, origin: Host, host: Host) -> str:

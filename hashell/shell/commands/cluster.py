@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from collections.abc import Coroutine
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import all_hosts, chosen_hosts, own_cluster, this_machine
@@ -97,15 +98,29 @@ def start(session: Session, words: Arguments) -> ExitCode:
     baseline = take_baseline(session) if session.options.wait else None
     session.end_line()
     for name in names:
-        session.run(cluster.start_node(name))
+        _switch_nodes(session, cluster, cluster.start_node(name))
         session.note(f"{name} is started")
     if not names:
         if cluster.is_new:
             forget_changes(cluster.node_settings(cluster.names[0]))
-        session.run(cluster.start())
+        _switch_nodes(session, cluster, cluster.start())
         session.run(_serving(cluster))
         _tell_started(session, cluster)
     return wait_for_transition(session, baseline or take_baseline(session)) if session.options.wait else ExitCode.OK
+
+
+def _switch_nodes(session: Session, cluster: EmbeddedCluster, work: Coroutine[Any, Any, object]) -> None:
+    """Start or stop embedded nodes with `work`, and count a change if other nodes run afterwards than before."""
+
+    def list_running() -> list[str]:
+        return [*filter(cluster.node_running, cluster.names), *filter(cluster.remotes.running, cluster.remotes.names)]
+
+    before = list_running()
+    try:
+        session.run(work)
+    finally:
+        if list_running() != before:
+            session.connection.count_change()
 
 
 def forget_changes(node: NodeSettings) -> None:
@@ -204,11 +219,11 @@ def _stop(session: Session, cluster: EmbeddedCluster | None, names: list[str], *
         return _on_machines(session, "stop", names, agreed=agreed)
     names = _named(names)
     for name in names:
-        session.run(cluster.stop_node(name))
+        _switch_nodes(session, cluster, cluster.stop_node(name))
         session.note(f"{name} is stopped")
     if not names:
         session.note(f"stopping {' '.join(cluster.names)}; resources are stopped first")
-        session.run(cluster.stop())
+        _switch_nodes(session, cluster, cluster.stop())
         session.note("the embedded cluster is stopped; its configuration is kept")
     return ExitCode.OK
 
@@ -264,9 +279,10 @@ def destroy(session: Session, words: list[str]) -> ExitCode:
         )
     session.end_line()
     session.confirm(f"Delete the embedded cluster in {cluster.base} with its configuration")
-    session.run(cluster.stop())
+    _switch_nodes(session, cluster, cluster.stop())
     forget_changes(cluster.node_settings(cluster.names[0]))
     cluster.remove()
+    session.connection.count_change()
     with contextlib.suppress(OSError):  # what somebody else has put there stays
         cluster.base.rmdir()
     session.note("the embedded cluster and its configuration are deleted")

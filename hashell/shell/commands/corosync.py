@@ -205,6 +205,14 @@ def get(session: Session, words: list[str]) -> None:
     session.out("\n".join(f"{key} = {value}" for key, value in found.items()))
 
 
+def _read_loaded_config(session: Session, settings: NodeSettings) -> list[object]:
+    """Return the sections of corosync.conf as the membership daemon has loaded them."""
+    from hashell.status.ring.services import read_map
+
+    sections = ("totem.", "nodelist.", "quorum.", "logging.", "system.", "uidgid.")
+    return [answer(session, read_map(settings, prefix=section)) for section in sections]
+
+
 def reload(session: Session, words: list[str]) -> None:
     from hashell.deploy.ring.conffile import check_files, restart_for
     from hashell.shell.timing import warn_of_unsafe_timing
@@ -214,7 +222,10 @@ def reload(session: Session, words: list[str]) -> None:
     settings = _settings(session)
     known = {(name, address) for name, found in ring_addresses(session).items() for address in found}
     check_files(session.tell, all_hosts(session.environ()), known)
+    before = _read_loaded_config(session, settings)
     answer(session, services.reload(settings))
+    if _read_loaded_config(session, settings) != before:
+        session.connection.count_change()
     session.note("the ring has read corosync.conf again")
     running = answer(session, services.read_map(settings, prefix="totem."))
     with suppress(OSError):

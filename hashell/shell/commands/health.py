@@ -304,6 +304,7 @@ def crash_test(session: Session, words: Arguments) -> ExitCode:
             time.sleep(1.0)
             with contextlib.suppress(HashellError):  # it has not come back yet
                 _kill(session, options[0], names)
+    session.connection.count_change()
     before = {r.key: r.nodes for r in board.resources if r.nodes}
     return _watch(session, before, _LEAST_SECONDS + _SPLIT_SECONDS * (options[0] == _SPLIT))
 

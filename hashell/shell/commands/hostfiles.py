@@ -20,6 +20,7 @@ from hashell.shell.session import Session
 def run(session: Session, words: list[str]) -> ExitCode:
     """`run COMMAND [NODE…]`: at the same time on all, told node by node."""
     hosts = chosen_hosts(session.environ(), words[1:])
+    session.connection.count_change()  # the effect of an arbitrary command is unknown
     bad = 0
 
     def one(host: Host) -> tuple[int, str]:
@@ -62,7 +63,8 @@ def copy(session: Session, words: list[str]) -> None:
         own = own_of(chosen_hosts(session.environ(), []))
         check_current(own.conf(), own.name, others)
     for host in others:
-        host.write(path, data, mode)
+        if host.update(path, data, mode):
+            session.connection.count_change()
         session.note(f"{path} copied to {host.name}")
 
 

@@ -57,6 +57,7 @@ def action(session: Session, words: list[str]) -> ExitCode:
         )
     job = build_local_job(element, what, 60.0)
     result = session.run(session.workspace.agents.registry.run(job))
+    session.connection.count_change()
     for text in (result.output.strip(), result.reason):
         if text:
             session.out(text)

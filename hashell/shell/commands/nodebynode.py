@@ -120,6 +120,7 @@ def _go(session: Session, hosts: list[Host], job: Job, *, begun: bool) -> ExitCo
         kept = order.save_cib(settings, session.cib().root)
         note(session.tell, f"the configuration as it is now is kept in {kept}")
     order.write(settings, ordered)
+    session.connection.count_change()
     rolling.carry_on(session.tell, cluster, hosts, ordered, work, alone=job.alone)
     session.note(f"{' '.join(ordered.nodes)}: done, and all is well")
     return ExitCode.OK

@@ -98,6 +98,7 @@ def edit(session: Session, words: list[str]) -> None:
             continue
         session.tell(*doubts(current, before))
         own.write(own.settings.corosync_conf, current.encode())
+        session.connection.count_change()
         session.note(f"written; `corosync push` gives it to the others; {conffile.next_step(current, before)}")
         return
 

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import sys
+from contextlib import suppress
+from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.ra import systemtools
@@ -14,6 +16,7 @@ def install_tools(session: Session, words: Arguments) -> None:
     """Install or remove the launchers of cibadmin and the other tools on this host."""
     remove = words.has("--remove")
     directory = systemtools.SBIN
+    before = _read_tools(directory)
     try:
         changed = systemtools.remove(directory) if remove else systemtools.install(sys.executable, directory)
     except OSError as error:
@@ -22,6 +25,17 @@ def install_tools(session: Session, words: Arguments) -> None:
             "run it as root, with /usr writable",
             reason="cannot-write",
         ) from None
+    finally:
+        if _read_tools(directory) != before:
+            session.connection.count_change()
     session.out(f"{'removed from' if remove else 'installed in'} {directory}: {' '.join(changed) or 'nothing'}")
     if kept := [name for name in systemtools.NAMES if name not in changed and (directory / name).exists()]:
         session.note(f"left unchanged, because this command did not install them: {' '.join(kept)}")
+
+
+def _read_tools(directory: Path) -> dict[str, bytes]:
+    contents = {}
+    for name in systemtools.NAMES:
+        with suppress(OSError):
+            contents[name] = (directory / name).read_bytes()
+    return contents

@@ -18,13 +18,13 @@ def link_level() -> Level:
                 "file, and a ring that runs takes the link into\nuse.\nOptions: mcastport, knet_link_priority, "
                 "knet_ping_interval, knet_ping_timeout, knet_ping_precision,\nknet_pong_count, knet_transport.",
                 example="add node1=198.51.100.11 node2=198.51.100.12", needs="machine",
-                crmsh="same"),
+                crmsh="same", changes_hosts=True),
         Command("update", "ringconf:link_update", "change addresses or options of a link",
                 (Argument("LINK"), _ADDRESSES), "update LINK [NODE=ADDRESS…] [options NAME=[VALUE]…]\n\nAn option "
                 "without a value is removed.", example="update 0 options mcastport=5405", needs="machine",
-                crmsh="same"),
+                crmsh="same", changes_hosts=True),
         Command("remove", "ringconf:link_remove", "remove a link", (Argument("LINK"),), "remove LINK",
-                example="remove 1", needs="machine", crmsh="same"),
+                example="remove 1", needs="machine", crmsh="same", changes_hosts=True),
     ))  # fmt: skip
 
 
@@ -53,21 +53,22 @@ def corosync_level() -> Level:
                 "as nodelist.node. Values that the ring would\nrefuse are refused here, and so is an address that "
                 "the machine does not have. Some values are only\nright together: set these in one command.",
                 example="set totem.token 1500", needs="cluster",
-                crmsh="better: validates with hashell's own parser"),
+                crmsh="better: validates with hashell's own parser", changes_hosts=True),
         Command("edit", "ringconf:edit", "edit corosync.conf in your editor", (),
                 "edit\n\nIn a script, EDITOR names a program that edits by itself, such as 'sed -i s/A/B/'.",
-                example="edit", needs="terminal", crmsh="better: validates with hashell's own parser"),
+                example="edit", needs="terminal", crmsh="better: validates with hashell's own parser",
+                changes_hosts=True),
         Command("push", "ringconf:push", "copy corosync.conf to other nodes", (_NODES,),
                 "push [NODE…]\n\nRefused where a node's own file lacks this machine, or has a node that this file "
                 "lacks: this one is\nthen most likely of the past. `hashell -F corosync push` copies it all the same.",
-                example="push", needs="cluster", crmsh="better: refuses a file of the past"),
+                example="push", needs="cluster", crmsh="better: refuses a file of the past", changes_hosts=True),
         Command("pull", "ringconf:pull", "take corosync.conf of another node", (Argument("NODE", "nodes"),),
-                "pull NODE", example="pull node2", needs="cluster", crmsh="same"),
+                "pull NODE", example="pull node2", needs="cluster", crmsh="same", changes_hosts=True),
         Command("diff", "ringconf:diff", "compare corosync.conf on all nodes", (_NODES,),
                 "diff [--checksum] [NODE…]", example="diff", needs="cluster", crmsh="same", options=(CHECKSUM,)),
         Command("log", "ringconf:log", "show the log of the ring", (), "log",
                 tells=True, example="log", needs="cluster",
                 crmsh="same"),
         Command("reload", "corosync:reload", "have the ring read corosync.conf again", (), "reload",
-                example="reload", needs="cluster", crmsh="same"),
+                example="reload", needs="cluster", crmsh="same", changes_hosts=True),
     ), (Below("link", "corosync:link_level"),))  # fmt: skip

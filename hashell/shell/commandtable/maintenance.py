@@ -20,5 +20,5 @@ def maintenance_level() -> Level:
                 "action RESOURCE ACTION [ssh]\n\nWorks only in maintenance, because the cluster would take it for a "
                 "failure otherwise. -F does it all\nthe same.\nssh runs the action on every node where the resource "
                 "is active.",
-                example="action web monitor", needs="cluster", crmsh="same"),
+                example="action web monitor", needs="cluster", crmsh="same", changes_hosts=True),
     ))  # fmt: skip

@@ -59,5 +59,5 @@ def test_a_key_without_its_public_half_serves(tmp_path: Path, monkeypatch: pytes
     getent.write_text(f"#!/bin/sh\necho 'root:x:0:0::{tmp_path}:/bin/sh'\n")
     getent.chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    keys, _ = sshkeys._meet(Host("node1", NodeSettings(), local=True), [], [])
+    keys, _ = sshkeys._meet(lambda _: None, Host("node1", NodeSettings(), local=True), [], [])
     assert [one.split()[:2] for one in keys] == [expected] and key.read_bytes() == secret

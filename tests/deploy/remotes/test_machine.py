@@ -34,7 +34,7 @@ def test_the_daemon_that_runs_is_the_one_that_is_used() -> None:
 @pytest.mark.parametrize(
     ("lines", "words"),
     [
-        (["name web1"], "no daemon of a remote node .*pacemaker-remote"),
+        (["name web1"], "no remote node daemon .*pacemaker-remote"),
         ([*OURS[:3]], "GnuTLS is not installed .*libgnutls30"),
         ([*OURS, LISTENS], "port 3121 is in use by something else .*-p PORT"),
         ([*OURS, "runs hashell-remoted", LISTENS, CONNECTED], "a remote node of another cluster"),

@@ -119,6 +119,9 @@ def usage_error(message: str) -> int:
 
 
 def version_text() -> str:
+    """Return the release and, on a second line, the source revision if it is known."""
+    from hashell.buildinfo import read_revision
     from hashell.model.release import FEATURE_SET, VERSION
 
-    return f"hashell {VERSION} (CRM feature set {FEATURE_SET})"
+    revision = read_revision()
+    return f"hashell {VERSION} (CRM feature set {FEATURE_SET})" + (f"\nbuild {revision}" if revision else "")

@@ -176,3 +176,11 @@ def test_every_program_explains_itself(program: str, capsys: pytest.CaptureFixtu
     except SystemExit as ended:  # argparse ends so
         code = int(ended.code or 0)
     assert code == 0 and capsys.readouterr().out.lower().startswith("usage: ")
+
+
+@pytest.mark.parametrize(("revision", "further"), [("g1a2b3c4d", ["build g1a2b3c4d"]), ("", [])])
+def test_the_version_names_a_known_build(
+    hashell: Hashell, monkeypatch: pytest.MonkeyPatch, revision: str, further: list[str]
+) -> None:
+    monkeypatch.setattr("hashell.buildinfo.read_revision", lambda: revision)
+    assert hashell("--version").out.splitlines()[1:] == further

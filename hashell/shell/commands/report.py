@@ -209,7 +209,8 @@ def _cluster(session: Session, top: Path, options: ReportOptions) -> None:
 
     # `crm history` takes a folder without this file for no report.
     (top / "description.txt").write_text(
-        f"Date: {stamp(time.time())}\nBy: hashell report\nWith: {version_text()}, Python {platform.python_version()}, "
+        f"Date: {stamp(time.time())}\nBy: hashell report\n"
+        f"With: {', '.join(version_text().splitlines())}, Python {platform.python_version()}, "
         f"{platform.platform()}\n\nWhat happened, and what was expected:\n\n"
     )
     (top / "members.txt").write_text(" ".join(sorted(p.name for p in top.iterdir() if p.is_dir())) + "\n")

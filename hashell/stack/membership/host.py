@@ -25,6 +25,7 @@ from hashell.stack.membership.clocks import read_clocks
 from hashell.stack.membership.core import RingNode
 from hashell.stack.membership.effective import RingFacts
 from hashell.stack.membership.names import Names, NamesUnknown
+from hashell.stack.membership.rejections import Rejections
 from hashell.stack.membership.stalls import Stalls
 from hashell.stack.membership.storage import RingStorage
 from hashell.stack.membership.timers import LazyTimers
@@ -76,6 +77,7 @@ class RingHost:
         self.loop = asyncio.get_running_loop()
         self.now = self.loop.time
         self.garbage: dict[str, int] = {}
+        self.rejections = Rejections()
         self._complained: set[tuple[str, str]] = set()
         self.transmitted = [0] * 6  #: packets by type
         self.stalls = Stalls()
@@ -246,6 +248,7 @@ class RingHost:
         """A packet that has no effect but this count and, the first time of each kind and sender, a line."""
         count = self.garbage.get(kind, 0)
         self.garbage[kind] = count + 1
+        self.rejections.record(source, kind, self.now())
         key = (kind, source)
         if key not in self._complained and len(self._complained) < COMPLAINTS:
             self._complained.add(key)

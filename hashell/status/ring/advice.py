@@ -27,6 +27,7 @@ IN_VAIN = "{} runs, but gets into no ring with this node: not all nodes hear eac
 def advice(view: RingView) -> str:
     """What to do first; praise when there is nothing."""
     rules: tuple[Callable[[RingView], str], ...] = (
+        _explain_absence,
         _stall,
         _shut_out,
         _down,
@@ -42,6 +43,10 @@ def advice(view: RingView) -> str:
         if words:
             return words
     return f"the ring is well: {len(view.members)} of {len(view.names)} nodes, nothing lost"
+
+
+def _explain_absence(view: RingView) -> str:
+    return next((each.explain() for each in view.membership.absent if each.cause), "")
 
 
 def _stall(view: RingView) -> str:
@@ -86,7 +91,7 @@ def _shut_out(view: RingView) -> str:
 
 def _ignored(view: RingView) -> str:
     for kind, text in _IGNORED.items():
-        if view.ignored.get(kind):
+        if view.ignored.get(kind) and (view.rejecting is None or kind in view.rejecting):
             return text.format(n=view.ignored[kind])
     return ""
 

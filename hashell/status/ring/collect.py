@@ -12,9 +12,9 @@ from hashell.stack.wire.corosync.clients import CfgClient, CorosyncError, Votequ
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.ring.nodelists import node_lists
 from hashell.status.ring.services import PATIENCE, connected, read_map
-from hashell.status.ring.view import SHOWN_SETTINGS, LinkView, RingView, Votes, listed_nodes, view
+from hashell.status.ring.view import SHOWN_SETTINGS, WAIT_FOR_ALL, LinkView, RingView, Votes, listed_nodes, view
 
-_SETTINGS = (*SHOWN_SETTINGS, "totem.token", "totem.token_coefficient")
+_SETTINGS = (*SHOWN_SETTINGS, WAIT_FOR_ALL, "totem.token", "totem.token_coefficient")
 _OF_A_LINK = (
     "connected",
     "latency_ave",

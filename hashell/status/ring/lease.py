@@ -93,6 +93,15 @@ class LeaseView:
         return "this node has a lease: services that keep no data start elsewhere before it is fenced"
 
 
+def uses_dlm(query: CibQuery) -> bool:
+    """Return whether resources rely on the distributed lock manager, and so on no-quorum-policy=freeze."""
+    return any(
+        query.agent(each).type.removesuffix(".service") in ("controld", "dlm", "lvmlockd", "clvm")
+        or {"gfs2", "ocfs2"}.intersection(query.parameters(each).possible("fstype"))
+        for each in query.primitives()
+    )
+
+
 def _against(cib: _Element) -> tuple[str, str]:
     """What in a CIB keeps nodes from having a lease, and the command that ends it if it is one; "" for nothing."""
     if option := option_against(cib.find("configuration/crm_config")):
@@ -100,6 +109,7 @@ def _against(cib: _Element) -> tuple[str, str]:
         if name == "maintenance-mode":
             return option, "maintenance off"
         refused = name in _FENCING and not has_fencing_method(CibQuery(cib))
+        refused |= name == "no-quorum-policy" and uses_dlm(CibQuery(cib))
         return option, "" if refused else f"configure property {name}={_IN_FAVOUR[name]}"
     left = left_alone(cib)
     if left is None:

@@ -26,8 +26,18 @@ from hashell.stack.wire.corosync.clients import (
 from hashell.stack.wire.corosync.layout import CsError
 from hashell.stack.wire.corosync.votequorum import INFO_QDEVICE_ALIVE, INFO_QDEVICE_CAST_VOTE
 from hashell.stack.wire.ipc.client import IpcError
+from hashell.status.ring.absence import Membership
 from hashell.status.ring.nodelists import NodeLists, node_lists
-from hashell.status.ring.view import SHUT_OUT, ListedNode, listed_nodes, shut_out_among
+from hashell.status.ring.view import (
+    MEMBER_STATUS,
+    REJECTED,
+    SHUT_OUT,
+    WAIT_FOR_ALL,
+    ListedNode,
+    build_membership,
+    listed_nodes,
+    shut_out_among,
+)
 
 #: Seconds that the ring's services have to answer whoever can go on without them.
 PATIENCE = 3.0
@@ -102,6 +112,32 @@ async def shut_out_of(source: Source | None) -> tuple[str, ...]:
                 stats = await read_map(source.settings, [SHUT_OUT], which=cmap.MAP_STATS)
                 return shut_out_among(await node_list(source.settings), stats) if stats.get(SHUT_OUT) else ()
     return ()
+
+
+async def read_membership(source: Source | None) -> Membership:
+    """Return the absent nodes and the state of wait_for_all; an empty result if no membership daemon answers."""
+    if isinstance(source, LiveSource):
+        with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
+            async with asyncio.timeout(PATIENCE):
+                return await _read_membership(source.settings)
+    return Membership()
+
+
+async def _read_membership(settings: NodeSettings) -> Membership:
+    config = await read_map(settings, [WAIT_FOR_ALL], "nodelist.")
+    nodes = listed_nodes(config)
+    config |= await read_map(settings, [MEMBER_STATUS.format(node) for node in nodes])
+    keys = [REJECTED.format(node) for node in nodes if config.get(MEMBER_STATUS.format(node)) != "joined"]
+    stats = await read_map(settings, keys, which=cmap.MAP_STATS) if keys else {}
+    votes = await quorum(settings) if config.get(WAIT_FOR_ALL) else None
+    is_enough = votes is not None and not votes.quorate and votes.total >= votes.needed
+    return build_membership(config, stats, has_enough_votes=is_enough)
+
+
+async def cancel_wait_for_all(settings: NodeSettings) -> None:
+    """End the current wait for all nodes. The option stays configured and applies again at the next start."""
+    async with connected(CmapClient(settings)) as client:
+        await client.set("quorum.cancel_wait_for_all", cmap.CmapType.U8, 1)
 
 
 async def node_lists_of(source: Source | None) -> NodeLists | None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 
 from hashell.lightclass import dataclass, field, replace
+from hashell.status.ring.absence import Absence, Membership
 from hashell.status.ring.nodelists import NodeLists
 
 Maps = Mapping[str, object]
@@ -16,6 +17,10 @@ _UNKNOWN = 0xFFFFFFFF
 _FEW_PINGS = 10
 _IGNORED = "stats.hashell.ignored."
 SHUT_OUT = "stats.hashell.shut_out"
+REJECTED = "stats.hashell.node{}.rejected"
+MEMBER_STATUS = "runtime.members.{}.status"
+WAIT_FOR_ALL = "runtime.votequorum.wait_for_all_status"
+_REJECTING = "stats.hashell.rejecting"
 _ALARMS = "runtime.token.false_alarms"
 #: Settings of totem that are shown as they are.
 SHOWN_SETTINGS = (
@@ -110,6 +115,8 @@ class RingView:
     voters: Mapping[str, bool] = field(default_factory=dict)  #: nodes that only vote, and whether each is in the ring
     lists: NodeLists | None = None  #: None for embedded nodes, whose list stays as it is
     shut_out: tuple[str, ...] = ()  #: nodes that try to join in vain, as not all members hear them
+    membership: Membership = field(default_factory=Membership)
+    rejecting: tuple[str, ...] | None = None  #: the kinds of `ignored` that still occur; None if that is not reported
     addresses: Mapping[int, str] = field(default_factory=dict)
     facts: Mapping[str, str] = field(default_factory=dict)
 
@@ -128,7 +135,7 @@ class RingView:
 
     def state_in_short(self) -> tuple[object, ...]:
         """What makes a look at the ring untrue when it changes; figures change all the time."""
-        return self.members, self.votes, [link.connected for link in self.links]
+        return self.members, self.votes, self.membership, [link.connected for link in self.links]
 
 
 @dataclass(frozen=True)
@@ -155,6 +162,16 @@ def shut_out_among(nodes: Mapping[int, ListedNode], stats: Maps) -> tuple[str, .
     """The names of those that try to join in vain; Corosync does not tell."""
     numbers = str(stats.get(SHUT_OUT, "")).split()
     return tuple(node.name for number, node in nodes.items() if str(number) in numbers)
+
+
+def build_membership(config: Maps, stats: Maps, *, has_enough_votes: bool) -> Membership:
+    """Return the configured nodes that are not members, with the causes that the local daemon has observed."""
+    absent = tuple(
+        Absence.from_rejection(node.name, str(stats.get(REJECTED.format(nodeid), "")))
+        for nodeid, node in listed_nodes(config).items()
+        if config.get(MEMBER_STATUS.format(nodeid)) != "joined"
+    )
+    return Membership(absent, has_enough_votes and config.get(WAIT_FOR_ALL) == 1)
 
 
 def _number(values: Maps, key: str, default: int = 0) -> int:
@@ -203,6 +220,8 @@ def view(
             if config.get(f"{key.removesuffix('nodeid')}only_ring") == "yes"
         },
         shut_out=shut_out_among(nodes, stats),
+        membership=build_membership(config, stats, has_enough_votes=votes is not None and votes.total >= votes.quorum),
+        rejecting=tuple(str(stats[_REJECTING]).split()) if _REJECTING in stats else None,
         addresses={nodeid: " ".join(node.addresses) for nodeid, node in nodes.items()},
         facts={
             **{key.removeprefix("runtime.config."): str(config[key]) for key in SHOWN_SETTINGS if key in config},

@@ -88,6 +88,7 @@ class CmapService(Service):
         node, store = self.node, self.node.cmap
         if name == "quorum.cancel_wait_for_all" and store.number_of(name) and node.votes:
             self.host.perform(node.call(node.votes.cancel_wait_for_all))
+            self.host.perform(node.call(lambda: store.put_number(name, cmap.CmapType.U8, 0)))
         elif name == "runtime.force_gather":
             self.host.perform(node.call(node.totem.force_gather))
             self.host.perform(node.call(lambda: store.put_text(name, "no")))

@@ -135,8 +135,12 @@ def _own(host: RingHost) -> Iterator[tuple[str, CmapValue]]:
     yield "stats.hashell.shut_out", text(" ".join(map(str, host.node.totem.shut_out(host.now()))))
     for kind, count in sorted({**host.node.totem.ignored, **host.garbage}.items()):
         yield f"stats.hashell.ignored.{kind}", number(U64, count)
+    rejected = host.rejections.list_recent(host.now())
+    yield "stats.hashell.rejecting", text(" ".join(sorted(set(rejected.values()))))
     for node in sorted(host.facts.config.addresses):
         for link in host.transport.links(node):
+            if link.remote in rejected:
+                yield f"stats.hashell.node{node}.rejected", text(rejected[link.remote])
             if link.loss is not None and node != host.node.node_id:
                 loss = number(U32, round(link.loss * 1000))
                 yield f"stats.hashell.node{node}.link{link.number}.loss_permille", loss

@@ -1,0 +1,78 @@
+"""The reasons why configured nodes are outside the membership (pure)."""
+
+from __future__ import annotations
+
+from hashell.lightclass import dataclass
+
+_COMPARE = "corosync diff", "; {} shows the differences: correct the file, then restart the cluster on that node"
+#: By cause: the message, the next command, and the advice around that command.
+_CAUSES = {
+    "key": (
+        "{node} is running but cannot join: its authkey or crypto settings differ from this node's",
+        "cluster restart {node}",
+        "; copy the authkey of a working member to the node that differs, then restart that node, as in {}",
+    ),
+    "config": ("{node} is running but cannot join: its corosync.conf differs from this node's{detail}", *_COMPARE),
+    "rejected": ("{node} is running but cannot join: this node rejects its packets{detail}", *_COMPARE),
+    "blocked": (
+        "{node} is running but outside the membership: SSH reaches it, so a firewall or a failed cluster link "
+        "probably blocks its traffic{detail}",
+        "corosync status",
+        "; allow that traffic in both directions, and check the links with {}",
+    ),
+    "failed": (
+        "{node} is up, but its cluster service has failed{detail}",
+        "cluster start {node}",
+        "; fix the cause, then run {}",
+    ),
+}
+_REJECTIONS = {
+    "duplicate-id": "duplicate node id",
+    "unknown-node": "node id not in the nodelist",
+    "source": "unexpected source address or port",
+}
+
+
+@dataclass(frozen=True)
+class Absence:
+    """A node outside the membership. `cause` is key, config, rejected, blocked, failed, or "" if none is known."""
+
+    node: str
+    cause: str = ""
+    detail: str = ""
+
+    @classmethod
+    def from_rejection(cls, node: str, kind: str) -> Absence:
+        """Derive the cause from the kind of error for which the node's packets are rejected, "" for none."""
+        if kind in ("", "key"):
+            return cls(node, kind)
+        return cls(node, "rejected", _REJECTIONS.get(kind, "different transport or crypto settings"))
+
+    @property
+    def is_running(self) -> bool:
+        """Return whether the node's membership daemon is known to run."""
+        return self.cause not in ("", "failed")
+
+    def describe(self) -> tuple[str, str, str]:
+        """Return the message for a known cause, the next command, and advice with {} in place of that command."""
+        message, command, advice = _CAUSES[self.cause]
+        detail = f" ({self.detail})" if self.detail else ""
+        return message.format(node=self.node, detail=detail), command.format(node=self.node), advice
+
+    def explain(self) -> str:
+        """Return the message for a known cause, followed by the advice."""
+        message, command, advice = self.describe()
+        return message + advice.format(f"`{command}`")
+
+
+@dataclass(frozen=True)
+class Membership:
+    """The nodes that the local partition lacks."""
+
+    absent: tuple[Absence, ...] = ()
+    waits_for_all: bool = False  #: the partition has enough votes, and only wait_for_all withholds quorum
+
+    def describe_wait(self) -> str:
+        """Return the message for a partition that is blocked by wait_for_all."""
+        names = " ".join(each.node for each in self.absent) or "the quorum device"
+        return f"this partition has no quorum: wait_for_all blocks all resources until {names} has joined"

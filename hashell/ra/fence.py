@@ -6,7 +6,6 @@ See docs/reference/daemons.md 5.2.
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -14,9 +13,11 @@ from typing import TYPE_CHECKING
 from hashell.model.agentcodes import ExecStatus, OcfCode
 from hashell.model.diagnostics import HashellError
 from hashell.model.durations import readable_interval
+from hashell.model.excerpts import extract_excerpt, summarize
 from hashell.ra import bundled
 from hashell.ra.agent import AgentId, FenceResult
 from hashell.ra.diagnostics import AgentNotInstalled, MetadataFailed
+from hashell.ra.redaction import redact_assignments, redact_values
 from hashell.ra.results import signal_text
 
 if TYPE_CHECKING:
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
 
 METADATA_TIMEOUT = 10.0
 _METADATA_LIMIT = 4 * 1024 * 1024
-_LOG_PREFIX = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d+ [A-Z]+: ")
+#: The fence-agents library ends every failure with this line.
 _USAGE = "Please use '-h' for usage"
 #: Plugins of the STONITH library, which crmsh and Pacemaker take as agents, too: `external/ipmi`, `meatware`.
 PLUGINS = Path("/usr/lib/stonith/plugins")
@@ -118,10 +119,17 @@ class FenceAgents:
         return result.stdout
 
     async def execute(
-        self, name: str, options: Sequence[tuple[str, str]], timeout: float, *, limit: int = 65536
+        self,
+        name: str,
+        options: Sequence[tuple[str, str]],
+        timeout: float,
+        *,
+        limit: int = 65536,
+        secrets: Sequence[str] = (),
     ) -> FenceResult:
         """Run agent `name` with `options` as `key=value` lines on stdin, at most `timeout` seconds (0: no limit).
 
+        The result's `stderr` is an excerpt, with passwords and `secrets` redacted.
         Never raises but CancelledError; the agent's process group is killed then.
         """
         from hashell.ra.process import RunningProcess
@@ -147,15 +155,20 @@ class FenceAgents:
             reason = f"Agent {name} cannot be started: {error.strerror}"
             return FenceResult(OcfCode.INSUFFICIENT_PRIV, ExecStatus.ERROR, reason)
         result = await process.wait(timeout)
-        if result.timed_out or result.returncode is None:
+        stderr = _extract_evidence(result.stderr, dict(options), secrets)
+        if result.returncode == 0:
+            return FenceResult(0, ExecStatus.DONE, "", result.stdout, stderr)
+        stdout = redact_values(result.stdout, dict(options), secrets)
+        rc, status, reason = 1, ExecStatus.ERROR, ""
+        if result.returncode is None:
+            status = ExecStatus.TIMEOUT
             reason = f"Fence agent did not complete within {readable_interval(round(timeout * 1000))}"
-            return FenceResult(1, ExecStatus.TIMEOUT, reason, result.stdout, result.stderr)
-        if result.returncode < 0:
+        elif result.returncode < 0:
             reason = f"Fence agent was interrupted by {signal_text(-result.returncode)} signal"
-            return FenceResult(1, ExecStatus.ERROR, reason, result.stdout, result.stderr)
-        status = ExecStatus.DONE if result.returncode == 0 else ExecStatus.ERROR
-        reason = "" if result.returncode == 0 else _said(result.stderr) or "Fence agent exited with an error"
-        return FenceResult(result.returncode, status, reason, result.stdout, result.stderr)
+        else:
+            rc = result.returncode
+        reason = summarize(reason, stderr or extract_excerpt(stdout, redact_assignments))
+        return FenceResult(rc, status, reason or "Fence agent exited with an error", stdout, stderr)
 
 
 def _line(value: str) -> str:
@@ -163,10 +176,6 @@ def _line(value: str) -> str:
     return value.replace("\n", " ").replace("\0", "")
 
 
-def _said(text: str) -> str:
-    """What an agent gave as its reason: its last line, without the time and level before it, and not the advice to
-    look at its usage, with which Debian's agents end whatever has happened."""
-    lines = [_LOG_PREFIX.sub("", line.strip()) for line in text.splitlines() if line.strip()]
-    lines = [line for line in lines if line and not line.startswith(_USAGE)] or lines
-    line = lines[-1] if lines else ""
-    return line if len(line) <= 128 else f"{line[:55]} ... {line[-68:]}"  # the cause of the cause comes last
+def _extract_evidence(stderr: str, options: Mapping[str, str], secrets: Sequence[str]) -> str:
+    text = "\n".join(line for line in stderr.splitlines() if not line.endswith(_USAGE)).strip() or stderr
+    return extract_excerpt(redact_values(text, options, secrets), redact_assignments)

@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Mapping
 
+from hashell.model.excerpts import extract_excerpt
+from hashell.model.operation import Operation
 from hashell.model.secrets import HIDDEN, PLACEHOLDER, SECRET_PARAMETERS, is_secret, masked
 from hashell.model.values import boolean
 
@@ -22,6 +24,18 @@ def redact_values(text: str, params: Mapping[str, str], stored: Iterable[str]) -
         else:
             text = re.sub(rf"(?<!\w){re.escape(part)}(?!\w)", HIDDEN, text)
     return text
+
+
+def extract_evidence(op: Operation, private: Iterable[str], *, remote: bool) -> str:
+    """Return the redacted excerpt of a failed operation's output for the CIB; "" for any other result.
+
+    `private` names the parameters that the agent's metadata marks so. Only an executor can redact stored secrets, and a
+    `remote` one may be Pacemaker's, which does not.
+    """
+    if not (op.result.output and op.outcome == "failed") or (remote and PLACEHOLDER in op.parameters.values()):
+        return ""
+    values = [op.parameters.get(name, "") for name in private]
+    return extract_excerpt(redact_values(op.result.output, op.parameters, values), redact_assignments)
 
 
 def redact_assignments(line: str) -> str:

@@ -56,7 +56,9 @@ class SystemdClass:
         bus_address: str | None = None,
         unit_folders: tuple[Path, ...] = UNIT_FOLDERS,
         override_folder: Path = OVERRIDE_FOLDER,
+        journalctl: str = "journalctl",
     ) -> None:
+        self._journalctl = journalctl
         self._unit_folders = unit_folders
         self._bus_address = bus_address
         self._override_folder = override_folder
@@ -112,7 +114,7 @@ class SystemdClass:
         if self._jobs is None:
             from hashell.ra.unitjobs import UnitJobs
 
-            self._jobs = UnitJobs(self._bus_address, self._override_folder)
+            self._jobs = UnitJobs(self._bus_address, self._override_folder, self._journalctl)
         return await self._jobs.run(unit_name(job.agent.type), job)
 
 

@@ -9,18 +9,21 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import signal
+import time
 from collections import deque
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any
 
 from hashell.atomicfile import write_atomically
+from hashell.lightclass import replace
 from hashell.model.agentcodes import ExecStatus, OcfCode
 from hashell.model.durations import readable_interval
 from hashell.model.operation import OperationResult
 from hashell.ra.agent import AgentJob
 from hashell.ra.dbus import BusError, BusLost, Call, SystemBus
 from hashell.ra.shutdownorder import CLUSTER_UNITS, extend_ordering, reload_drop_ins
+from hashell.ra.unitjournal import read_journal
 
 _OVERRIDE = "50-pacemaker.conf"
 _SERVICE = "org.freedesktop.systemd1"
@@ -37,12 +40,16 @@ _NO_UNIT = (f"{_SERVICE}.NoSuchUnit", f"{_SERVICE}.LoadFailed", f"{_SERVICE}.Uni
 _NO_METHOD = "org.freedesktop.DBus.Error.UnknownMethod"
 _LONGEST_LOOK_SECONDS = 2.0
 _JOBS_REMEMBERED = 256
+_DIAGNOSIS_TIMEOUT = 3.0
+#: Seconds before the previous monitor from which a unit's messages may explain its failure.
+_MONITOR_MARGIN = 5.0
 
 
 class UnitJobs:
     """The units of the systemd that is on the bus at `bus_address`, None for that of this machine."""
 
-    def __init__(self, bus_address: str | None, override_folder: Path) -> None:
+    def __init__(self, bus_address: str | None, override_folder: Path, journalctl: str = "journalctl") -> None:
+        self._journalctl = journalctl
         self._bus = SystemBus(
             matches=(_JOB_REMOVED,), on_signal=self._signal, greet=self._subscribe, address=bus_address
         )
@@ -57,7 +64,50 @@ class UnitJobs:
         await self._bus.close()
 
     async def run(self, unit: str, job: AgentJob) -> OperationResult:
-        """Carry out an action of the agent that this unit is."""
+        """Carry out an action on a unit. A failure comes with the failed command and the unit's journal."""
+        since = time.time() - (job.interval + _MONITOR_MARGIN if job.interval else 0)
+        result = await self._perform(unit, job)
+        is_probe = job.action in ("monitor", "status") and not job.interval
+        if result.rc != OcfCode.OK and result.status in (ExecStatus.DONE, ExecStatus.TIMEOUT) and not is_probe:
+            with contextlib.suppress(TimeoutError, BusError, BusLost):
+                async with asyncio.timeout(_DIAGNOSIS_TIMEOUT):
+                    return await self._add_evidence(unit, result, since)
+        return result
+
+    async def _add_evidence(self, unit: str, result: OperationResult, since: float) -> OperationResult:
+        journal = await read_journal(self._journalctl, unit, since)
+        if result.status == ExecStatus.TIMEOUT:
+            return replace(result, output=journal.output)
+        path, reason = await self._load(unit), result.reason
+        if journal.setting and unit.endswith(".service"):
+            outcome = await self._property(path, "Result", f"{_SERVICE}.Service")
+            if outcome in ("exit-code", "signal", "core-dump"):
+                reason = f"failed: {_end(outcome, journal.status)} in {await self._name_command(path, journal.setting)}"
+        elif dependency := await self._find_failed_dependency(path):
+            reason = f"{unit} requires {dependency}, which has failed"
+            journal = await read_journal(self._journalctl, dependency, since)
+        return replace(result, reason=reason, output=journal.output)
+
+    async def _name_command(self, path: str, setting: str) -> str:
+        """Return `ExecStartPre=/usr/sbin/nginx`, without the arguments, which may be secret.
+
+        systemd forgets the exit statuses at a reload. If several programs remain possible, only the setting is named.
+        """
+        commands = await self._property(path, setting, f"{_SERVICE}.Service")
+        binding = [(program, status) for program, _argv, may_fail, *_, status in commands if not may_fail]
+        programs = {program for program, status in binding if status} or {program for program, _ in binding}
+        return f"{setting}={programs.pop()}" if len(programs) == 1 else setting
+
+    async def _find_failed_dependency(self, path: str) -> str:
+        """Return a failed unit that keeps this one inactive, or ""."""
+        if await self._property(path, "ActiveState") == "inactive":
+            for relation in ("Requires", "Requisite", "BindsTo"):
+                for name in await self._property(path, relation):
+                    if await self._property(await self._load(name), "ActiveState") == "failed":
+                        return str(name)
+        return ""
+
+    async def _perform(self, unit: str, job: AgentJob) -> OperationResult:
         actions = {
             "start": self._start,
             "stop": self._stop,
@@ -283,7 +333,7 @@ def _end(outcome: str, code: int) -> str:
     """How a process has ended, by what systemd calls it and the number that it has beside that."""
     if outcome in ("signal", "core-dump") and code in {*signal.Signals}:
         return f"{outcome} {signal.Signals(code).name}"
-    return f"{outcome} {code}" if outcome == "exit-code" else outcome
+    return f"{outcome} {code}" if outcome == "exit-code" and code else outcome
 
 
 def _missing(unit: str, what: str = "not found") -> OperationResult:

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from lxml import etree
 
 from hashell.model.alerts import AlertEvent
+from hashell.model.events import Event
 from hashell.ra.agent import AgentId, AgentJob
 
 
@@ -40,6 +41,7 @@ class LogLine(Effect):
 
     level: str
     text: str
+    event: Event | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -114,7 +114,9 @@ class Daemon(Generic[Core]):
         self.actions: dict[type[Effect], Callable[[Any], object]] = {
             SetTimer: lambda effect: self.timers.set(effect.name, effect.seconds),
             CancelTimer: lambda effect: self.timers.cancel(effect.name),
-            LogLine: lambda effect: self.log.log(log_level(effect.level), "%s", effect.text),
+            LogLine: lambda effect: self.log.log(
+                log_level(effect.level), "%s", effect.text, extra={"event": effect.event}
+            ),
             SendPeer: lambda effect: self.link.send(effect.element, to=effect.to, to_daemon=effect.to_daemon),
             ReplyClient: self._reply,
             AckClient: self._acknowledge,

@@ -15,7 +15,10 @@ import stat
 import threading
 import time
 from collections import deque
+from collections.abc import Callable
 from pathlib import Path
+
+from hashell.model.events import encode_line
 
 MODE = 0o640
 _WAITING_BYTES = 4 << 20
@@ -86,14 +89,16 @@ class LineFormatter(logging.Formatter):
     """One record, one line that begins with its time; further lines of a text are set in."""
 
     def formatMessage(self, record: logging.LogRecord) -> str:
-        return super().formatMessage(record).translate(_HARMLESS)
+        return encode_line(super().formatMessage(record), getattr(record, "event", None)).translate(_HARMLESS)
 
 
 class LogFile(logging.Handler):
     """Appends to a log that may be rotated, removed or unwritable at any time. `emit` neither waits nor raises."""
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, mirror: Callable[[logging.LogRecord], None] | None = None) -> None:
+        """`mirror` also receives each record that passes the filters."""
         super().__init__()
+        self._mirror = mirror
         self.path = path
         self._fd = -1
         self._begin()
@@ -113,6 +118,8 @@ class LogFile(logging.Handler):
     def emit(self, record: logging.LogRecord) -> None:
         try:
             line = self.format(record)
+            if self._mirror:
+                self._mirror(record)
         except Exception as error:
             line = f"a line that cannot be told ({error!r}): {record.msg!r}"
         if len(line) > 2 * _HALF_LINE:

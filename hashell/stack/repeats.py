@@ -18,7 +18,7 @@ _REMEMBERED = 500
 class RepeatFilter(logging.Filter):
     """Lets a warning or worse through once a minute; the next one that passes says how often it came meanwhile.
 
-    A notice of the same logger is news of the state: complaints after it are told again.
+    A notice of the same logger is news of the state: complaints after it are told again. Events always pass.
 
     `clock` gives seconds of any origin.
     """
@@ -32,7 +32,7 @@ class RepeatFilter(logging.Filter):
         if logging.INFO < record.levelno < logging.WARNING:
             for told_cause in [cause for cause in self._seen if cause[0] == record.name]:
                 del self._seen[told_cause]
-        if record.levelno < logging.WARNING or record.exc_info:
+        if record.levelno < logging.WARNING or record.exc_info or getattr(record, "event", None):
             return True
         text = record.getMessage()
         cause = (record.name, record.levelno, text)

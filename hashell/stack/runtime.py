@@ -15,10 +15,12 @@ import threading
 import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from typing import Any
 
 from hashell.model.commandcodes import ExitCode
 from hashell.settings import NodeSettings
+from hashell.stack import journal
 from hashell.stack.faults import BLAMED, blames
 from hashell.stack.logfile import LineFormatter, LogFile
 from hashell.stack.repeats import RepeatFilter
@@ -50,7 +52,9 @@ def setup_logging(settings: NodeSettings, daemon: str) -> logging.Logger:
     logging.addLevelName(NOTICE, "NOTICE")
     if not settings.user:  # else the supervisor makes it, and gives it to the cluster's user
         settings.log_dir.mkdir(parents=True, exist_ok=True)
-    handler = LogFile(settings.log_dir / "hashell.log")
+    is_service = "JOURNAL_STREAM" in os.environ and not settings.embedded
+    mirror = partial(journal.send_record, journal.SOCKET, daemon) if is_service else None
+    handler = LogFile(settings.log_dir / "hashell.log", mirror)
     node = settings.name or socket.gethostname()
     handler.setFormatter(LineFormatter(f"%(asctime)s {node} {daemon}[%(process)d] %(levelname)s: %(message)s"))
     handler.addFilter(RepeatFilter())

@@ -49,6 +49,11 @@ class FakeSystemd:
         unit = message.path.rpartition("/")[2].replace("_2eservice", "")
         if interface.endswith(".Job"):
             return Message.new_error(message, "org.freedesktop.DBus.Error.UnknownObject", "no such job")
+        if name == "ExecStartPre":
+            command = ["/usr/sbin/check", ["check", "secret"], False, 0, 0, 0, 0, 0, 0, 0]
+            return Message.new_method_return(message, "v", [Variant("a(sasbttttuii)", [command])])
+        if name in ("Requires", "Requisite", "BindsTo"):
+            return Message.new_method_return(message, "v", [Variant("as", ["killed.service"] * (unit == "sshd"))])
         values = {
             "ActiveState": self.states.get(unit, "inactive"),
             "LoadState": "masked" if unit == "masked" else "loaded" if unit in KNOWN else "not-found",

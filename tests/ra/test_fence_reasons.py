@@ -20,9 +20,10 @@ STAMP = "2026-11-27 22:06:13,279 ERROR: "
             "Unable to get PowerState: https://x/1",
         ),
         (f"{STAMP}Failed: Timed out waiting to power OFF\n\n\n", "Failed: Timed out waiting to power OFF"),
-        ("plain words\nthe last of them\n", "the last of them"),
+        ("plain words\nthe last of them\n", "plain words / the last of them"),
         (f"{STAMP}Please use '-h' for usage\n", "Please use '-h' for usage"),
-        ("a" * 55 + "b" * 99 + "c" * 52 + "No route to host\n", "a" * 55 + " ... " + "c" * 52 + "No route to host"),
+        ("a" * 115 + "b" * 99 + "c" * 104 + "No route to host\n", "a" * 115 + " ... " + "c" * 104 + "No route to host"),
+        ("ipmitool -P hunter22 -y stashed failed\n", "ipmitool -P ****** -y ****** failed"),
         ("", "Fence agent exited with an error"),
     ],
 )
@@ -32,5 +33,5 @@ async def test_the_reason_is_what_went_wrong(tmp_path: Path, said: str, reason: 
     agent.write_text(f"#!/bin/sh\ncat '{tmp_path}/said' >&2\nexit 1\n")
     agent.chmod(0o755)
     agents = FenceAgents({"PATH": f"{tmp_path}:/usr/bin:/bin"}, sys.executable, tmp_path)
-    result = await agents.execute("fence_talks", [("action", "off")], 60)
+    result = await agents.execute("fence_talks", [("action", "off"), ("password", "hunter22")], 60, secrets=["stashed"])
     assert (result.rc, result.reason) == (1, reason)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import shutil
 import subprocess
 import sys
@@ -65,7 +66,12 @@ def machine(tmp_path: Path) -> Iterator[Machine]:
 
 @pytest.fixture
 async def agents(machine: Machine) -> AsyncIterator[SystemdClass]:
-    made = SystemdClass(bus_address=machine.address, unit_folders=(machine.units,), override_folder=machine.overrides)
+    made = SystemdClass(
+        bus_address=machine.address,
+        unit_folders=(machine.units,),
+        override_folder=machine.overrides,
+        journalctl=str(machine.folder / "journalctl"),
+    )
     yield made
     await made.close()
 
@@ -103,7 +109,7 @@ async def test_start_monitor_reload_stop(machine: Machine, agents: SystemdClass)
 
 @needs_bus
 @pytest.mark.parametrize(
-    ("unit", "order"), [("good", "LoadUnit StartUnit Reload"), ("bad", "LoadUnit Reload StartUnit Reload")]
+    ("unit", "order"), [("good", "LoadUnit StartUnit Reload"), ("bad", "LoadUnit Reload StartUnit Reload LoadUnit")]
 )
 async def test_units_are_read_again_before_a_start_only_if_files_were_changed(
     agents: SystemdClass, unit: str, order: str
@@ -113,6 +119,28 @@ async def test_units_are_read_again_before_a_start_only_if_files_were_changed(
     assert (
         await agents._jobs._property("/org/freedesktop/systemd1/unit/good_2eservice", "Calls") == f"Subscribe {order}"
     )
+
+
+@needs_bus
+async def test_a_failure_has_the_failed_command_and_the_journal(machine: Machine, agents: SystemdClass):
+    newest_first = [
+        {"_PID": "1", "MESSAGE": "Failed to start", "JOB_TYPE": "start"},
+        {"_PID": "1", "MESSAGE": "Control process exited", "COMMAND": "ExecStartPre", "EXIT_STATUS": "78"},
+        {"_PID": "9", "MESSAGE": list(b"caf\xe9"), "PRIORITY": "6"},
+        {"_PID": "9", "MESSAGE": "line 3 is wrong", "PRIORITY": "3"},
+    ]
+    program = machine.folder / "journalctl"
+    program.write_text("\n".join(["#!/bin/sh", "cat <<END", *map(json.dumps, newest_first), '{"trunc', "END\n"]))
+    program.chmod(0o755)
+    result = await agents.run(job("bad", "start"))
+    assert result.reason == "failed: exit-code 78 in ExecStartPre=/usr/sbin/check"
+    assert result.output == "ERROR: line 3 is wrong\ncaf\ufffd"
+
+
+@needs_bus
+async def test_a_failed_dependency_is_named(agents: SystemdClass):
+    result = await agents.run(AgentJob(AgentId("systemd", "", "sshd"), "sshd", "monitor", 60, interval=10))
+    assert result.rc == 7 and "requires killed.service" in result.reason
 
 
 @needs_bus

@@ -91,3 +91,12 @@ class Operation:
         if self.result.status in (ExecStatus.PENDING, ExecStatus.CANCELLED):
             return False
         return self.result.status != ExecStatus.DONE or effective_rc(self.result.rc) != self.target_rc
+
+    @property
+    def outcome(self) -> str:
+        """`ok`, `failed` or `cancelled`. Unlike in `failed`, a probe is ok whichever role it finds."""
+        if self.result.status == ExecStatus.CANCELLED:
+            return "cancelled"
+        is_probe = self.action == "monitor" and not self.interval_ms and self.result.status == ExecStatus.DONE
+        has_found = is_probe and effective_rc(self.result.rc) in (OcfCode.OK, OcfCode.NOT_RUNNING, OcfCode.PROMOTED)
+        return "failed" if self.failed and not has_found else "ok"

@@ -22,6 +22,9 @@ STANDING: Final = "standing-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
 #: Operations whose result goes back by message only.
 NOT_RECORDED: Final = frozenset({"cancel", "delete", "notify", "meta-data"})
 MIGRATIONS: Final = ("migrate_to", "migrate_from")
+#: Attributes of a failure: an excerpt of the output, and the run that printed it. Updates are merged into a record, so
+#: both outlast that run.
+OUTPUT, OUTPUT_RUN = "hashell-output", "hashell-output-run"
 #: What a probe finds.
 _FOUND: Final = (OcfCode.OK, OcfCode.NOT_RUNNING, OcfCode.PROMOTED, OcfCode.DEGRADED, OcfCode.DEGRADED_PROMOTED)
 _PROMOTED: Final = (("promote", OcfCode.OK), ("monitor", OcfCode.PROMOTED), ("monitor", OcfCode.DEGRADED_PROMOTED))
@@ -85,7 +88,14 @@ def record(op: Operation, node: str, origin: str, traits: AgentTraits, *, with_i
         ids = [key if op.interval_ms else last]
     values = {"operation_key": key, "operation": action, "crm-debug-origin": origin}
     values |= _described(op, node) | _digests(op, traits)
+    if op.failed and op.result.output:
+        values |= {OUTPUT: op.result.output, OUTPUT_RUN: identify_run(values)}
     return [etree.Element("lrm_rsc_op", {"id": entry, **values}) for entry in ids]
+
+
+def identify_run(entry: etree._Element | dict[str, str]) -> str:
+    """Return a key that distinguishes the successive results in one `lrm_rsc_op`."""
+    return f"{entry.get('call-id', '')}:{entry.get('last-rc-change', '')}"
 
 
 def _recorded_action(op: Operation) -> str:

@@ -47,7 +47,6 @@ class AgentLog:
             lines = self._drop_repetitions(job, (result.rc, result.status), lines, now)
         elif job.action == "stop":
             self._periods = {key: period for key, period in self._periods.items() if key[0] != job.resource}
-        # `status.history.records` recognizes these records by their beginning.
         prefix = f"agent output of {job.resource}_{job.action}_{round(job.interval * 1000)}"
         return [(_choose_level(line), f"{prefix}: {_shorten(redact_assignments(line))}") for line in lines]
 

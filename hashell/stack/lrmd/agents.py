@@ -11,6 +11,7 @@ from typing import Any
 
 from hashell.lightclass import replace
 from hashell.model.agentcodes import ExecStatus
+from hashell.model.events import EventId
 from hashell.model.operation import OperationResult
 from hashell.ra.agent import AgentJob
 from hashell.ra.process import RunningProcess
@@ -95,14 +96,15 @@ class AgentRuns:
         self._finish(asked.run, result)
 
     def _log_output(self, job: AgentJob, result: OperationResult, secrets: list[str]) -> OperationResult:
-        """Log what the agent printed, and return the result with its exit reason redacted for the log and the CIB."""
+        """Log what the agent printed, and return the result with its output and exit reason redacted."""
         output = result.output and redact_values(result.output, job.params, secrets)
+        event = EventId.AGENT_OUTPUT.create(resource=job.resource, action=job.action)
         for level, text in self._agent_log.select(job, replace(result, output=output), time.monotonic()):
-            log.log(level, "%s", text)
+            log.log(level, "%s", text, extra={"event": event})
         if result.reason and result.reason == exit_reason(result.output):
             # Extracted again, because its length limit may have cut a secret in two.
-            return replace(result, reason=redact_assignments(exit_reason(output)))
-        return result
+            return replace(result, reason=redact_assignments(exit_reason(output)), output=output)
+        return replace(result, output=output)
 
     async def _alert(self, asked: RunAlert) -> None:
         given = {k: v.replace("\0", "") for k, v in asked.env.items() if "=" not in k and "\0" not in k}

@@ -111,4 +111,4 @@ def _result(outcome: FenceOutcome) -> OperationResult:
         return OperationResult(OcfCode.NOT_INSTALLED, status, outcome.reason)
     if status == ExecStatus.DONE:
         status = ExecStatus.ERROR
-    return OperationResult(OcfCode.UNKNOWN_ERROR, status, outcome.reason)
+    return OperationResult(OcfCode.UNKNOWN_ERROR, status, outcome.reason, outcome.output)

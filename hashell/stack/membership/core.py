@@ -10,6 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
+from hashell.model.events import EventId
 from hashell.stack.effects import Effect, LogLine, SetTimer
 from hashell.stack.membership.cfg.core import Cfg
 from hashell.stack.membership.cmap.core import Cmap
@@ -359,7 +360,11 @@ class RingNode:
         self.packer.synchronising = True
 
     def _sync_finished(self) -> None:
-        self._out.append(LogLine("notice", "Completed service synchronization, ready to provide service."))
+        self._out.append(
+            LogLine(
+                "notice", "Completed service synchronization, ready to provide service.", EventId.SYNCHRONIZED.create()
+            )
+        )
         self.packer.synchronising = False
         self.totem.waiting_trans_ack = False
         held, self._held = self._held, []

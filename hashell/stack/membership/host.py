@@ -125,7 +125,7 @@ class RingHost:
             ring.SendPacket: self._send,
             common.SetTimer: lambda e: timers.set(e.name, e.seconds),
             common.CancelTimer: lambda e: timers.cancel(e.name),
-            common.LogLine: lambda e: log.log(log_level(e.level), "%s", e.text),
+            common.LogLine: lambda e: log.log(log_level(e.level), "%s", e.text, extra={"event": e.event}),
             ring.StoreRingId: lambda e: self._store(self.storage.take_ring_seq, e.seq),
             ring.StoreExpectedVotes: lambda e: self._store(self.storage.store_expected_votes, e.expected),
             ring.FlushSockets: lambda e: self._flushed(transport.flush()),

@@ -19,6 +19,7 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.dates import local_now
 from hashell.model.diagnostics import Severity
 from hashell.model.document import copy_tree, empty_cib
+from hashell.model.events import EventId
 from hashell.model.values import integer
 from hashell.settings import NodeSettings
 from hashell.stack.frame import Daemon
@@ -120,7 +121,8 @@ class SchedulerDaemon(Daemon[None]):
         answer = envelope.reply(message, graph, origin="handle_pecalc_request")
         if path:
             answer.set("crm-tgraph-in", path)
-        log.info("transition %d: %s", self._runs, path or "input not saved")
+        event = EventId.TRANSITION_CALCULATED.create(input=path)
+        log.info("transition %d: %s", self._runs, path or "input not saved", extra={"event": event})
         return answer, int(now)
 
     async def _consider(self, client: Client, message: etree._Element, cib: etree._Element) -> None:

@@ -220,7 +220,8 @@ class FencerDaemon(Daemon[Fencer]):
             return
         try:
             options = resolve(job.params, job.resource, secrets_folder(self.settings.state_dir))
-            result = await self._agents.execute(job.agent.type, list(options.items()), job.timeout)
+            stored = [value for name, value in options.items() if value != job.params[name]]
+            result = await self._agents.execute(job.agent.type, list(options.items()), job.timeout, secrets=stored)
         except SecretMissing as error:
             result = FenceResult(1, ExecStatus.NO_SECRETS, str(error))
         except Exception as error:

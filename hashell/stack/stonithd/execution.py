@@ -85,7 +85,9 @@ class Execution:
             return send(messages.execution_reply(command, ident, outcome))
 
         def done(result: FenceResult, now: float) -> list[Effect]:
-            return send(messages.execution_reply(command, ident, _outcome(result), result.stdout))
+            # The executor records the output of a failed monitor as its evidence.
+            output = result.stderr if action == "monitor" and not result.ok else ""
+            return send(messages.execution_reply(command, ident, _outcome(result), output or result.stdout))
 
         timeout = device.timeout(action) or _timeout(command)
         return self._table.runs.submit(
@@ -122,7 +124,7 @@ class Execution:
 
         def done(result: FenceResult, now: float) -> list[Effect]:
             log: list[Effect] = []
-            if result.stderr.strip():
+            if result.ok and result.stderr.strip():
                 log.append(LogLine("warning", f"{device.id} says: {result.stderr.strip()[-500:]}"))
             then = _later(at, now)
             whole = action != "on" and not command.get("st_device_id")

@@ -11,6 +11,7 @@ from functools import partial
 
 from lxml import etree
 
+from hashell.model.events import Event, EventId
 from hashell.model.values import integer_of
 from hashell.stack.effects import CancelTimer, Effect, LogLine, ReplyClient, SendPeer
 from hashell.stack.stonithd import owner
@@ -28,7 +29,7 @@ from hashell.stack.stonithd.selffencing import SelfFencing
 from hashell.stack.stonithd.topology import Topology
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.messages import ASKED_SINCE, BACK_SINCE, CAME_SINCE, CallOption, find_data
-from hashell.stack.wire.stonithd.operation import A_HUMAN, NO_DEVICE, FenceOp, State
+from hashell.stack.wire.stonithd.operation import A_HUMAN, NO_DEVICE, FenceOp, Outcome, State
 
 
 class Operations:
@@ -172,12 +173,15 @@ class Operations:
         outcome = op.outcome or NO_DEVICE
         if outcome in (ALREADY, BACK):  # nothing was done, so there is nothing to remember
             self.history.drop(op)
-            log = LogLine("notice", f"{op.target} is not fenced for {op.client_name}@{op.origin}: {outcome.reason}")
+            event = EventId.FENCING_CANCELLED.create(node=op.target) if outcome == BACK else None
+            log = LogLine(
+                "notice", f"{op.target} is not fenced for {op.client_name}@{op.origin}: {outcome.reason}", event
+            )
             return [*effects, log, *self._answer_op(op), *self._end_duplicates(op)]
         word = "succeeded" if outcome.ok else f"failed ({outcome.why})"
         by = f" by {op.delegate}" if op.delegate else ""
         text = f"{op.action} of {op.target}{by} for {op.client_name}@{op.origin} {word}"
-        effects.append(LogLine("notice" if outcome.ok else "error", text))
+        effects.append(LogLine("notice" if outcome.ok else "error", text, _describe_end(op, outcome)))
         effects += self._answer_op(op)
         effects += self._clients.notify("st_notify_fence", outcome, self._news(op))
         return effects + self._end_duplicates(op)
@@ -219,3 +223,14 @@ class Operations:
             twin.state, twin.outcome, twin.delegate, twin.completed = op.state, op.outcome, op.delegate, op.completed
             effects += self._answer_op(twin)
         return effects
+
+
+def _describe_end(op: FenceOp, outcome: Outcome) -> Event:
+    client = f"{op.client_name}@{op.origin}"
+    if not outcome.ok:
+        return EventId.FENCING_FAILED.create(
+            node=op.target, action=op.action, executor=op.delegate, client=client, reason=outcome.why
+        )
+    if op.delegate == A_HUMAN:
+        return EventId.FENCING_CONFIRMED.create(node=op.target, action=op.action, client=client)
+    return EventId.FENCING_SUCCEEDED.create(node=op.target, action=op.action, executor=op.delegate, client=client)

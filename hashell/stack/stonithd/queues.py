@@ -13,6 +13,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from hashell.model.agentcodes import ExecStatus
+from hashell.model.events import EventId
 from hashell.ra.agent import AgentId, AgentJob, FenceResult
 from hashell.stack.effects import CancelTimer, Effect, KillRun, LogLine, RunAgent, SetTimer
 from hashell.stack.stonithd.device import Device
@@ -157,13 +158,12 @@ class RunQueue:
         if run.is_look and (result.status == ExecStatus.CANCELLED or not result.ok and self._is_contended(run.device)):
             return self._put_back(run, now)
         elapsed = now - (run.begun if run.begun is not None else now)
-        again = not result.ok and result.status not in _FINAL
-        again = again and not (run.action == "status" and result.rc == _TARGET_IS_OFF)
+        failed = not result.ok and not (run.action == "status" and result.rc == _TARGET_IS_OFF)
+        again = failed and result.status not in _FINAL
         if again and run.tries < run.device.retries(run.action) and elapsed < _RETRY_SHARE * run.timeout:
-            text = f"{run.action} of {run.target or '-'} with {run.device.id} failed, trying again: {result.reason}"
-            return [LogLine("warning", text), SetTimer(f"run:{ident}", RETRY_SECONDS)]
+            return [_log_failure(run, result, ", trying again"), SetTimer(f"run:{ident}", RETRY_SECONDS)]
         del self._active[ident]
-        effects: list[Effect] = []
+        effects: list[Effect] = [_log_failure(run, result)] if failed and result.status != ExecStatus.CANCELLED else []
         if result.ok and run.action in ("monitor", "list", "status"):
             run.device.verified = True
         effects += run.done(result, now)
@@ -188,3 +188,16 @@ class RunQueue:
         for device_id, queue in self._waiting.items():
             assert queue, device_id
             assert self._next_of(device_id) is None, f"{device_id} could start another run"
+
+
+def _log_failure(run: Run, result: FenceResult, outlook: str = "") -> LogLine:
+    event = EventId.FENCE_AGENT_FAILED.create(
+        resource=run.device.id,
+        action=run.action,
+        node=run.target,
+        rc=result.rc,
+        reason=result.reason,
+        output=result.stderr,
+    )
+    subject = f"{run.target} with {run.device.id}" if run.target else run.device.id
+    return LogLine("warning", f"{run.action} of {subject} failed{outlook}: {result.reason}", event)

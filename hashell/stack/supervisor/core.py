@@ -27,6 +27,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 from hashell.model.commandcodes import ExitCode
+from hashell.model.events import EventId
 from hashell.stack.effects import CancelTimer, Effect, Exit, LogLine, SetTimer
 
 QUICK_DEATH_SECONDS = 20.0
@@ -427,7 +428,8 @@ class Supervisor:
     def _log_exit(self, name: str, code: int, words: str) -> LogLine:
         how = f"was ended by signal {-code}" if code < 0 else f"ended with exit code {code}"
         expected = (self.phase is Phase.STOPPING and code <= 0) or (name == QDEVICE.name and code == ExitCode.OK)
-        return LogLine("info" if expected else "error", f"{name} {how}" + (f": {words}" if words else ""))
+        event = EventId.DAEMON_EXITED.create(daemon=name, code=code)
+        return LogLine("info" if expected else "error", f"{name} {how}" + (f": {words}" if words else ""), event)
 
     def check_invariants(self) -> None:
         for child in self.children.values():

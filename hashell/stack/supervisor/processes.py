@@ -284,8 +284,8 @@ class NodeProcess:
                     self._timers[name] = time.monotonic() + seconds
                 case CancelTimer(name):
                     self._timers.pop(name, None)
-                case LogLine(level, text):
-                    log.log(log_level(level), "%s", text)
+                case LogLine(level, text, event):
+                    log.log(log_level(level), "%s", text, extra={"event": event})
 
     def _signal(self, name: str, number: signal.Signals) -> None:
         pid = self._core.children[name].pid

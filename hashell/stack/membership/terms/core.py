@@ -10,6 +10,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Protocol
 
+from hashell.model.events import EventId
 from hashell.stack.effects import Effect, LogLine
 from hashell.stack.lease.core import Lease, Ring
 from hashell.stack.membership.core import RingNode
@@ -230,8 +231,7 @@ class RingLease:
             self._put(partial(cmap.drop, f"{KEYS}silent.{node}"))
         for node in silent:
             self._put(partial(cmap.put_number, f"{KEYS}silent.{node}", CmapType.U8, 1))
-        if new := sorted(set(silent).difference(self._silent)):
-            self.perform(
-                [LogLine("notice", f"Lost nodes are silent, their leases are over: {' '.join(map(str, new))}")]
-            )
+        if new := " ".join(map(str, sorted(set(silent).difference(self._silent)))):
+            event = EventId.LEASE_EXPIRED.create(node_ids=new)
+            self.perform([LogLine("notice", f"Lost nodes are silent, their leases are over: {new}", event)])
         self._silent = silent

@@ -14,6 +14,7 @@ installed (OPERATIONAL). Any failure on the way leads back to GATHER.
 
 from __future__ import annotations
 
+from hashell.model.events import EventId
 from hashell.stack.membership.effects import FlushSockets
 from hashell.stack.membership.totem.packets import (
     COMMIT_TOKEN,
@@ -132,7 +133,11 @@ class Totem(Recovery):
         if not self.started or nodeid in self.failed_list or not self.config.takes_shortcuts:
             return
         if self.state is State.OPERATIONAL and nodeid in self.memb_list:
-            self._log("notice", f"node {nodeid} does not listen any more, forming new configuration")
+            self._log(
+                "notice",
+                f"node {nodeid} does not listen any more, forming new configuration",
+                EventId.TOKEN_LOST.create(elapsed_ms=0),
+            )
             merge_into(self.failed_list, [nodeid])
             self.gather_enter(2)
         elif self.state is State.GATHER and nodeid in self.proc_list:
@@ -161,6 +166,7 @@ class Totem(Recovery):
                 "notice",
                 f"Token has not been received for {round(self.config.token * 1000)} ms, "
                 f"{cause}, forming new configuration",
+                EventId.TOKEN_LOST.create(elapsed_ms=round(self.config.token * 1000)),
             )
             self.gather_enter(2)
         elif self.state is State.GATHER:

@@ -9,6 +9,7 @@ install the new ring together when two more rotations show that nobody misses an
 
 from __future__ import annotations
 
+from hashell.model.events import EventId
 from hashell.stack.membership.effects import SendPacket, StoreRingId
 from hashell.stack.membership.totem.ordering import Ordering
 from hashell.stack.membership.totem.packets import (
@@ -273,8 +274,11 @@ class Recovery(Ordering):
             parts.append(f" joined: {' '.join(map(str, joined))}")
         if left:
             parts.append(f" left: {' '.join(map(str, left))}")
-        self._log("notice", "".join(parts))
-        silent = [x for x in left if x not in self.leave_list]
-        if silent:
-            self._log("notice", f"Failed to receive the leave message. failed: {' '.join(map(str, silent))}")
+        event = EventId.MEMBERSHIP_FORMED.create(
+            ring=self.ring_id, joined=" ".join(map(str, joined)), left=" ".join(map(str, left))
+        )
+        self._log("notice", "".join(parts), event)
+        if failed := " ".join(str(x) for x in left if x not in self.leave_list):
+            event = EventId.MEMBERS_FAILED.create(node_ids=failed)
+            self._log("notice", f"Failed to receive the leave message. failed: {failed}", event)
         self.leave_list = []

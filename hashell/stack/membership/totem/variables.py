@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from enum import StrEnum
 from typing import Protocol
 
+from hashell.model.events import Event
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SetTimer
 from hashell.stack.membership.effects import SendPacket
 from hashell.stack.membership.totem.config import TotemConfig
@@ -255,8 +256,8 @@ class RingState:
     def _ignore(self, kind: str) -> None:
         self.ignored[kind] = self.ignored.get(kind, 0) + 1
 
-    def _log(self, level: str, text: str) -> None:
-        self.out.append(LogLine(level, text))
+    def _log(self, level: str, text: str, event: Event | None = None) -> None:
+        self.out.append(LogLine(level, text, event))
 
     def _multicast(self, data: bytes) -> None:
         self.out.append(SendPacket(0, data))

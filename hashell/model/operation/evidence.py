@@ -1,0 +1,113 @@
+"""The evidence of failed operations in the CIB, where every node can read it and ACLs apply.
+
+A failure's `lrm_rsc_op` carries an excerpt of the output. Fencing erases a node's operation history, so failures that
+cause fencing are also copied to `/cib/status/failure_records`, which schedulers ignore.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+
+from lxml import etree
+
+from hashell.model.agentcodes import outcome_words
+from hashell.model.events import Event, EventId
+from hashell.model.excerpts import extract_excerpt, summarize
+from hashell.model.ids import base_name
+from hashell.model.operation import Operation
+from hashell.model.operation.history import OUTPUT, OUTPUT_RUN, AgentTraits, identify_run, is_failure, record
+from hashell.model.operation.unfinished import AT_JOIN
+from hashell.model.values import integer_of
+
+MAX_RECORDS = 32
+#: XPath of the records to delete after one was added.
+SURPLUS_RECORDS = f"/cib/status/failure_records/failure_record[position() <= last() - {MAX_RECORDS}]"
+#: Seconds for which a failure counts as the trigger of a later stop.
+_RECOVERY_WINDOW = 600
+_COPIED = (
+    "operation_key", "operation", "interval", "call-id", "rc-code", "op-status", "exit-reason", "last-rc-change",
+    "exec-time", OUTPUT, OUTPUT_RUN,
+)  # fmt: skip
+
+
+def read_output(entry: etree._Element) -> str:
+    """Return the output excerpt of an `lrm_rsc_op`, unless it is left over from an earlier run."""
+    return extract_excerpt(entry.get(OUTPUT, "")) if entry.get(OUTPUT_RUN) == identify_run(entry) else ""
+
+
+def read_reason(entry: etree._Element) -> str:
+    """Return the exit reason of an `lrm_rsc_op` with the most relevant output, as one line."""
+    return summarize(entry.get("exit-reason", ""), read_output(entry))
+
+
+def read_failure(entry: etree._Element, node: str) -> Event:
+    """Convert the `lrm_rsc_op` of a failure to an event, dated at the end of the operation."""
+    action, interval = entry.get("operation", ""), integer_of(entry, "interval")
+    resource = entry.get("operation_key", "").removesuffix(f"_{action}_{interval}")
+    rc, status, duration = (integer_of(entry, name) for name in ("rc-code", "op-status", "exec-time"))
+    return EventId.OPERATION_FAILED.create(
+        f"{action} of {resource} failed on {node} ({outcome_words(rc, status)})",
+        when=integer_of(entry, "last-rc-change") + (0 if interval else duration / 1000),
+        bad=True,
+        resource=resource,
+        action=action,
+        interval_ms=interval,
+        node=node,
+        result=outcome_words(rc, status),
+        rc=rc,
+        status=status,
+        duration_ms=duration,
+        reason=entry.get("exit-reason"),
+        output=read_output(entry),
+    )
+
+
+def describe_result(op: Operation, node: str) -> Event:
+    """Return the event for the result of an operation."""
+    return EventId.OPERATION_RESULT.create(
+        resource=op.resource,
+        action=op.action,
+        interval_ms=op.interval_ms,
+        node=node,
+        outcome=op.outcome,
+        result=outcome_words(op.result.rc, op.result.status),
+        rc=int(op.result.rc),
+        status=int(op.result.status),
+        reason=summarize(op.result.reason, op.result.output) if op.failed else "",
+    )
+
+
+def find_new_failures(diff: etree._Element) -> Iterator[tuple[str, etree._Element]]:
+    """Yield the node id and `lrm_rsc_op` of each failure that a patchset reports for the first time."""
+    for entry in diff.iter("lrm_rsc_op"):
+        if is_failure(entry) and entry.get("crm-debug-origin") != AT_JOIN:
+            owner = next(entry.iterancestors("node_state", "change"), diff)
+            in_path = re.search(r"/node_state\[@id='([^']*)'\]", owner.get("path", ""))
+            yield in_path[1] if in_path else owner.get("id", ""), entry
+
+
+def causes_fencing(op: Operation) -> bool:
+    """Check whether a cluster with fencing enabled fences the node for this result."""
+    return op.failed and op.parameters.get("CRM_meta_on_fail", "fence" if op.action == "stop" else "") == "fence"
+
+
+def build_record(op: Operation, previous: Operation | None, node: str, now: float) -> etree._Element:
+    """Return the status update that preserves a failure, and the `previous` one if that has triggered the operation."""
+    records = etree.Element("failure_records")
+    kept = etree.SubElement(records, "failure_record", id=f"{node}-{op.key}-{int(now)}", node=node, time=str(int(now)))
+    # An ACL that refers to the resource by id selects this element too.
+    resource = etree.SubElement(kept, "failed_resource", id=base_name(op.resource))
+    for each in filter(None, (previous, op)):
+        entry = record(each, node, "", AgentTraits())[0]
+        if each is op or (is_failure(entry) and op.result.run_time - read_failure(entry, node).when < _RECOVERY_WINDOW):
+            values = {name: value for name in _COPIED if (value := entry.get(name))}
+            etree.SubElement(resource, "failed_op", {"id": f"{each.key}-{each.call_id}", **values})
+    return records
+
+
+def read_records(cib: etree._Element, node: str) -> Iterator[tuple[int, list[Event]]]:
+    """Yield the time and the failures of each readable record of a node. The last failure called for fencing."""
+    for kept in cib.iterfind("status/failure_records/failure_record"):
+        if kept.get("node") == node and (failures := [read_failure(entry, node) for entry in kept.iter("failed_op")]):
+            yield integer_of(kept, "time"), failures

@@ -14,7 +14,6 @@ from hashell.lightclass import replace
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
-from hashell.shell.commands.answerform import form_in
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.text import CorosyncText
 
@@ -101,7 +100,7 @@ def ring_addresses(session: Session) -> dict[str, Sequence[str]]:
 
 def status(session: Session, words: list[str]) -> None:
     usage = "corosync status [ring|quorum|cpg|qdevice|qnetd] [--output-as=text|json|xml]"
-    words, form = form_in(words, usage, session.options.form)
+    form = session.options.form
     settings = _settings(session)
     kind = words[0] if words else "ring"
     parts = {"quorum": _quorum, "cpg": _cpg, "qdevice": _device, "qnetd": _server}
@@ -131,7 +130,7 @@ def _server(session: Session, _settings: NodeSettings) -> None:
 
 
 def tune(session: Session, words: list[str]) -> None:
-    words, form = form_in(words, "corosync tune [--output-as=text|json|xml]", session.options.form)
+    form = session.options.form
     from hashell.status.ring import forms
     from hashell.status.ring.tune import propose
 

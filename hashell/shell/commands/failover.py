@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from hashell.client.diagnostics import failed
 from hashell.model.nodekinds import remote_nodes
-from hashell.shell.commands.answerform import form_in
 from hashell.shell.commands.history import names_of, period, records
 from hashell.shell.session import Session
 from hashell.status.history.losses import Loss, losses
@@ -17,7 +16,7 @@ _SHORTLY = 300.0  #: seconds
 
 def failover(session: Session, words: list[str]) -> None:
     """The last loss, or the last one of the node, or that struck the resource, that is named."""
-    wanted, form = form_in(words, "history failover [NODE|RESOURCE] [--output-as=text|json|xml]", session.options.form)
+    wanted, form = words, session.options.form
     found = records(session)
     inputs = found.inputs()
     last = read_input(inputs[-1].path) if inputs else None

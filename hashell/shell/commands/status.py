@@ -10,7 +10,6 @@ from hashell.client.diagnostics import Warned, failed
 from hashell.lightclass import replace
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError, Severity
-from hashell.shell.commands.answerform import form_in
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
@@ -109,12 +108,7 @@ def why(session: Session, words: list[str]) -> None:
     from hashell.status.why import explain, written
     from hashell.status.why.ofnode import explain_node, explain_voter, is_node
 
-    usage = "why RESOURCE|NODE [NODE] [--output-as=text|json|xml]"
-    names, form = form_in(words, usage, session.options.form)
-    if not 1 <= len(names) <= 2:
-        raise HashellError(
-            WrongArguments(command="why", problem=f"'{' '.join(words)}' is no resource and node", usage=usage)
-        )
+    names, form = words, session.options.form
     cib = session.run(session.cluster().cib())
     if not session.is_file and not is_partial(cib) and cib.find("status/node_state[@in_ccm]") is None:
         raise failed(STARTING, "ask again when `status` names a DC", reason="cluster-starting")

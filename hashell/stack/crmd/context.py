@@ -38,6 +38,13 @@ class NodeIdentity(NamedTuple):
     name: str
 
 
+class Period(NamedTuple):
+    """The start and the deadline of a timer or request, in monotonic seconds."""
+
+    since: float
+    deadline: float
+
+
 CibCallback = Callable[[int, etree._Element | None], None]
 
 
@@ -69,12 +76,14 @@ class Context:
         self.questions = Questions()
         self.unwritten = UnwrittenAttributes()
         self.held = ""  #: the reference of our own message that must come back before anything is begun; '' = go on
+        self.held_since = 0.0
         self._put_off: list[Callable[[], None]] = []
         self.peers = PeerTable()
         self.remotes = RemoteNodes()
         self.options = Options()
         self.pending_cib: dict[int, CibCallback | None] = {}
         self._deadlines: dict[int, float] = {}
+        self.timers: dict[str, Period] = {}  #: the timers that are running
         self._call_id = 0
         self._reference = 0
         self._token = 0
@@ -92,6 +101,10 @@ class Context:
             with_flags(element)
 
     def emit(self, effect: Effect) -> None:
+        if isinstance(effect, SetTimer):
+            self.timers[effect.name] = Period(self.now, self.now + effect.seconds)
+        elif isinstance(effect, CancelTimer):
+            self.timers.pop(effect.name, None)
         self.out.append(effect)
 
     def log(self, level: str, text: str) -> None:

@@ -55,7 +55,7 @@ from hashell.stack.crmd.transition.aborts import (
     touches_history,
     wipes_attributes,
 )
-from hashell.stack.crmd.transition.engine import ACTION_TIMER
+from hashell.stack.crmd.transition.engine import ACTION_TIMER, RECHECK_TIMER
 from hashell.stack.crmd.transition.inherited import EARLIER_STOPS_TIMER
 from hashell.stack.crmd.transition.remote_batching import TIMER as NEWCOMERS_TIMER
 from hashell.stack.crmd.transition.slow_remotes import TIMER as LATECOMERS_TIMER
@@ -356,6 +356,7 @@ class Controller(StateMachine):
     def timer(self, name: str, now: float) -> list[Effect]:
         """A timer fired."""
         self._turn(now)
+        self.ctx.timers.pop(name, None)
         if name.startswith(ACTION_TIMER):
             self.te.action_timeout(int(name.removeprefix(ACTION_TIMER)))
         elif name.startswith(REMOTE_TIMER):
@@ -384,6 +385,7 @@ class Controller(StateMachine):
             QUIET_TIMER: self.preparation.quiet,
             QUORUM_TIMER: lambda: self.te.restart("Quorum gained"),
             EARLIER_STOPS_TIMER: lambda: self.te.restart("No result of an earlier stop"),
+            RECHECK_TIMER: lambda: self.te.restart("Recheck while actions are held back"),
             NEWCOMERS_TIMER: self.te.look_for_newcomers,
             LATECOMERS_TIMER: self.te.look_for_latecomers,
         }

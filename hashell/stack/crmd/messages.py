@@ -10,7 +10,9 @@ from typing import Final
 
 from lxml import etree
 
+from hashell.model.acl import SUPERUSERS
 from hashell.model.commandcodes import ExitCode
+from hashell.model.waits import WAITS, Wait, encode_waits
 from hashell.stack.crmd.compat.inheritance import Inheritance
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate
@@ -25,6 +27,7 @@ from hashell.stack.crmd.membership.remote_nodes import TASK as REMOTE_STATE
 from hashell.stack.crmd.remote.core import MAINTENANCE, Hosting
 from hashell.stack.crmd.transition.events import Results
 from hashell.stack.crmd.transition.graph import Completion
+from hashell.stack.crmd.waits import redact
 from hashell.stack.effects import CancelTimer, SetTimer
 from hashell.stack.wire.access.verdicts import SHUTDOWN
 from hashell.stack.wire.pacemaker.envelope import is_envelope
@@ -58,6 +61,7 @@ class Router:
         vote: Callable[[str, etree._Element], None],
         standing: StandingOrdersOfNode,
         clearance: Clearance,
+        waits: Callable[[], list[Wait]],
     ) -> None:
         self.ctx = context
         self.hosting = hosting
@@ -68,6 +72,7 @@ class Router:
         self.clearance = clearance
         self.inheritance = Inheritance(context, clearance.lrm.state)
         self._vote = vote
+        self._waits = waits
         self._postponed: list[etree._Element] = []
         self.handlers: dict[str, Callable[[etree._Element], None]] = {
             "hello": _nothing,
@@ -194,6 +199,11 @@ class Router:
         answer.set("crmd_state", str(self.ctx.state))
         answer.set("result", "ok")
         answer.set(MAKE, OURS)
+        if message.get(WAITS):
+            waits = self._waits()
+            if self.ctx.options.acls_enabled and message.get("crm_user") not in SUPERUSERS:
+                waits = [redact(wait, self.ctx.peers) for wait in waits]
+            answer.append(encode_waits(waits))
         self.ctx.reply(message, answer, "handle_ping")
 
     def _node_info(self, message: etree._Element) -> None:
@@ -255,6 +265,8 @@ class Router:
         A message to ourselves comes back after all that the ring has for us, first of all that we were out of it. It is
         sent again until one comes back: a controller that waits for ever has nobody fenced.
         """
+        if not self.ctx.held:
+            self.ctx.held_since = self.ctx.now
         self._ask_the_ring(self.ctx.reference("noop", "crmd"))
 
     def _ask_the_ring(self, reference: str) -> None:

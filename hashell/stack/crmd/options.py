@@ -12,6 +12,7 @@ from typing import Any
 
 from lxml import etree
 
+from hashell.model import acl
 from hashell.model.clusteroptions import PROPERTIES
 from hashell.model.durations import parse_interval
 from hashell.model.query import CibQuery
@@ -58,6 +59,7 @@ class Options:
     shutdown_escalation: float = _duration("shutdown-escalation")
     transition_delay: float = _duration("transition-delay")
     recheck_interval: float = _duration("cluster-recheck-interval")
+    node_pending_timeout: float = _duration("node-pending-timeout")
     stonith_enabled: bool = _option("stonith-enabled", is_true)
     stonith_timeout: float = _duration("stonith-timeout")
     stonith_max_attempts: int = _option("stonith-max-attempts", _attempts)
@@ -70,6 +72,7 @@ class Options:
     node_action_limit: int = _option("node-action-limit", lambda text: max(0, score(text, 0)))
     cluster_name: str = _option("cluster-name", str)
     dc_preference: str = _option("dc-preference", lambda text: text.lower() if text.lower() in _PREFERENCES else None)
+    acls_enabled: bool = False  #: true also if a rule makes `enable-acl` conditional
 
     @classmethod
     def read(cls, crm_config: etree._Element | None) -> Options:
@@ -77,6 +80,7 @@ class Options:
         if crm_config is None:
             return cls()
         texts = CibQuery(crm_config).options()
-        given = [one for one in fields(cls) if one.metadata["name"] in texts]
+        given = [one for one in fields(cls) if one.metadata.get("name") in texts]
         values = {one.name: one.metadata["read"](texts[one.metadata["name"]]) for one in given}
+        values["acls_enabled"] = acl.enabled(crm_config)
         return cls(**{name: value for name, value in values.items() if value is not None})

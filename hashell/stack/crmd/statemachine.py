@@ -12,6 +12,7 @@ from typing import Any
 from lxml import etree
 
 from hashell.model.document import CallOption, Rc
+from hashell.model.waits import Wait
 from hashell.model.xmltext import literal
 from hashell.stack.crmd.compat.rejoining import Rejoining
 from hashell.stack.crmd.context import Context
@@ -36,6 +37,7 @@ from hashell.stack.crmd.startup import Startup
 from hashell.stack.crmd.transition.engine import Transitioner
 from hashell.stack.crmd.transition.events import Results
 from hashell.stack.crmd.transition.throttle import OwnLoad
+from hashell.stack.crmd.waits import check_waits, list_waits
 from hashell.stack.effects import CancelTimer, Effect, Exit, SetTimer
 from hashell.stack.election.core import Age, Election, ElectionState
 
@@ -90,7 +92,14 @@ class StateMachine:
         self.unguarded = Unguarded(self.ctx)
         self.members = Membership(self.ctx, self.election, self.join, self.states, self.fencing, cpu)
         self.router = Router(
-            self.ctx, self.hosting, self.results, self.fencing, self.members.vote, self.standing, self.clearance
+            self.ctx,
+            self.hosting,
+            self.results,
+            self.fencing,
+            self.members.vote,
+            self.standing,
+            self.clearance,
+            self.waits,
         )
         self.exited = False
         self._vain = 0  #: elections of ours since there was a DC
@@ -102,6 +111,10 @@ class StateMachine:
     @property
     def state(self) -> State:
         return self.ctx.state
+
+    def waits(self) -> list[Wait]:
+        """Return the events that this controller is waiting for as DC."""
+        return list(list_waits(self.ctx, self.te, self.scheduling))
 
     def _turn(self, now: float) -> None:
         self.ctx.now = now
@@ -145,7 +158,8 @@ class StateMachine:
     def _enter(self, previous: State, following: State) -> None:
         """The entry hook (section 3.1): timers that belong to states, and what a state implies."""
         if following is not State.ELEC and self.election.state is ElectionState.IN_PROGRESS:
-            self.ctx.out += self.election.reset()
+            for effect in self.election.reset():
+                self.ctx.emit(effect)
         for state, timer in _STATE_TIMERS.items():
             if previous is state:
                 self.ctx.emit(CancelTimer(timer))
@@ -173,8 +187,7 @@ class StateMachine:
     def _state_timeout(self, state: State) -> float:
         options = self.ctx.options
         if state is State.IDLE:
-            due = self.te.graph.recheck_by - self.ctx.epoch if self.te.graph.recheck_by else options.recheck_interval
-            return max(1.0, min(due, options.recheck_interval)) if options.recheck_interval else 86400.0
+            return self.te.recheck_delay()
         return {
             State.INT: options.integration_timeout,
             State.FIN: options.finalization_timeout,
@@ -317,6 +330,8 @@ class StateMachine:
         """Raises AssertionError when the state contradicts itself."""
         self.election.check_invariants()
         self.te.check_invariants()
+        if not self.exited:
+            check_waits(self.ctx, self.te, self.scheduling)
         assert not self.ctx.inputs or self.exited, "inputs left undrained"
         assert not self.ctx.is_dc or self.ctx.dc in (None, self.ctx.name), "DC of two names"
         dc_states = (State.INT, State.FIN, State.PE, State.TE, State.IDLE)

@@ -65,7 +65,7 @@ FAULTS = (
     Fault(
         "decides-without-quorum",
         f"{_CRMD}.scheduler.invoke",
-        "Scheduling._schedule",
+        "Scheduling._prepare_input",
         '"true" if self.ctx.have_quorum else',
         '"true" if True else',
         "refusing_device",
@@ -73,7 +73,7 @@ FAULTS = (
     Fault(
         "decides-too-early",
         f"{_CRMD}.scheduler.invoke",
-        "Scheduling.invoke",
+        "Scheduling._wait_for_updates",
         "self._changes_pending() or",
         "",
         "plain_loss",

@@ -43,6 +43,11 @@ class UnwrittenAttributes:
             self._lost |= self._before - _named(states)
             self._before = set()
 
+    @property
+    def deadline(self) -> float:
+        """The time at which the current wait ends even if attributes are still missing."""
+        return (self._since or 0.0) + _MOST
+
     def wait(self, cib: etree._Element, peers: Iterable[Peer], now: float) -> float:
         """Seconds after which to read the CIB again, 0 = a transition may be made from this one."""
         states = cib.findall("status/node_state")

@@ -32,6 +32,8 @@ from hashell.stack.effects import CancelTimer, SetTimer
 
 #: Prefix of the timers of single actions.
 ACTION_TIMER = "action-"
+#: Replaces the idle DC's recheck timer while held actions keep a transition open.
+RECHECK_TIMER = "held-recheck"
 #: A node that refuses an action does so until its state changes, which we hear of: asking on at once is a busy loop.
 _REFUSED_PAUSE = 1.0
 _INTEGRATED = "Pacemaker Remote node integrated"
@@ -84,10 +86,18 @@ class Transitioner:
             graph.fail(action)
         for action, cause in self.holds.of(graph, second):
             self._go_on_without(action, cause)
+        if graph.unawaited:
+            self.ctx.emit(SetTimer(RECHECK_TIMER, self.recheck_delay()))
         self._limit = graph.batch_limit
         self._newcomers.expect(graph)
         self.ctx.log("notice", f"transition {graph.id} with {len(graph.actions)} actions ({graph.source or 'unsaved'})")
         self.advance()
+
+    def recheck_delay(self) -> float:
+        """Return the seconds until time alone may change the scheduler's decision."""
+        interval = self.ctx.options.recheck_interval
+        due = self.graph.recheck_by - self.ctx.epoch if self.graph.recheck_by else interval
+        return max(1.0, min(due, interval)) if interval else 86400.0
 
     def offered(self) -> None:
         """Nodes were asked to join."""
@@ -106,6 +116,7 @@ class Transitioner:
         self.graph = Transition.empty()
         self._dismissed.clear()
         self.latecomers.clear()
+        self.holds.current.clear()
         self.failing.clear()
         self.active = False
 
@@ -377,6 +388,8 @@ class Transitioner:
         self.graph.abort(INFINITY, Completion.RESTART, _INTEGRATED)
 
     def _drop_timers(self) -> None:
+        if RECHECK_TIMER in self.ctx.timers:
+            self.ctx.emit(CancelTimer(RECHECK_TIMER))
         for action in self.graph.pending():
             self.ctx.emit(CancelTimer(f"{ACTION_TIMER}{action.id}"))
 

@@ -59,6 +59,12 @@ class AwaitedCounts:
                     gone = change.get("path") or "/"
                     self._leaving = {place: since for place, since in self._leaving.items() if not _is_in(place, gone)}
 
+    @property
+    def deadline(self) -> float:
+        """The time after which no fail count is awaited any longer."""
+        updates = self._since + min(max(self.cost, _LEAST), _MOST)
+        return max([updates, *(since + _LEAVING for since in self._leaving.values())])
+
     def wait(self, now: float) -> float:
         """Seconds after which to ask again whether the next computation may begin, 0 = it may."""
         left = self._since + min(max(self.cost, _LEAST), _MOST) - now

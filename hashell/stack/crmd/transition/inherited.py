@@ -7,6 +7,8 @@ any other.
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 from lxml import etree
 
 from hashell.model.dates import from_epoch
@@ -16,7 +18,7 @@ from hashell.model.operation import DEFAULT_TIMEOUT_MS
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.operation.unfinished import unfinished
 from hashell.model.values import is_true
-from hashell.stack.crmd.context import Context
+from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.membership.peers import JoinPhase
 from hashell.stack.crmd.transition.dependents import Place, doubtful, missing_in, without
 from hashell.stack.crmd.transition.graph import Action, Transition
@@ -25,18 +27,25 @@ from hashell.stack.effects import CancelTimer, SetTimer
 EARLIER_STOPS_TIMER = "earlier-stops"
 
 
+class InheritedOperation(NamedTuple):
+    """An operation that a node reported as in flight when it joined."""
+
+    task: str
+    period: Period  #: from the report until the result is overdue
+
+
 class EarlierStops:
     """Which actions of a transition wait for something that their node is doing by itself."""
 
     def __init__(self, context: Context) -> None:
         self._ctx = context
-        self._until: dict[Place, float] = {}  #: when the result is overdue
+        self.operations: dict[Place, InheritedOperation] = {}
         self._question: etree._Element | None = None  #: kept only while there is something to wait for
         self._quorate = True  #: when the last transition was asked for
 
     def read(self, question: etree._Element) -> None:
         """This is what the next transition is made from."""
-        before, self._until, self._quorate = self._until, {}, self._ctx.have_quorum
+        before, self.operations, self._quorate = self.operations, {}, self._ctx.have_quorum
         if before:
             self._ctx.emit(CancelTimer(EARLIER_STOPS_TIMER))
         found = [one for one in unfinished(question) if not one.counts_as_down]
@@ -47,16 +56,18 @@ class EarlierStops:
         for one in found:
             key, id = (one.node, one.resource), base_name(one.resource)
             most = timeouts.of(id, one.task) if id in timeouts else DEFAULT_TIMEOUT_MS
-            self._until[key] = before.get(key, self._ctx.now + most / 1000)
+            period = before[key].period if key in before else Period(self._ctx.now, self._ctx.now + most / 1000)
+            self.operations[key] = InheritedOperation(one.task, period)
 
     @property
     def found(self) -> bool:
         """Whether the last question has told of one."""
-        return bool(self._until)
+        return bool(self.operations)
 
     def _left(self) -> dict[Place, float]:
         """Seconds for which each result is still awaited. One that is overdue has got lost."""
-        return {key: until - self._ctx.now for key, until in self._until.items() if until > self._ctx.now}
+        left = {key: operation.period.deadline - self._ctx.now for key, operation in self.operations.items()}
+        return {key: seconds for key, seconds in left.items() if seconds > 0}
 
     def second_question(self, graph: Transition) -> etree._Element | None:
         """What the policy engine has to be asked before this transition may begin; mostly nothing."""

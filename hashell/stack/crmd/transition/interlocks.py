@@ -5,19 +5,35 @@ The transition stays open meanwhile, so that nobody takes the cluster for settle
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 from lxml import etree
 
-from hashell.stack.crmd.context import Context
+from hashell.model.waits import Expiry, WaitReason
+from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.crmd.transition.inherited import EarlierStops
 from hashell.stack.crmd.transition.premature_stops import failures, premature
 from hashell.stack.crmd.transition.promotions import Outsider, contested, outsiders
 
 
+class Hold(NamedTuple):
+    """One cause for holding back actions of the current transition."""
+
+    reason: WaitReason
+    expiry: Expiry
+    period: Period
+    node: str
+    actions: list[Action]
+    operation: str = ""
+
+
 class Holds:
     """Reads each question to the policy engine, and tells what of the answer has to wait."""
 
     def __init__(self, context: Context) -> None:
+        self._ctx = context
+        self.current: list[Hold] = []
         self.earlier_stops = EarlierStops(context)
         self._outsiders: list[Outsider] = []
         self._failed: set[tuple[str, str]] = set()
@@ -29,10 +45,32 @@ class Holds:
         self._failed = failures(question) if self._outsiders or self.earlier_stops.found else set()
 
     def of(self, graph: Transition, second: Transition | None) -> list[tuple[Action, str]]:
-        """Each action with what it waits for. second: the answer to `EarlierStops.second_question`."""
-        held = [(action, "an action from before a join") for action in self.earlier_stops.hold(graph, second)]
+        """Return each action to hold back with the event it waits for, and record the causes in `current`.
+
+        `second` is the scheduler's result for `EarlierStops.second_question`.
+        """
+        inherited = self.earlier_stops.hold(graph, second)
+        self.current = [self._hold_for_node(graph, node) for node in self._outsiders]
+        for (node, resource), (task, period) in self.earlier_stops.operations.items():
+            if period.deadline > self._ctx.now:
+                key = f"{resource}_{task}_0"
+                self.current.append(Hold(WaitReason.INHERITED_ACTION, Expiry.PROCEED, period, node, inherited, key))
+        held = [(action, "an action from before a join") for action in inherited]
         names = " and ".join(outsider.name for outsider in self._outsiders)
         joining = f"{names} to join or to leave the ring, as the role may be there"
         held += [(action, joining) for action in contested(graph, self._outsiders)]
         ends = premature(graph, [action for action, _ in held], self._failed) if held else ()
         return held + [(action, "what it makes way for") for action in ends]
+
+    def _hold_for_node(self, graph: Transition, node: Outsider) -> Hold:
+        """Return the hold for a pending node, which ends in fencing if `node-pending-timeout` applies."""
+        ctx, reason = self._ctx, WaitReason.PENDING_NODE
+        earlier = (hold.period.since for hold in self.current if (hold.reason, hold.node) == (reason, node.name))
+        since, peer = next(earlier, ctx.now), ctx.peers.get(node.name)
+        until_fenced = node.member_since + ctx.options.node_pending_timeout - ctx.epoch
+        can_fence = ctx.options.stonith_enabled and ctx.have_quorum and not (peer and peer.online)
+        if can_fence and ctx.options.node_pending_timeout and ctx.options.recheck_interval and until_fenced > 0:
+            expiry, deadline = Expiry.FENCE, ctx.now + until_fenced
+        else:
+            expiry, deadline = Expiry.ALERT, since + ctx.options.dc_deadtime
+        return Hold(reason, expiry, Period(since, deadline), node.name, contested(graph, [node]))

@@ -15,6 +15,7 @@ from hashell.model.coverage.chains import reached
 from hashell.model.coverage.nodes import is_joining
 from hashell.model.ids import base_name
 from hashell.model.operation.history import may_be_promoted, was_active
+from hashell.model.values import integer_of
 from hashell.stack.crmd.executor.history import CONNECTION, CONTAINER, agent_of
 from hashell.stack.crmd.transition.graph import Action, Transition
 
@@ -25,6 +26,7 @@ class Outsider:
 
     name: str
     harmless: frozenset[str]
+    member_since: int  #: epoch seconds, from which the scheduler counts `node-pending-timeout`
 
 
 def outsiders(question: etree._Element) -> list[Outsider]:
@@ -35,7 +37,7 @@ def outsiders(question: etree._Element) -> list[Outsider]:
         hosts = any(agent_of(each) == CONNECTION and was_active(each) for each in histories)
         known = {base_name(each.get("id", "")) for each in histories if not hosts}
         known -= {base_name(each.get("id", "")) for each in histories if may_be_promoted(each)}
-        found.append(Outsider(state.get("uname", ""), frozenset(known)))
+        found.append(Outsider(state.get("uname", ""), frozenset(known), integer_of(state, "in_ccm")))
     return found
 
 

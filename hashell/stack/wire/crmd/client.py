@@ -16,6 +16,7 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.release import OUR_MARK
 from hashell.model.values import integer_of
 from hashell.model.version import FEATURE_SET
+from hashell.model.waits import WAITS, Wait, decode_waits
 from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import Denied, PacemakerClient
@@ -107,6 +108,12 @@ class CrmdClient:
 
     async def ping(self, node: str, timeout: float = CALL_TIMEOUT) -> ControllerState:
         return _state(await self._call(self._request("ping", sys_to="crmd", host_to=node), timeout))
+
+    async def waits(self, timeout: float = CALL_TIMEOUT) -> tuple[Wait, ...]:
+        """Return the DC's current waits. Raises TimeoutError if there is no DC."""
+        request = self._request("ping", sys_to="dc")
+        request.set(WAITS, "true")
+        return decode_waits(await self._call(request, timeout))
 
     async def members(self) -> dict[str, str]:
         """Node name to `member` or `lost`, as this node sees it."""

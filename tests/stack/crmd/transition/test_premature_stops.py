@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from unittest.mock import Mock
-
 from lxml import etree
 
 from hashell.model.coverage import Questions
 from hashell.model.coverage.chains import reached
 from hashell.model.document import copy_tree
 from hashell.model.operation.unfinished import unfinished
+from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.transition.graph import unpack
 from hashell.stack.crmd.transition.interlocks import Holds
 from tests.simulation.policy import decide
@@ -33,7 +32,7 @@ HOME = prefers("r", "n1")
 def done_now(question: etree._Element) -> set[str]:
     """The changes that the DC orders before the stop has ended, as "task resource node"."""
     Questions().prepare(question, ())
-    holds = Holds(Mock(now=0.0, epoch=0.0))
+    holds = Holds(Context(1, "n1"))
     holds.read(question)
     graph = unpack(decide(question, 1))
     second = holds.earlier_stops.second_question(graph)

@@ -1,0 +1,38 @@
+"""The DC's waits as problems and notices."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from hashell.model.waits import Expiry, Wait, WaitReason
+from hashell.status.board.problem import Problem, some
+from hashell.status.waits import NOTICEABLE, describe_wait, is_overdue
+
+
+def wait_problems(waits: Iterable[Wait]) -> list[Problem]:
+    """Return a problem for each overdue wait."""
+    return [_to_problem(wait) for wait in waits if is_overdue(wait)]
+
+
+def wait_notices(waits: Iterable[Wait]) -> list[Problem]:
+    """Return a notice for each lasting wait that delays other work and is not yet overdue."""
+    delaying = (wait for wait in waits if wait.blocks_all or wait.reason not in (WaitReason.ACTION, WaitReason.FENCING))
+    return [_to_problem(wait) for wait in delaying if wait.elapsed >= NOTICEABLE and not is_overdue(wait)]
+
+
+def _to_problem(wait: Wait) -> Problem:
+    text = describe_wait(wait)
+    if wait.resources:
+        text = f"actions of {some(wait.resources)} are held back: {text}"
+    elif wait.blocks_all:
+        text = f"no new transition can start: {text}"
+    if not wait.nodes:
+        return Problem(text, "history log", "; {} shows the logs")
+    node = wait.nodes[0]
+    if wait.reason == WaitReason.PENDING_NODE and wait.expiry == Expiry.ALERT:
+        advice = (
+            "; start its controller or fence it with {} (node-pending-timeout fences nodes without a controller"
+            " automatically)"
+        )
+        return Problem(text, f"node fence {node}", advice, "node", node, node)
+    return Problem(text, f"why {node}", "; {} shows details", "node", node, node)

@@ -1,0 +1,43 @@
+"""The DC's waits as part of an explanation: delays that the scheduler's decision does not show."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from lxml import etree
+
+from hashell.lightclass import replace
+from hashell.model.ids import base_name
+from hashell.model.waits import Wait, WaitReason
+from hashell.status.waits import NOTICEABLE, describe_wait, is_overdue
+from hashell.status.why.answer import Answer, Cause, Explanation
+
+
+def add_waits(explanation: Explanation, cib: etree._Element, waits: Sequence[Wait]) -> Explanation:
+    """Return the explanation of a resource or node, preceded by the waits that concern it."""
+    if name := explanation.resource:
+        ids = _ids_within(cib, base_name(name))
+        text = f"actions of {name} are held back"
+        found = [w for w in waits if ids.intersection(w.resources) or (w.blocks_all and w.elapsed >= NOTICEABLE)]
+    else:
+        text = f"the cluster is waiting for {explanation.node}"
+        found = [w for w in waits if explanation.node in w.nodes and (w.resources or w.elapsed >= NOTICEABLE)]
+    if not found:
+        return explanation
+    answer = Answer(question="waits", text=text, causes=tuple(map(_to_cause, found)))
+    return replace(explanation, answers=(answer, *explanation.answers))
+
+
+def _ids_within(cib: etree._Element, id: str) -> set[str]:
+    """Return the id of a resource and those of the primitives it contains."""
+    matches = (element for element in cib.iterfind("configuration/resources//*") if element.get("id") == id)
+    return {id, *(primitive.get("id", "") for element in matches for primitive in element.iter("primitive"))}
+
+
+def _to_cause(wait: Wait) -> Cause:
+    node = wait.nodes[0] if len(wait.nodes) == 1 else ""
+    text, remedy = describe_wait(wait), ""
+    if node and wait.reason == WaitReason.PENDING_NODE and is_overdue(wait):
+        text += "; node-pending-timeout fences nodes without a controller automatically"
+        remedy = f"node fence {node}"
+    return Cause(kind=f"wait-{wait.reason}", text=text, node=node, remedy=remedy)

@@ -31,6 +31,7 @@ class WaitReason(StrEnum):
     PENDING_NODE = "pending-node"
     QUORUM_GRACE = "quorum-grace"
     SCHEDULER = "scheduler"
+    SHUTDOWN_REQUEST = "shutdown-request"
     TRANSITION_DELAY = "transition-delay"
 
 

@@ -26,6 +26,7 @@ _EVENTS: Final[Mapping[str, str]] = {
     WaitReason.PENDING_NODE: "the controller on {nodes} to join, as resources may be active or promoted there",
     WaitReason.QUORUM_GRACE: "the remaining nodes to return after a network outage",
     WaitReason.SCHEDULER: "the scheduler to compute a transition",
+    WaitReason.SHUTDOWN_REQUEST: "its own shutdown request to reach the CIB",
     WaitReason.TRANSITION_DELAY: "the delay between transitions to end",
 }
 _CONSEQUENCES: Final[Mapping[str, str]] = {

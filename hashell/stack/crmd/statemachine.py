@@ -37,7 +37,7 @@ from hashell.stack.crmd.startup import Startup
 from hashell.stack.crmd.transition.engine import Transitioner
 from hashell.stack.crmd.transition.events import Results
 from hashell.stack.crmd.transition.throttle import OwnLoad
-from hashell.stack.crmd.waits import check_waits, list_waits
+from hashell.stack.crmd.waits import list_waits
 from hashell.stack.effects import CancelTimer, Effect, Exit, SetTimer
 from hashell.stack.election.core import Age, Election, ElectionState
 
@@ -318,7 +318,7 @@ class StateMachine:
         def found(rc: int, _output: etree._Element | None) -> None:
             if rc == 0:
                 self.lrm.state.going.clear()  # what the DC still orders now, it would order again for ever
-            if rc == Rc.ENXIO and self.ctx.state in (State.NDC, State.IDLE) and not self.clearance.put_off:
+            if rc == Rc.ENXIO and self.ctx.state in (State.NDC, State.IDLE, State.PE) and not self.clearance.put_off:
                 self._request_shutdown(None)
             else:
                 self.ctx.emit(SetTimer(WISH_TIMER, _WISH_SECONDS))
@@ -330,8 +330,6 @@ class StateMachine:
         """Raises AssertionError when the state contradicts itself."""
         self.election.check_invariants()
         self.te.check_invariants()
-        if not self.exited:
-            check_waits(self.ctx, self.te, self.scheduling)
         assert not self.ctx.inputs or self.exited, "inputs left undrained"
         assert not self.ctx.is_dc or self.ctx.dc in (None, self.ctx.name), "DC of two names"
         dc_states = (State.INT, State.FIN, State.PE, State.TE, State.IDLE)

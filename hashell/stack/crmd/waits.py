@@ -66,6 +66,8 @@ def _pipeline_waits(ctx: Context, scheduling: Scheduling) -> Iterator[Wait]:
             yield _make_wait(ctx, delay.reason, Expiry.ALERT, Period(since, since + _DAEMON_TIMEOUT))
         else:
             yield _make_wait(ctx, delay.reason, Expiry.PROCEED, Period(since, delay.deadline), delay.nodes)
+    elif ctx.state is State.PE and scheduling.te.graph.complete and (timer := ctx.timers.get("shutdown-escalation")):
+        yield _make_wait(ctx, WaitReason.SHUTDOWN_REQUEST, Expiry.PROCEED, timer, [ctx.name])
 
 
 def _action_waits(ctx: Context, graph: Transition) -> Iterator[Wait]:

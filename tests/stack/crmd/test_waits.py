@@ -7,6 +7,7 @@ from lxml import etree
 
 from hashell.model.waits import WAITS, Expiry, Wait, WaitReason, decode_waits
 from hashell.stack.crmd.fsa import State
+from hashell.stack.crmd.waits import check_waits
 from hashell.stack.wire.pacemaker.envelope import Envelope
 from hashell.status.board.waits import wait_notices, wait_problems
 from hashell.status.why.controller_waits import add_waits
@@ -120,10 +121,21 @@ def test_the_invariant_detects_an_unexplained_wait(world: PerfectWorld) -> None:
     core = world.hosts[2].core
     core.ctx.state = State.PE
     with pytest.raises(AssertionError, match="without waiting"):
-        core.check_invariants()
+        check_waits(core.ctx, core.te, core.scheduling)
 
 
 @pytest.mark.parametrize("reason", [*WaitReason, "{from-a-newer-release}"])
 def test_every_reason_is_shown_with_its_deadline(reason: str) -> None:
     (notice,) = wait_notices([Wait(reason, Expiry.PROCEED, 10, 42, blocks_all=True)])
     assert "42 s" in notice.text
+
+
+def test_the_dc_repeats_its_lost_shutdown_request(world: PerfectWorld, monkeypatch: pytest.MonkeyPatch) -> None:
+    dc = world.hosts[2]
+    with monkeypatch.context() as patch:
+        patch.setattr(dc, "_attributes", lambda _update: None)
+        dc.do(lambda core: core.shutdown(world.now))
+        world.run(1)
+    assert [wait.reason for wait in ask_dc(world)] == [WaitReason.SHUTDOWN_REQUEST]
+    world.run_until(lambda: not dc.alive, 10)
+    assert world.holders("pg") == [1]

@@ -14,6 +14,7 @@ from lxml import etree
 
 from hashell.model.coverage import Questions
 from hashell.model.document import CallOption
+from hashell.model.events import Event
 from hashell.model.featureset import TIMES, kept_feature_set, knows, with_flags
 from hashell.model.version import FEATURE_SET, feature_set_compatible
 from hashell.stack.crmd.fsa import State
@@ -107,8 +108,8 @@ class Context:
             self.timers.pop(effect.name, None)
         self.out.append(effect)
 
-    def log(self, level: str, text: str) -> None:
-        self.out.append(LogLine(level, text))
+    def log(self, level: str, text: str, event: Event | None = None) -> None:
+        self.out.append(LogLine(level, text, event))
 
     def raise_input(self, event: str, data: Any = None) -> None:
         """Queue an input of the state machine (its name without `I_`)."""

@@ -18,11 +18,13 @@ follows `Exit`.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import replace
 
 from lxml import etree
 
 from hashell.model.featureset import TRANSACTIONS, knows, told_by
 from hashell.model.operation import Operation
+from hashell.model.operation.evidence import find_new_failures, read_failure
 from hashell.model.values import integer_of
 from hashell.ra.agent import AgentId
 from hashell.stack.crmd.compat.inheritance import INHERITANCE_TIMER
@@ -185,6 +187,8 @@ class Controller(StateMachine):
         diff = next(notification.iter("diff"), None)
         if diff is None or integer_of(notification, "cib_rc") < 0:
             return self._finish()
+        if notification.get("cib_op") == "cib_modify":
+            self._log_failures(diff)
         if kept := told_by(diff):
             self.ctx.keep(kept)
         if touches(diff, "configuration"):
@@ -211,6 +215,16 @@ class Controller(StateMachine):
             self.ctx.log("notice", "nodes or their states were replaced by somebody else: joining anew")
             self.ctx.raise_input("ELECTION")
         return self._finish()
+
+    def _log_failures(self, diff: etree._Element) -> None:
+        """Log the failed operations of all nodes, so that their evidence outlives any one of them."""
+        for node_id, entry in find_new_failures(diff):
+            node = self.ctx.identity("", node_id)
+            failure = read_failure(entry, node.name if node else node_id)
+            if self.ctx.options.acls_enabled and failure["node"] != self.ctx.name:  # ACLs do not cover the log
+                public = {name: value for name, value in failure.fields.items() if name not in ("reason", "output")}
+                failure = replace(failure, fields=public)
+            self.ctx.log("notice", failure.text, failure)
 
     def cib_saw_leave(self, node_ids: list[int], version: str, now: float) -> list[Effect]:
         """The CIB manager had this version when it saw these nodes leave the ring."""

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from lxml import etree
 
 from hashell.model.document import CallOption
+from hashell.model.events import EventId
 from hashell.model.selffencing import waiting_ms
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fencing.requests import Fencing
@@ -43,7 +44,7 @@ class DcRole:
 
     def take_over(self, te_uuid: str) -> None:
         """Become DC: make the CIB primary and announce who runs the cluster."""
-        self.ctx.log("notice", f"{self.ctx.name} is now the DC")
+        self.ctx.log("notice", f"{self.ctx.name} is now the DC", EventId.DC_ELECTED.create(node=self.ctx.name))
         self.ctx.is_dc, self.ctx.dc, self.ctx.led_by = True, self.ctx.name, OURS
         self.join.bad_sources.clear()
         for peer in self.ctx.peers.all():

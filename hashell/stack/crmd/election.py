@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Sequence
 from lxml import etree
 
 from hashell.model.alerts import NODE, AlertEvent
+from hashell.model.events import EventId
 from hashell.model.featureset import PURGED_BY_ATTRD, knows
 from hashell.model.scores import INFINITY
 from hashell.stack.crmd.compat import candidacy
@@ -228,7 +229,8 @@ class Membership:
             return
         self.ctx.have_quorum = quorate
         self.ctx.had_quorum = self.ctx.had_quorum or quorate
-        self.ctx.log("notice", "quorum gained" if quorate else "quorum lost")
+        event = (EventId.QUORUM_GAINED if quorate else EventId.QUORUM_LOST).create()
+        self.ctx.log("notice", "quorum gained" if quorate else "quorum lost", event)
         if not self.ctx.is_dc:
             return
         self.states.write_quorum()

@@ -12,6 +12,7 @@ from typing import Any
 from lxml import etree
 
 from hashell.model.document import CallOption, Rc
+from hashell.model.events import EventId
 from hashell.model.waits import Wait
 from hashell.model.xmltext import literal
 from hashell.stack.crmd.compat.rejoining import Rejoining
@@ -146,7 +147,8 @@ class StateMachine:
         self._vain += event == "DC_TIMEOUT"
         self.ctx.shutting_down = self.ctx.shutting_down or event == "SHUTDOWN"
         level = "debug" if previous is following else "info"
-        self.ctx.log(level, f"{previous} -> {following} on I_{event}")
+        idle = EventId.DC_IDLE.create() if (previous, following) == (State.TE, State.IDLE) else None
+        self.ctx.log(level, f"{previous} -> {following} on I_{event}", idle)
         self.ctx.state = following
         if following is not previous:
             self._enter(previous, following)

@@ -15,12 +15,13 @@ from hashell.model.agentcodes import ExecStatus, OcfCode, outcome_words
 from hashell.model.alerts import RESOURCE, AlertEvent
 from hashell.model.commandcodes import ExitCode
 from hashell.model.document import CallOption
-from hashell.model.operation import PENDING, Operation, OperationResult, TransitionKey
+from hashell.model.operation import PENDING, Operation, OperationResult, TransitionKey, evidence
 from hashell.model.operation.history import NO_UUID, NOT_RECORDED, AgentTraits, by_standing_order, node_history, record
 from hashell.model.query.agents import is_fence_agent
 from hashell.model.values import integer, is_true
 from hashell.model.xmltext import literal
 from hashell.ra.agent import AgentId
+from hashell.ra.redaction import extract_evidence
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import (
     AttrdClearFailures,
@@ -250,7 +251,9 @@ class NodeExecutor:
             return
         asked = self.state.running[token]
         done.parameters, done.removed = asked.parameters or done.parameters, asked.removed
-        done.result = replace(done.result, output="")  # which is long, and not recorded
+        resource = self.state.resources.get(done.resource)
+        excerpt = extract_evidence(done, resource.traits.private if resource else (), remote=self.node != self.ctx.name)
+        done.result = replace(done.result, output=excerpt)
         is_probe = done.action == "monitor" and done.interval_ms == 0
         target = self._second_looks.pop(token, None)
         if target is not None and done.result.rc == OcfCode.NOT_RUNNING and not asked.removed:
@@ -296,9 +299,17 @@ class NodeExecutor:
         found = done.action == "monitor" and done.interval_ms == 0 and result.rc in (0, 7, 8)
         level = "warning" if done.failed and not found else "notice"
         reason = f" ({result.reason})" if result.reason and done.failed else ""
-        self.ctx.log(level, f"result of {done.key} on {self.node}: rc={result.rc} status={result.status}{reason}")
+        self.ctx.log(
+            level,
+            f"result of {done.key} on {self.node}: rc={result.rc} status={result.status}{reason}",
+            evidence.describe_result(done, self.node),
+        )
         recordable = done.action not in NOT_RECORDED and result.status != ExecStatus.CANCELLED
         if resource is not None and recordable:
+            if evidence.causes_fencing(done):  # written first, because the result may end this node
+                kept = evidence.build_record(done, resource.failed, self.node, self.ctx.epoch)
+                self.ctx.cib("cib_modify", "status", kept, CallOption.CAN_CREATE)
+                self.ctx.cib("cib_delete", evidence.SURPLUS_RECORDS, None, CallOption.XPATH | CallOption.MULTIPLE)
             resource.remember(done)
             self._write(resource, done, "controld_update_resource_history")
         elif asker is not None:

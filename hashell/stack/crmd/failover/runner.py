@@ -11,6 +11,7 @@ from dataclasses import dataclass
 
 from lxml import etree
 
+from hashell.model.events import EventId
 from hashell.model.operation import Operation
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.local import LocalExecutor
@@ -152,7 +153,8 @@ class StandingOrdersOfNode:
         peer = self.ctx.peers.by_id(str(node_id))
         names = ", ".join(order.resource for order in own)
         lost = peer.name if peer else f"node {node_id}"
-        self.ctx.log("notice", f"standing orders for the loss of {lost}: {self.ctx.name} starts {names}")
+        event = EventId.FAILOVER_STARTED.create(node=lost, resources=" ".join(order.resource for order in own))
+        self.ctx.log("notice", f"standing orders for the loss of {lost}: {self.ctx.name} starts {names}", event)
         self._waiting, self._begun, self._done = own, {}, set()
         self._begin_next()
 

@@ -12,6 +12,7 @@ from functools import partial
 from lxml import etree
 
 from hashell.model.document import CallOption, copy_tree
+from hashell.model.events import EventId
 from hashell.model.scores import INFINITY
 from hashell.model.values import integer
 from hashell.model.xmltext import literal
@@ -77,7 +78,11 @@ class Fencing:
         delay = action.attributes.get("CRM_meta_priority-fencing-delay") or action.attributes.get(
             "CRM_meta_priority_fencing_delay", "0"
         )
-        self.ctx.log("notice", f"requesting fencing ({kind}) of {action.node}")
+        self.ctx.log(
+            "notice",
+            f"requesting fencing ({kind}) of {action.node}",
+            EventId.FENCING_REQUESTED.create(node=action.node, action=kind),
+        )
         timeout = self.te.graph.stonith_timeout
         self.ctx.emit(RequestFencing(token, action.node, kind, timeout, max(0, integer(delay))))
 

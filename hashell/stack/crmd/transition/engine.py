@@ -11,6 +11,7 @@ from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus
 from hashell.model.document import CallOption, copy_tree
+from hashell.model.events import EventId
 from hashell.model.operation import Operation, OperationResult, TransitionKey
 from hashell.model.operation.history import AgentTraits, node_history, record
 from hashell.model.scores import INFINITY
@@ -90,7 +91,11 @@ class Transitioner:
             self.ctx.emit(SetTimer(RECHECK_TIMER, self.recheck_delay()))
         self._limit = graph.batch_limit
         self._newcomers.expect(graph)
-        self.ctx.log("notice", f"transition {graph.id} with {len(graph.actions)} actions ({graph.source or 'unsaved'})")
+        self.ctx.log(
+            "notice",
+            f"transition {graph.id} with {len(graph.actions)} actions ({graph.source or 'unsaved'})",
+            EventId.TRANSITION_STARTED.create(transition=graph.id, actions=len(graph.actions), input=graph.source),
+        )
         self.advance()
 
     def recheck_delay(self) -> float:
@@ -206,7 +211,11 @@ class Transitioner:
                 graph.abort(0, Completion.RESTART, "Actions that cannot start")
         if graph.setback:
             self.backoff.failed(self.ctx.now)
-        self.ctx.log("notice", f"transition {graph.id} {'stopped' if incomplete else 'complete'}")
+        self.ctx.log(
+            "notice",
+            f"transition {graph.id} {'stopped' if incomplete else 'complete'}",
+            EventId.TRANSITION_ENDED.create(transition=graph.id, input=graph.source),
+        )
         if graph.completion is Completion.SHUTDOWN:
             self.ctx.raise_input("STOP")
         elif self.ctx.state is State.FIN:

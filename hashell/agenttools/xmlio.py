@@ -11,6 +11,7 @@ from lxml import etree
 
 from hashell.agenttools.errors import ToolError
 from hashell.model.commandcodes import ExitCode
+from hashell.model.inputlimits import MAX_XML_BYTES, read_file, read_stream
 from hashell.model.xmltext import parse, pretty, unpacked
 
 
@@ -21,7 +22,7 @@ def read_xml(*, file: str | None = None, text: str | None = None, code: ExitCode
     try:
         if text is not None:
             return parse(text.strip().encode())
-        return parse(unpacked(path.read_bytes() if path else sys.stdin.buffer.read()))
+        return parse(unpacked(read_file(path, MAX_XML_BYTES) if path else read_stream(sys.stdin.buffer, MAX_XML_BYTES)))
     except (OSError, ValueError, etree.XMLSyntaxError) as error:
         raise ToolError(f"cannot read XML from {origin}: {error}", code) from None
 

@@ -9,6 +9,7 @@ from ipaddress import IPv4Network, IPv6Network, ip_address, ip_network
 
 from hashell.authoring.nodeagents import ask_others
 from hashell.client.hosts import this_host
+from hashell.model.decoding import read_text
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.text import CorosyncText
@@ -42,7 +43,7 @@ class NodeNetworks:
         if any(f" src {address} " in f"{line} " for each in self._routes(False) or () for line in each.splitlines()):
             return this_host().name
         with suppress(OSError):
-            conf = CorosyncText(NodeSettings().corosync_conf.read_text(encoding="utf-8", errors="replace"))
+            conf = CorosyncText(read_text(NodeSettings().corosync_conf))
             for nodes in conf.links().values():
                 if found := next((name for name, own in nodes.items() if own == address), ""):
                     return found

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from hashell.grammar.tree import Statement
 
 Element = etree._Element
-_UNDO = 50
+UNDO_DEPTH = 50
 _LATER = "`node show` lists the nodes; `configure commit force` takes one that joins later"
 
 
@@ -215,7 +215,7 @@ class Workspace:
         with self.config.attempt() as before:
             yield before
         self._earlier.append(_Step(self._base, before))
-        del self._earlier[:-_UNDO]
+        del self._earlier[:-UNDO_DEPTH]
         self._later.clear()
         notes, self.config.notes = self.config.notes, []
         self._dialogue.tell(*notes)

@@ -9,6 +9,7 @@ from hashell.client.diagnostics import UnreadableFile, UnwritableCib
 from hashell.client.file import CibFile
 from hashell.grammar.apply import Mode, apply_statements
 from hashell.grammar.configuration import MANDATORY_SECTIONS, Configuration
+from hashell.model.decoding import read_text
 from hashell.model.diagnostics import HashellError
 from hashell.model.readable import COUNTER_LIMIT
 from hashell.model.schema import schema_names
@@ -20,10 +21,10 @@ class CrmFile(CibFile):
     def read(self) -> etree._Element:
         """The configuration as a CIB without status. Its version is the time of the file."""
         try:
-            text, changed = self.path.read_text(encoding="utf-8"), self.path.stat().st_mtime_ns // 1_000_000
+            text, changed = read_text(self.path), self.path.stat().st_mtime_ns // 1_000_000
         except FileNotFoundError:
             text, changed = "", 0
-        except (OSError, UnicodeDecodeError) as error:
+        except OSError as error:
             reason = getattr(error, "strerror", None) or str(error)
             raise HashellError(UnreadableFile(path=str(self.path), reason=reason)) from None
         cib = etree.Element("cib", {"validate-with": schema_names()[-1], "num_updates": "0"})

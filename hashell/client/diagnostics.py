@@ -8,6 +8,7 @@ from typing import ClassVar
 
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
+from hashell.model.inputlimits import OVER_LIMIT
 
 #: How asking a node ends that is down or frozen, so that it is worth asking another one.
 AWAY = (ExitCode.DISCONNECT, ExitCode.TIMEOUT)
@@ -170,6 +171,8 @@ class UnreadableFile(Diagnostic):
     def remedy(self) -> str:
         if self.reason in (os.strerror(errno.ENOSPC), os.strerror(errno.EDQUOT)):
             return "make room there, or name another place"
+        if self.reason.startswith(OVER_LIMIT):
+            return "check that it is the right file, or split it"
         return "check the name and the permissions"
 
 

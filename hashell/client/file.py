@@ -13,6 +13,7 @@ from hashell.client.diagnostics import Conflict, UnreadableCib, UnwritableCib
 from hashell.client.source import FileSource
 from hashell.client.tickets import put_ticket
 from hashell.model.diagnostics import HashellError
+from hashell.model.inputlimits import MAX_XML_BYTES, read_file
 from hashell.model.version import CibVersion
 from hashell.model.xmltext import compact, parse, pretty
 
@@ -46,7 +47,7 @@ class CibFile(Cluster):
     def read(self) -> etree._Element:
         """The CIB as it is in the file now."""
         try:
-            root = parse(self.path.read_bytes())
+            root = parse(read_file(self.path, MAX_XML_BYTES))
         except OSError as error:
             raise HashellError(UnreadableCib(path=str(self.path), reason=error.strerror or str(error))) from None
         except (etree.XMLSyntaxError, ValueError) as error:

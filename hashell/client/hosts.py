@@ -15,8 +15,10 @@ from typing import TypeVar
 from hashell.client.diagnostics import FIRST_STEP, failed
 from hashell.client.source import embedded_nodes, is_running
 from hashell.lightclass import dataclass
+from hashell.model.decoding import read_text
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings, embedded_dir
+from hashell.stack.corosyncconf.lines import decode_conf
 from hashell.stack.corosyncconf.text import CorosyncText, cluster_in
 
 T = TypeVar("T")
@@ -116,7 +118,7 @@ class Host:
 
     def conf(self) -> str:
         """The text of its corosync.conf. Raises HashellError."""
-        return self.read(self.settings.corosync_conf).decode("utf-8", "replace")
+        return decode_conf(self.read(self.settings.corosync_conf))
 
     def update(self, path: Path, data: bytes, mode: int = 0o644) -> bool:
         """Write a file, and return whether that changed its content or mode. Raises HashellError."""
@@ -176,7 +178,7 @@ def other_host(word: str, settings: NodeSettings | None = None) -> Host:
 def own_cluster(settings: NodeSettings) -> CorosyncText | None:
     """The cluster that this machine's corosync.conf speaks of. Raises HashellError when it cannot be read."""
     try:
-        return cluster_in(settings.corosync_conf.read_text(encoding="utf-8", errors="replace"))
+        return cluster_in(read_text(settings.corosync_conf))
     except FileNotFoundError:
         return None
     except OSError as error:
@@ -200,7 +202,7 @@ def all_hosts(environ: Mapping[str, str]) -> list[Host]:
         return [Host(settings.name, settings, local=True) for settings in embedded]
     settings = NodeSettings()
     try:
-        names = CorosyncText(settings.corosync_conf.read_text(encoding="utf-8", errors="replace")).names()
+        names = CorosyncText(read_text(settings.corosync_conf)).names()
     except OSError as error:
         raise failed(
             f"this machine is in no cluster: {settings.corosync_conf}: {error.strerror}",

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass
+from hashell.model.decoding import read_text
 from hashell.settings import NodeSettings, embedded_dir
 
 #: The ending of files that are drawings.
@@ -82,7 +83,7 @@ def check_node(node: str, environ: Mapping[str, str]) -> None:
 
     names = [settings.name for settings in embedded_nodes(embedded_dir(environ))]
     with suppress(OSError):
-        names += CorosyncText(NodeSettings().corosync_conf.read_text(encoding="utf-8", errors="replace")).names()
+        names += CorosyncText(read_text(NodeSettings().corosync_conf)).names()
     if names and node not in names:
         raise failed(f"{node} is not a node of the cluster", f"nodes: {' '.join(names)}", reason="no-such-node")
 

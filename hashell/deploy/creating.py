@@ -31,6 +31,7 @@ from hashell.deploy.sbd.machine import disable_if_unconfigured
 from hashell.deploy.sbd.setup import Setup
 from hashell.deploy.snapshot import keep, set_state_aside
 from hashell.model.commandcodes import ExitCode
+from hashell.model.decoding import encode_text
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.newtext import new_text
@@ -251,7 +252,7 @@ def _equip(host: Host, text: CorosyncText, options: Options, tell: Tell) -> None
     """Give another machine the files, and start its node."""
     set_state_aside(host)
     host.write(host.settings.authkey, ring_key(host.settings), 0o400)
-    host.write(host.settings.corosync_conf, str(text).encode())
+    host.write(host.settings.corosync_conf, encode_text(str(text)))
     if options.stage:
         return
     result = host.run(START)

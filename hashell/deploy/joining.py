@@ -39,6 +39,7 @@ from hashell.deploy.snapshot import keep, set_state_aside
 from hashell.lightclass import dataclass, replace
 from hashell.model.cibsecrets import required_secrets
 from hashell.model.commandcodes import ExitCode
+from hashell.model.decoding import encode_text, read_text
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
@@ -84,7 +85,7 @@ class Joining:
         """Whether this machine is a node of it already, with the same files, and online."""
         settings, new = NodeSettings(), self.new_conf()
         try:
-            same = settings.corosync_conf.read_text(encoding="utf-8") == new and settings.authkey.exists()
+            same = read_text(settings.corosync_conf) == new and settings.authkey.exists()
         except OSError:
             return False
         return same and self.was_in and runs(settings) and (self.voter or running.is_online())
@@ -310,7 +311,7 @@ def _take_files(joining: Joining, conf: str) -> None:
 
 def _tell_others(joining: Joining, conf: str, *, force: bool) -> None:
     """From the end of this on, the vote of this machine is expected: its node has to start at once."""
-    at_once(joining.others, lambda host: host.write(host.settings.corosync_conf, conf.encode()))
+    at_once(joining.others, lambda host: host.write(host.settings.corosync_conf, encode_text(conf)))
     if not force:
         _check_votes(joining.contact, CorosyncText(conf))
     conffile.reload(joining.contact)
@@ -354,7 +355,7 @@ def _unlist(joining: Joining) -> None:
     ring = _ring(joining.contact.run(_STATUS).stdout.decode(errors="replace"))
     members = [ring["names"].get(str(node)) for node in ring.get("members", ())]
     if members and this_machine() not in members and not joining.was_in:
-        at_once(joining.others, lambda host: host.write(host.settings.corosync_conf, str(joining.text).encode()))
+        at_once(joining.others, lambda host: host.write(host.settings.corosync_conf, encode_text(str(joining.text))))
         conffile.reload(joining.contact)
 
 

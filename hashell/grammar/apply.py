@@ -6,9 +6,9 @@ Text mode updates existing objects; token mode creates, and adds what a user at 
 
 from __future__ import annotations
 
-import copy
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from enum import StrEnum
+from functools import cached_property
 
 from lxml import etree
 
@@ -18,11 +18,14 @@ from hashell.grammar.diagnostics import BrokenReference, CheckWarning, Duplicate
 from hashell.grammar.edit.operations import add_monitor
 from hashell.grammar.edit.references import merge_references, refer_to
 from hashell.grammar.ids import assign
+from hashell.grammar.legacy import convert_legacy
 from hashell.grammar.omitted import add_clone_defaults, complete, name_parameters, statement_fault
 from hashell.grammar.tree import (
     CHILD_REF,
+    CONSTRAINTS,
     CONTAINERS,
     DEFAULT_SET_IDS,
+    KEYWORDS,
     PROPERTY_LIKE,
     REFERENCES,
     SECTIONS,
@@ -33,6 +36,7 @@ from hashell.grammar.tree import (
     xml_safe,
 )
 from hashell.model.clusteroptions import newer_name
+from hashell.model.decoding import encode_text
 from hashell.model.diagnostics import HashellError
 from hashell.model.featureset import RENAMED, knows
 from hashell.model.nodekinds import NodeKind
@@ -73,16 +77,37 @@ def apply_statements(
         _Applier(config, mode, previous).apply(statements)
 
 
+def create_in_order(config: Configuration, statements: Iterable[Statement]) -> Iterator[Statement]:
+    """Apply and yield statements as if each were typed. Call it inside `config.attempt()`. Raises HashellError."""
+    applier = _Applier(config, Mode.CREATE, None)
+    for statement in statements:
+        applier.apply([statement])
+        yield statement
+
+
+def _list_targets(constraint: Element) -> list[str]:
+    names = [constraint.get(attribute, "") for attribute in REFERENCES if constraint.get(attribute)]
+    return names + [ref.get("id", "") for ref in constraint.iter("resource_ref")]
+
+
 class _Applier:
     def __init__(self, config: Configuration, mode: Mode, previous: Element | None) -> None:
         self.config = config
         self.previous = previous
         self.mode = mode
         self.store = config.ids()
+        self._resolved: set[tuple[str, str]] = set()
+
+    @cached_property
+    def _constrained(self) -> set[str]:
+        """The ids that constraints may refer to, which spares most new containers a search of all constraints."""
+        constraints = self.config.section("constraints").iterchildren(*CONSTRAINTS)
+        return {name for constraint in constraints for name in _list_targets(constraint)}
 
     def apply(self, statements: Iterable[Statement]) -> None:
-        ordered = sorted(statements, key=creation_rank)
+        ordered = sorted(convert_legacy(self.config, statements), key=creation_rank)
         for statement in ordered:
+            self.config.notes += statement.warnings
             if not statement.is_node:
                 self.store.reserve(statement.id)
         if self.mode is not Mode.CREATE:
@@ -105,7 +130,7 @@ class _Applier:
     def _one(self, statement: Statement) -> Element:
         if statement.keyword == "monitor":
             return self._monitor(statement)
-        element = copy.deepcopy(statement.element)
+        element = statement.element  # convert_legacy made a copy
         for number, comment in enumerate(statement.comments if self.mode is not Mode.CREATE else []):
             if statement.keyword not in PROPERTY_LIKE:
                 element.insert(number, etree.Comment(comment_text(comment)))
@@ -122,7 +147,7 @@ class _Applier:
         wanted = statement.element
         target = wanted.get("target", "")
         try:
-            add_monitor(self.config, target, wanted.get("interval", ""), wanted.get("timeout", ""))
+            add_monitor(self.config, target, wanted.get("interval", ""), wanted.get("timeout", ""), self.store)
         except HashellError as error:
             raise statement_fault(statement, error.diagnostics[0].text(), error.diagnostics[0].remedy()) from None
         return self.config.get(target.partition(":")[0])
@@ -274,7 +299,8 @@ class _Applier:
             if element.tag in CONTAINERS:
                 self._redirect(element)
         self.config.remember(element)
-        if element.tag == "clone" and self.mode is Mode.CREATE:
+        was_master = bool(statement.words) and KEYWORDS.get(statement.words[0].text.lower()) == "ms"
+        if element.tag == "clone" and self.mode is Mode.CREATE and not was_master:
             add_clone_defaults(self.config, element, self.store)
         return element
 
@@ -337,6 +363,9 @@ class _Applier:
         """Constraints on a new container's members now mean the container; self-references are dropped."""
         name = container.get("id", "")
         members = [c.get("id", "") for c in container if c.tag in ("primitive", "group")]
+        if self._constrained.isdisjoint(members):
+            return
+        self._constrained.add(name)
         for constraint in list(self.config.section("constraints")):
             if not isinstance(constraint.tag, str):
                 continue
@@ -352,8 +381,8 @@ class _Applier:
     def _check_targets(self, statement: Statement, element: Element) -> None:
         if statement.keyword not in ("location", "colocation", "order", "rsc_ticket"):
             return
-        names = [element.get(a, "") for a in REFERENCES if element.get(a)]
-        names += [r.get("id", "") for r in element.iter("resource_ref")]
+        names = _list_targets(element)
+        self._constrained.update(names)
         for name in names:
             target = self.config.find(name)
             if target is None or keyword_of(target) not in (
@@ -390,8 +419,9 @@ class _Applier:
                 if ref is None:
                     continue
                 tag = element.tag
-                direct = self.config.configuration.xpath(f".//{tag}[@id=$ref]", ref=ref)
-                if direct:
+                if (tag, ref) not in self._resolved:
+                    self._resolved.update((tag, each.get("id", "")) for each in self.config.configuration.iter(tag))
+                if (tag, ref) in self._resolved:
                     continue
                 owner = self.config.find(ref)
                 inner = [e for e in owner.iter(tag) if e.get("id")] if owner is not None else []
@@ -426,7 +456,7 @@ class _Applier:
 
 def comment_text(text: str) -> str:
     """A `#` line as an XML comment can hold it: without `--`, which `show` puts back, and no `-` at the end."""
-    text = xml_safe(text)
+    text = xml_safe(encode_text(text).decode("utf-8", "replace"))
     while "--" in text:
         text = text.replace("--", "- -")
     return f"{text} " if text.endswith("-") else text

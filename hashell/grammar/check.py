@@ -7,7 +7,8 @@ Errors can be overridden with `commit force`, except fatal ones; warnings never 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import cache
 
 from lxml import etree
 
@@ -57,10 +58,8 @@ _GROUP_META = META_ATTRIBUTES - {
     "promotable",
 }
 _EXEMPT = ("action", "port", "plug", "method")
-#: Set by the cluster itself, or known to older versions.
-_INTERNAL_PROPERTIES = frozenset(
-    {"cluster-infrastructure", "dc-version", "last-lrm-refresh", "default-resource-stickiness"}
-)
+#: Set by the cluster itself.
+_INTERNAL_PROPERTIES = frozenset({"cluster-infrastructure", "dc-version", "last-lrm-refresh"})
 
 
 def check(config: Configuration, elements: list[Element]) -> list[Diagnostic]:
@@ -71,6 +70,7 @@ def check(config: Configuration, elements: list[Element]) -> list[Diagnostic]:
 def check_objects(config: Configuration, elements: list[Element]) -> list[Diagnostic]:
     """Findings about the given objects alone."""
     found: list[Diagnostic] = []
+    list_nodes = cache(config.node_names)
     for element in elements:
         keyword = keyword_of(element)
         if keyword in ("primitive", "rsc_template"):
@@ -78,7 +78,7 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
         elif keyword in ("group", "clone", "ms", "bundle"):
             found += _meta(config, element)
         elif keyword in ("location", "colocation", "order", "rsc_ticket"):
-            found += _constraint(config, element)
+            found += _constraint(config, element, list_nodes)
         elif keyword in ("property", "rsc_defaults", "op_defaults"):
             found += _options(element, keyword)
         elif keyword == "fencing_topology":
@@ -334,7 +334,7 @@ def _tag(config: Configuration, element: Element) -> Iterator[Diagnostic]:
             yield _error(element, f"{name} does not exist", "take it out of the tag")
 
 
-def _constraint(config: Configuration, element: Element) -> Iterator[Diagnostic]:
+def _constraint(config: Configuration, element: Element, list_nodes: Callable[[], list[str]]) -> Iterator[Diagnostic]:
     for name in _names(config, element):
         target = config.find(name)
         if target is None:
@@ -365,12 +365,14 @@ def _constraint(config: Configuration, element: Element) -> Iterator[Diagnostic]
             patterns.extended(pattern.removeprefix("!"))
         except patterns.PatternError as error:
             yield _error(element, f"'{pattern}' is not a valid regular expression ({error})")
-    yield from unknown_nodes(config, element)
+    yield from unknown_nodes(config, element, list_nodes)
     if not config.has_legacy_roles:
         yield from _legacy_roles(element)
 
 
-def unknown_nodes(config: Configuration, element: Element) -> Iterator[UnknownNode]:
+def unknown_nodes(
+    config: Configuration, element: Element, list_nodes: Callable[[], list[str]] | None = None
+) -> Iterator[UnknownNode]:
     """The nodes that a constraint names and that are none, nor will be started by a resource."""
     named = [element.get("node", "")] if element.get("node") else []
     compared = (
@@ -383,7 +385,7 @@ def unknown_nodes(config: Configuration, element: Element) -> Iterator[UnknownNo
     named += [e.get("value", "") for e in literal if e.get("operation") in ("eq", "ne")]
     if not named or set(named) <= set(config.member_names()):  # for other nodes all resources have to be read
         return
-    nodes = {name.lower() for name in config.node_names()}
+    nodes = {name.lower() for name in (list_nodes or config.node_names)()}
     for node in named:
         if node.lower() not in nodes:
             message = f"referenced node {node} does not exist"

@@ -125,6 +125,8 @@ class Configuration(Cib):
 
     def _faithful(self, element: Element, bare: Element, keyword: str, style: Style) -> bool:
         """Whether the text form, read again against the same object, gives the object."""
+        if b"&#13;" in etree.tostring(bare):  # only XML can escape a carriage return
+            return False
         if not style.referenced and says_all(bare):
             return True
         plain = Style(referenced=style.referenced)

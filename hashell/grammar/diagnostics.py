@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from hashell.model.diagnostics import Diagnostic, Severity, printable
+from hashell.model.diagnostics import Diagnostic, Place, Severity, printable
+from hashell.model.inputlimits import MAX_ERRORS
 from hashell.model.secrets import cover_secret_argument, covered
 
 #: Characters of a very long line that are shown around the place.
@@ -241,3 +242,35 @@ class ChangeNote(Diagnostic):
     severity: ClassVar[Severity] = Severity.NOTE
     message: str = ""
     says = "{message}"
+
+
+class LimitExceeded(WordedFault):
+    """The input has too many errors, or a statement is too long."""
+
+    code: ClassVar[str] = "H209"
+
+
+class LegacyConverted(ChangeNote):
+    """Syntax of an older Pacemaker was converted to the current form."""
+
+    code: ClassVar[str] = "H240"
+
+
+class LegacyDropped(Diagnostic):
+    """A property of an older Pacemaker has no equivalent and was not stored."""
+
+    code: ClassVar[str] = "H241"
+    severity: ClassVar[Severity] = Severity.WARNING
+    name: str = ""
+    hint: str = ""
+    says = "the property {name} no longer exists and is left out"
+    helps = "{hint}"
+
+
+def diagnose_error_limit(place: Place | None) -> LimitExceeded:
+    """Return the error that ends the processing of an input with too many errors."""
+    return LimitExceeded(
+        place=place,
+        message=f"stopped after {MAX_ERRORS} errors",
+        hint="check that it is the right file, and correct them",
+    )

@@ -16,13 +16,14 @@ from hashell.grammar.apply import Mode, apply_statements
 from hashell.grammar.check import check
 from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.configuration import Configuration
-from hashell.grammar.diagnostics import CheckError, WordedFault
+from hashell.grammar.diagnostics import CheckError, WordedFault, diagnose_error_limit
 from hashell.grammar.lines import Word
 from hashell.grammar.parser import CrmParser
 from hashell.grammar.schema_rules import schema_faults
 from hashell.grammar.selection import changed
 from hashell.grammar.tree import CHILD_REF, CONSTRAINTS, REFERENCES, Statement
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
+from hashell.model.inputlimits import MAX_ERRORS
 from hashell.model.misspelt import nearest
 from hashell.model.schema import BadId, DuplicateId
 
@@ -65,17 +66,29 @@ def check_text(
     parser = parser or CrmParser()
     outcome = parser.parse_text(text, file)
     found: list[Diagnostic] = list(outcome.diagnostics)
+    if len(found) > MAX_ERRORS:
+        return found
     before = Configuration(etree.fromstring(_EMPTY.format(schema)) if into is None else into, agents, parser)
     config = Configuration(before.root, agents, parser)
     statements = _distinct(outcome.statements)
     found += _unknown_names(statements, before, alone=into is None)
     statements = _apply(config, statements, found)
+    found += [note for note in config.notes if note.place is not None]
     places = {(s.is_node, s.id or s.keyword): s for s in statements}
     for finding in [*schema_faults(config), *check(config, changed(config, before))]:
         located = _located(finding, places, config)
-        if located is not None and located not in found:
+        if located is not None:
             found.append(located)
-    return sorted(found, key=_order)
+    distinct = {(str(each.place), _order(each), each.code, each.text()): each for each in found}
+    return _limit_errors(sorted(distinct.values(), key=_order))
+
+
+def _limit_errors(found: list[Diagnostic]) -> list[Diagnostic]:
+    errors = [index for index, each in enumerate(found) if each.severity is Severity.ERROR]
+    if len(errors) <= MAX_ERRORS:
+        return found
+    end = errors[MAX_ERRORS]
+    return [*found[:end], diagnose_error_limit(found[end].place)]
 
 
 def _order(finding: Diagnostic) -> tuple[int, int]:
@@ -91,8 +104,11 @@ def _distinct(statements: Sequence[Statement]) -> list[Statement]:
 
 def _apply(config: Configuration, statements: list[Statement], found: list[Diagnostic]) -> list[Statement]:
     """Apply as many as possible; each that cannot be is reported and left out. What was applied."""
-    left = list(statements)
+    known = {*config.by_name(), *(s.id for s in statements)}
+    left = [s for s in statements if s.element.tag not in CONSTRAINTS or known.issuperset(_names(s.element))]
     while left:
+        if sum(each.severity is Severity.ERROR for each in found) > MAX_ERRORS:
+            return []
         try:
             apply_statements(config, left, Mode.UPDATE)
             return left
@@ -115,13 +131,14 @@ def _covers(statement: Statement, place: object) -> bool:
 
 def _unknown_names(statements: list[Statement], before: Cib, *, alone: bool) -> list[Diagnostic]:
     """Members and constraint targets that are not defined; members that are missing are made up."""
-    known = [s.id for s in statements if s.id and not s.is_node] + [object_id(e) for e in before.objects()]
+    known = {s.id for s in statements if s.id and not s.is_node} | {object_id(e) for e in before.objects()}
     nodes = [s.id for s in statements if s.is_node] + before.node_names()
     found: list[Diagnostic] = []
     for statement in list(statements):
         for name in _names(statement.element):
             if name not in known:
-                found.append(_unknown(statement, name, known, "resource", alone))
+                candidates = known if len(found) < MAX_ERRORS else ()  # a suggestion compares with every id
+                found.append(_unknown(statement, name, candidates, "resource", alone))
                 if statement.element.tag in ("group", "clone", "master", "bundle"):
                     _drop_member(statement, name, statements)
         node = statement.element.get("node")
@@ -146,7 +163,7 @@ def _drop_member(statement: Statement, name: str, statements: list[Statement]) -
         statements.remove(statement)
 
 
-def _unknown(statement: Statement, name: str, known: list[str], kind: str, alone: bool) -> FileFinding:
+def _unknown(statement: Statement, name: str, known: Collection[str], kind: str, alone: bool) -> FileFinding:
     near = nearest(name, known)
     message = f"{statement.id or statement.keyword}: {kind} {name} " + (
         "is not defined in this file" if alone else "does not exist"

@@ -7,10 +7,14 @@ continuation lines, so that a message can point at the physical line a word stan
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
+from itertools import islice
 
-from hashell.grammar.diagnostics import OpenQuote
+from hashell.grammar.diagnostics import LimitExceeded, OpenQuote
 from hashell.lightclass import dataclass, field
+from hashell.model.characters import CURLY_QUOTES, diagnose_character, find_suspects
 from hashell.model.diagnostics import HashellError, Place
+from hashell.model.inputlimits import MAX_STATEMENT_LENGTH
 
 
 class Word:
@@ -33,6 +37,15 @@ class Word:
     def source(self) -> str:
         """The physical line it stands in."""
         return self._line.source(self.offset)
+
+    @property
+    def typed(self) -> str:
+        """The word before quote removal."""
+        return self._line.text[self.offset : self.offset + self.width]
+
+    def place_at(self, offset: int) -> Place:
+        """Return the place of a character of `typed`."""
+        return self._line.place(self.offset + offset)
 
     def named(self, text: str) -> Word:
         """Another word at the same place."""
@@ -72,7 +85,13 @@ class LogicalLine:
 
 def logical_lines(text: str, file: str = "", first_line: int = 1) -> list[LogicalLine]:
     """Split `text` into logical lines: stripped, joined at trailing backslashes, comments kept with what follows."""
-    lines: list[LogicalLine] = []
+    return list(iter_lines(text, file, first_line))
+
+
+def iter_lines(text: str, file: str = "", first_line: int = 1) -> Iterator[LogicalLine]:
+    """Yield the logical lines one by one, so that a reader can give up early."""
+    parts: list[str] = []
+    length = 0
     comments: list[str] = []
     pending: LogicalLine | None = None
     for number, raw in enumerate(text.split("\n"), first_line):
@@ -85,23 +104,33 @@ def logical_lines(text: str, file: str = "", first_line: int = 1) -> list[Logica
             continue
         body = stripped.rstrip("\\")
         if pending is None:
-            pending = LogicalLine("", [], file)
-        pending.pieces.append((len(pending.text), number, start + 1))
-        pending.text += body
+            pending, parts, length = LogicalLine("", [], file), [], 0
+        if length <= MAX_STATEMENT_LENGTH:  # a longer line is refused, so its remainder is not needed
+            pending.pieces.append((length, number, start + 1))
+            parts.append(body)
+            length += len(body)
         pending.sources[number] = raw.rstrip("\r")
         if body == stripped:
+            pending.text = "".join(parts)
             if pending.text.strip():
                 pending.comments, comments = comments, []
-                lines.append(pending)
+                yield pending
             pending = None
-    if pending is not None and pending.text.strip():
-        pending.comments = comments
-        lines.append(pending)
-    return lines
+    if pending is not None and any(map(str.strip, parts)):
+        pending.text, pending.comments = "".join(parts), comments
+        yield pending
+
+
+def check_length(line: LogicalLine) -> None:
+    """Raise HashellError if the line exceeds the limit for one statement."""
+    if len(line.text) > MAX_STATEMENT_LENGTH:
+        message = f"the statement exceeds the limit of {MAX_STATEMENT_LENGTH:,} characters"
+        raise HashellError(LimitExceeded(place=line.place(0), message=message, hint="check that it is the right file"))
 
 
 def split_words(line: LogicalLine) -> list[Word]:
-    """POSIX shell words of a logical line. Raises HashellError(OpenQuote)."""
+    """POSIX shell words of a logical line. Raises HashellError for an open quote or an overlong line."""
+    check_length(line)
     text = line.text
     if "'" not in text and '"' not in text and "\\" not in text:
         return [Word(found[0], line, found.start(), len(found[0])) for found in _BARE.finditer(text)]
@@ -150,7 +179,10 @@ def _quoted(line: LogicalLine, i: int) -> tuple[str, int]:
         out.append(text[i])
         i += 1
     if i >= len(text):
-        raise HashellError(OpenQuote(place=line.place(start), source=line.source(start), quote=quote))
+        curly = (diagnose_character(char, line.place(at)) for at, char in find_suspects(text) if char in CURLY_QUOTES)
+        raise HashellError(
+            OpenQuote(place=line.place(start), source=line.source(start), quote=quote), *islice(curly, 1)
+        )
     return "".join(out), i + 1
 
 
@@ -164,7 +196,18 @@ def quote_word(word: str) -> str:
     return f'"{escaped}"'
 
 
-def words_as_line(words: list[str]) -> LogicalLine:
-    """A logical line made of separate words, as they come from a command line."""
-    text = " ".join(quote_word(w) for w in words)
+#: `"value"` or `name="value"` as one or more whole arguments, which are separated by NUL.
+_QUOTED_ARGUMENTS = re.compile(r"""((?:[\w$#.:-]+=)?(?:"[^"\s]*"|'[^'\s]*'))\0|([^\0]*)\0""")
+
+
+def words_as_line(words: list[str], *, parse_quotes: bool = False) -> LogicalLine:
+    """Return the logical line made of command-line arguments.
+
+    parse_quotes: quotes around a whole value are syntax, as `crm configure $line` in a shell script needs.
+    """
+    if parse_quotes:
+        found = _QUOTED_ARGUMENTS.findall("".join(f"{word}\0" for word in words))
+        text = " ".join(quoted.replace("\0", " ") or quote_word(word) for quoted, word in found)
+    else:
+        text = " ".join(map(quote_word, words))
     return LogicalLine(text, [(0, 1, 1)], "", [], {1: text})

@@ -12,7 +12,7 @@ from hashell.grammar.tree import PROPERTY_LIKE, Statement
 from hashell.model.diagnostics import HashellError
 
 Element = etree._Element
-_LEGACY_ROLES = {"Master": "Promoted", "Slave": "Unpromoted"}
+LEGACY_ROLES = {"Master": "Promoted", "Slave": "Unpromoted"}
 
 
 def statement_fault(statement: Statement, message: str, hint: str = "") -> HashellError:
@@ -26,9 +26,8 @@ def statement_fault(statement: Statement, message: str, hint: str = "") -> Hashe
 def complete(config: Configuration, statement: Statement, element: Element, *, typed: bool) -> None:
     if element.get("provider") == "":
         element.set("provider", resolve_provider(config.agents, element.get("type", "")))
-    legacy = config.has_legacy_roles
-    if statement.words and (typed or legacy):
-        _convert_roles(element, legacy)
+    if statement.words and config.has_legacy_roles:
+        _use_legacy_roles(element)
     if not typed or not statement.words:
         return
     if statement.keyword in ("primitive", "rsc_template") and not element.get("template"):
@@ -47,8 +46,8 @@ def complete(config: Configuration, statement: Statement, element: Element, *, t
                 )
 
 
-def _convert_roles(element: Element, legacy: bool) -> None:
-    table = {v: k for k, v in _LEGACY_ROLES.items()} if legacy else _LEGACY_ROLES
+def _use_legacy_roles(element: Element) -> None:
+    table = {v: k for k, v in LEGACY_ROLES.items()}
     for inner in element.iter(etree.Element):
         for name in ("role", "rsc-role", "with-rsc-role"):
             value = inner.get(name)

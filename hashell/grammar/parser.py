@@ -11,8 +11,16 @@ from typing import Any
 
 from lxml import etree
 
-from hashell.grammar.diagnostics import DuplicateObject, StatementFault, SyntaxFault, UnknownStatement, XmlFault
-from hashell.grammar.lines import LogicalLine, Word, logical_lines, split_words
+from hashell.grammar.characters import check_characters
+from hashell.grammar.diagnostics import (
+    DuplicateObject,
+    StatementFault,
+    SyntaxFault,
+    UnknownStatement,
+    XmlFault,
+    diagnose_error_limit,
+)
+from hashell.grammar.lines import LogicalLine, Word, check_length, iter_lines, split_words
 from hashell.grammar.plain import read
 from hashell.grammar.tree import (
     CHILD_REF,
@@ -27,6 +35,7 @@ from hashell.grammar.tree import (
 )
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.inputlimits import MAX_ERRORS
 from hashell.model.misspelt import nearest
 
 _MINIMUM = {"primitive": 2, "rsc_template": 2, "group": 2, "clone": 2, "ms": 2, "location": 2, "colocation": 2,
@@ -69,7 +78,10 @@ class CrmParser:
         """Text mode (load, edit, filter): every statement of `text`; nothing is applied here."""
         outcome = Outcome()
         seen: dict[tuple[bool, str], Statement] = {}
-        for line in logical_lines(text, file):
+        for line in iter_lines(text, file):
+            if len(outcome.diagnostics) >= MAX_ERRORS:
+                outcome.diagnostics.append(diagnose_error_limit(line.place(0)))
+                break
             try:
                 statement = self.parse_line(line)
             except HashellError as error:
@@ -90,12 +102,25 @@ class CrmParser:
     def parse_line(self, line: LogicalLine) -> Statement:
         """One logical line. Raises HashellError with the diagnostics of the line."""
         if line.text[:3].lower() == "xml" and (len(line.text) == 3 or line.text[3].isspace()):
-            raw = " ".join(line.text.split())[4:]
-            return self._xml(raw, line)
+            check_length(line)
+            whole = Word(line.text, line, 0, len(line.text))
+            warnings = check_characters([whole], strict=False)
+            try:
+                statement = self._xml(" ".join(line.text.split())[4:], line)
+            except HashellError as error:
+                raise HashellError(*error.diagnostics, *warnings) from None
+            statement.warnings = warnings
+            return statement
         return self.parse_words(split_words(line), line.comments)
 
     def parse_words(self, words: list[Word], comments: list[str] | None = None) -> Statement:
         """One statement given as words (token mode, or a split line). Raises HashellError."""
+        warnings = check_characters(words)
+        statement = self._parse_statement(words, comments)
+        statement.warnings = warnings
+        return statement
+
+    def _parse_statement(self, words: list[Word], comments: list[str] | None) -> Statement:
         head = words[0]
         keyword = KEYWORDS.get(head.text.lower(), "")
         if head.text.lower() == "monitor":

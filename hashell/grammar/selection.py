@@ -105,12 +105,13 @@ def related(config: Configuration, name: str) -> list[Element]:
 def changed_statements(config: Configuration, original: Configuration) -> list[str]:
     """Names of objects that are new, gone, or said in other words: a group is not changed by a change of a member."""
     names = [object_id(element) for element in [*changed(config, original), *changed(original, config)]]
-    return [name for name in dict.fromkeys(names) if _statement(config, name) != _statement(original, name)]
+    now, before = _render_statements(config, names), _render_statements(original, names)
+    return [name for name in dict.fromkeys(names) if now.get(name) != before.get(name)]
 
 
-def _statement(config: Configuration, name: str) -> str:
-    element = config.find(name)
-    return config.text_of(element, config.style(reveal=True)) if element is not None else ""
+def _render_statements(config: Configuration, names: list[str]) -> dict[str, str]:
+    objects, style = config.by_name(), config.style(reveal=True)
+    return {name: config.text_of(objects[name], style) for name in names if name in objects}
 
 
 def changed(config: Configuration, original: Configuration) -> list[Element]:

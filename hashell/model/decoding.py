@@ -3,17 +3,39 @@
 from __future__ import annotations
 
 import codecs
+import os
+import re
 
-#: Replaces invalid bytes. A reader accepts it in comments and refuses it elsewhere.
-UNDECODABLE = "\ufffd"
+from hashell.model.inputlimits import MAX_TEXT_BYTES, read_file
+
+_QUOTED_VALUE_OR_CR = re.compile(r'(="[^"\n]*")(?!\S)|\r')
+
+
+def read_text(path: str | os.PathLike[str]) -> str:
+    """Read and decode a local text file. Raises OSError, also for a file over the size limit."""
+    return decode_text(read_file(path, MAX_TEXT_BYTES))
+
+
+def encode_text(text: str) -> bytes:
+    """Encode as UTF-8, restoring the bytes that `decode_text` could not decode."""
+    return text.encode("utf-8", "surrogateescape")
 
 
 def decode_text(data: bytes) -> str:
     """Decode UTF-8, UTF-16 or UTF-32 into text with LF line ends and no byte order mark.
 
-    Legacy encodings are not guessed: their ASCII part is kept, and invalid bytes become UNDECODABLE.
+    Legacy encodings are not guessed: invalid bytes become surrogate escapes, which readers accept only in comments.
     """
-    text = data.decode(_detect_encoding(data), "replace").replace("\r\n", "\n").replace("\r", "\n")
+    try:
+        text = data.decode(_detect_encoding(data), "surrogateescape")
+    except UnicodeDecodeError:  # truncated UTF-16 or binary data: the reader will refuse its first bytes
+        text = data.decode("utf-8", "surrogateescape")
+    text = text.removesuffix("\x1a").replace("\r\r\n", "\n").replace("\r\n", "\n")  # Ctrl-Z ends DOS files
+    if 0 < text.count("\r") <= text.count("\n"):
+        # A saved configuration can have a carriage return inside a value.
+        text = _QUOTED_VALUE_OR_CR.sub(lambda found: found[1] or "\n", text)
+    else:
+        text = text.replace("\r", "\n")
     # Concatenated files have a mark at the start of each part.
     return text.lstrip("\ufeff").replace("\n\ufeff", "\n")
 

@@ -95,6 +95,7 @@ def masked(
     PatternError.
     """
     stars = stars or _stars
+    text = text.encode("utf-8", "replace").decode()  # RE2 cannot take the escapes of undecodable bytes
 
     def hide(pattern: str, text: str) -> str:
         return patterns.general(f"(?is){pattern}", groups=True).sub(stars, text)

@@ -20,3 +20,13 @@ def guard(stream: TextIO) -> None:
 def harmless(text: str) -> str:
     """Text of others without any control character but tabs and ends of lines."""
     return text if text.isprintable() else _FOREIGN.sub("", _CONTROL.sub("", text))
+
+
+def show_controls(text: str, *, keep_colours: bool = False) -> str:
+    """Replace ASCII control characters other than tab and newline with their Unicode pictures, such as U+240D."""
+
+    def picture(found: re.Match[str]) -> str:
+        first, rest = found[0][0], found[0][1:]
+        return found[0] if rest and keep_colours else chr(0x2400 + ord(first)) + rest
+
+    return _CONTROL.sub(picture, text)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from copy import deepcopy
-from io import StringIO
+from io import BytesIO, StringIO
 
 from lxml import etree
 
@@ -120,7 +120,12 @@ def unpacked(data: bytes) -> bytes:
         return data
     import bz2  # few files are packed
 
-    return bz2.decompress(data)
+    from hashell.model.inputlimits import MAX_XML_BYTES, read_stream
+
+    try:
+        return read_stream(bz2.BZ2File(BytesIO(data)), MAX_XML_BYTES)
+    except EOFError as error:
+        raise ValueError(str(error)) from None
 
 
 def parse(data: str | bytes) -> etree._Element:

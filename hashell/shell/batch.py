@@ -2,38 +2,37 @@
 
 from __future__ import annotations
 
-import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
-from hashell.authoring.examples import readable_path
-from hashell.client.diagnostics import UnreadableFile
-from hashell.grammar.lines import LogicalLine, logical_lines, words_as_line
+from hashell.authoring.inputfiles import read_source
+from hashell.grammar.diagnostics import diagnose_error_limit
+from hashell.grammar.lines import LogicalLine, iter_lines, logical_lines, words_as_line
 from hashell.model.commandcodes import ExitCode
-from hashell.model.diagnostics import HashellError
+from hashell.model.inputlimits import MAX_ERRORS
+from hashell.shell.definitions import apply_definitions
 from hashell.shell.execute import guarded, leave_all, run_line
 from hashell.shell.session import Session
 
 
-def read_script(path: str) -> list[LogicalLine]:
+def read_script(path: str) -> Iterator[LogicalLine]:
     """The lines of a script, `-` for standard input. Raises HashellError (UnreadableFile)."""
-    try:
-        if path == "-":
-            stream = getattr(sys.stdin, "buffer", None)
-            return logical_lines(sys.stdin.read() if stream is None else stream.read().decode("utf-8"), "stdin")
-        return logical_lines(readable_path(path).read_bytes().decode("utf-8"), path)
-    except UnicodeDecodeError as error:
-        line = error.object[: error.start].count(b"\n") + 1
-        name = "standard input" if path == "-" else path
-        raise HashellError(UnreadableFile(path=name, reason=f"line {line} is not UTF-8 text")) from None
-    except OSError as error:
-        raise HashellError(UnreadableFile(path=path, reason=error.strerror or str(error))) from None
+    return iter_lines(read_source(path, urls=False), "stdin" if path == "-" else path)
 
 
 def run_script(session: Session, lines: Iterable[LogicalLine]) -> ExitCode:
     """Run every line; the exit code of the first that failed, ERROR at most once."""
     failed = ExitCode.OK
-    for line in lines:
+    unrecognized = 0
+    for line in apply_definitions(session, lines):
+        if unrecognized >= MAX_ERRORS:
+            session.tell(diagnose_error_limit(line.place(0)))
+            if session.pending:
+                session.note("the pending changes were not committed")
+            return failed
         code = run_line(session, line)
+        # Commands that fail do not count: a script may well delete many objects that are gone already.
+        if code is not ExitCode.OK and not _names_command(session, line):
+            unrecognized += 1
         if failed is ExitCode.OK and code is not ExitCode.OK:
             failed = code
         if session.left:
@@ -42,9 +41,15 @@ def run_script(session: Session, lines: Iterable[LogicalLine]) -> ExitCode:
     return failed if failed is not ExitCode.OK else code
 
 
+def _names_command(session: Session, line: LogicalLine) -> bool:
+    word, level = line.text.split(maxsplit=1)[0].lower(), session.level
+    names = ("crm", "hashell", *level.children())
+    return bool(level.command(word) or level.level(word)) or (len(word) > 1 and any(n.startswith(word) for n in names))
+
+
 def run_arguments(session: Session, words: list[str]) -> tuple[ExitCode, bool]:
     """One line given as arguments: its exit code, and whether it ended at a level (a session starts there)."""
-    line = words_as_line(words)
+    line = words_as_line(words, parse_quotes=words[0] == "cfg" or "configure".startswith(words[0]))
     if not session.preferences.on("core.add_quotes"):
         line = next(iter(logical_lines(" ".join(words))), line)
     code = run_line(session, line)

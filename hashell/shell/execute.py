@@ -14,6 +14,7 @@ from collections.abc import Callable
 from functools import partial
 
 from hashell.client.diagnostics import Note, failed
+from hashell.grammar.characters import check_characters
 from hashell.grammar.lines import LogicalLine, Word, split_words
 from hashell.lightclass import replace
 from hashell.model.commandcodes import ExitCode
@@ -101,6 +102,7 @@ def run_words(session: Session, words: list[Word]) -> ExitCode:
         if child is None:
             unknown = _describe_unknown(session, [word.text for word in words[index:]])
             session.stack[:] = start
+            check_characters([words[index]])
             raise HashellError(unknown)
         return _run_in_form(session, child, words[index:], start)
     return ExitCode.OK
@@ -287,6 +289,8 @@ def call(session: Session, command: Command, words: list[Word]) -> ExitCode:
             return ExitCode.OK
         session.output.prose(help_text(command))
         return ExitCode.OK
+    if not command.statement and not _takes_raw_arguments(command):
+        session.tell(*check_characters(words, strict=False))
     arguments = command.parse(given, ".".join([*(level.name for level in session.stack[1:]), command.name]))
     if not command.confirmed or not arguments.has("--yes"):
         return _call(session, command, words, arguments)
@@ -304,6 +308,12 @@ def _unquote(argument: str) -> str:
     """
     match = re.fullmatch(r"""([\w$#.:-]+=)?(["'])((?:(?!\2)\S)*)\2""", argument)
     return (match[1] or "") + match[3] if match else argument
+
+
+def _takes_raw_arguments(command: Command) -> bool:
+    """Return whether the arguments are secrets, file names or another program's, which may contain any byte."""
+    names = " ".join(argument.name for argument in command.args)
+    return command.handler.startswith(("programs:", "secret:")) or "FILE" in names or "COMMAND" in names
 
 
 def _call(session: Session, command: Command, words: list[Word], given: list[str]) -> ExitCode:

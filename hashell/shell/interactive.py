@@ -30,6 +30,7 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.lines import LogicalLine, logical_lines
 from hashell.grammar.selection import changed_statements
 from hashell.model.commandcodes import ExitCode
+from hashell.model.decoding import read_text
 from hashell.model.secrets import has_secret_argument
 from hashell.settings import cache_dir
 from hashell.shell.completion import complete
@@ -309,9 +310,9 @@ def run_rc(session: Session) -> None:
     if not path.is_file():
         return
     try:
-        for line in logical_lines(path.read_text(encoding="utf-8"), str(path)):
+        for line in logical_lines(read_text(path), str(path)):
             run_line(session, line)
-    except (OSError, UnicodeDecodeError) as error:
+    except OSError as error:
         session.tell(Warned(message=f"{path} was not read: {error}", hint="correct the file"))
 
 

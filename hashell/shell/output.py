@@ -11,6 +11,7 @@ from typing import TextIO, TypeVar
 
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity, printable
+from hashell.model.terminaltext import show_controls
 from hashell.shell.diagnostics import OutputLost
 
 T = TypeVar("T")
@@ -127,6 +128,7 @@ class Output:
         self._write(stream, text)
 
     def _write(self, stream: TextIO, text: str) -> None:
+        text = show_controls(text, keep_colours=self.coloured(stream))
         try:
             print(text.encode("utf-8", "replace").decode("utf-8"), file=stream, flush=True)
         except BrokenPipeError:

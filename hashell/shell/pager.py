@@ -8,6 +8,8 @@ import shutil
 import subprocess
 from typing import TextIO
 
+from hashell.model.terminaltext import show_controls
+
 
 def pager_command(preferred: str = "") -> list[str]:
     """The user's pager as a command, [] if there is none."""
@@ -21,6 +23,7 @@ def page(text: str, preferred: str, stream: TextIO) -> bool:
     """Show the text in the pager; False if it fits, or there is no terminal or pager."""
     if not stream.isatty():
         return False
+    text = show_controls(text, keep_colours=True)
     size = shutil.get_terminal_size()
     rows = sum(1 + len(line) // max(1, size.columns) for line in text.split("\n"))
     command = pager_command(preferred)

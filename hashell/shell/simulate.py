@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, ClassVar
 from hashell.atomicfile import write_atomically
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.inputlimits import MAX_XML_BYTES, read_file, read_stream
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fence_device
 from hashell.model.values import boolean
@@ -141,16 +142,14 @@ def _read_input(options: argparse.Namespace) -> _Element:
         if options.in_place:
             raise _fail(name, "is text, and --in-place writes a CIB", "write it elsewhere with --save-output")
         return _drawn(path)
-    if options.xml_pipe or name == "-":
-        name, data = "standard input", sys.stdin.buffer.read()
-    elif name is None:
+    is_piped = options.xml_pipe or name == "-"
+    name = "standard input" if is_piped else name
+    if name is None:
         return _live_cib(options.source)
-    else:
-        try:
-            with open(name, "rb") as file:
-                data = file.read()
-        except OSError as error:
-            raise _fail(name, error.strerror or str(error), "name a readable CIB file", ExitCode.DATAERR) from None
+    try:
+        data = read_stream(sys.stdin.buffer, MAX_XML_BYTES) if is_piped else read_file(name, MAX_XML_BYTES)
+    except OSError as error:
+        raise _fail(name, error.strerror or str(error), "name a readable CIB file", ExitCode.DATAERR) from None
     try:
         cib = parse(unpacked(data))
     except etree.XMLSyntaxError as error:

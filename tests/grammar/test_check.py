@@ -155,10 +155,6 @@ def test_defaults_and_containers_have_types_too() -> None:
         ("primitive p Thing params ip=1 meta foo=1", "warning: p: unknown attribute 'foo'"),
         ("primitive p @nosuch", "error: p: nosuch: no such resource template"),
         ("primitive p Thing params ip=1\nlocation l p 1: elsewhere", "warning: l: referenced node elsewhere"),
-        (
-            "primitive p Thing params ip=1\nlocation l p role=Master 1: node1",
-            "the role Master is not part of this schema",
-        ),
         ("primitive p Thing params ip=1\nlocation l p rule 1: #uname EQ node1", "'EQ' is not a comparison"),
         ("primitive p Thing params ip=1\nprimitive q Thing params ip=1", "p and q have ip=1, which only one"),
         (
@@ -169,7 +165,6 @@ def test_defaults_and_containers_have_types_too() -> None:
         ("property stonith-enabled=true", "no fencing device"),
         ("property no-quorum-policy=maybe", "'maybe' is not a value of no-quorum-policy"),
         ("property fencing-lease=off", "'off' is not a value of fencing-lease: no would be used"),
-        ("primitive p Thing params ip=1\nms m p", "master resources are not part of this schema"),
         ("primitive p Thing params ip=1\nfencing_topology node1: p", "p not a stonith resource"),
         ("primitive p IPadr2", "installed here (did you mean 'ocf:heartbeat:IPaddr2'?)"),
         ("primitive p fence_acp", "installed here (did you mean 'stonith:fence_apc'?)"),

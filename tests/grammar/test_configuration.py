@@ -177,7 +177,7 @@ def test_show_is_a_fixed_point_for_every_recorded_cib() -> None:
         again = Configuration(copy.deepcopy(made.root), parser=PARSER)
         erase(again)
         load(again, shown)
-        assert again.show(reveal=True) == shown, case.name
+        assert again.show(reveal=True) == shown.replace("=Master", "=Promoted").replace("=Slave", "=Unpromoted")
         checked += 1
     assert checked > 300
 

@@ -88,9 +88,9 @@ def test_warnings_do_not_block_errors_do_and_force_overrides(hashell: Hashell, c
 
 
 def test_schema_faults_cannot_be_forced(hashell: Hashell, tmp_path: Path) -> None:
-    (tmp_path / "ms.crm").write_text("primitive a ocf:pacemaker:Stateful\nms m a\n")
-    result = hashell("-F", "configure", "load", "update", "ms.crm")
-    assert result.code == 1 and "clone m" in result.err
+    (tmp_path / "bad.crm").write_text("primitive a ocf:pacemaker:Stateful op start on-fail=panic\n")
+    result = hashell("-F", "configure", "load", "update", "bad.crm")
+    assert result.code == 1 and "on-fail" in result.err
 
 
 def test_changed_and_diff(hashell: Hashell) -> None:

@@ -274,6 +274,7 @@ def test_a_script_edits_the_ring_with_a_program(cluster: Path, monkeypatch: pyte
     assert "EDITOR=" in run("corosync", "edit").err
     for editor, message in (
         ("sed -i 's/version: 2/version: 3/'", "version 2"),
+        ("sed -i 's/cluster_name: /&\u200b/'", "U+200B"),
         ("/does/not/exist", "EDITOR"),
         ("false", "nothing was changed"),
     ):
@@ -281,8 +282,9 @@ def test_a_script_edits_the_ring_with_a_program(cluster: Path, monkeypatch: pyte
         refused = run("-y", "corosync", "edit")
         assert refused.code != 0 and message in refused.err, refused
         assert [file.read_text() for file in files] == before
-    monkeypatch.setenv("EDITOR", "sed -i '1i # edited'")
+    monkeypatch.setenv("EDITOR", "sed -i -e '1i # edited' -e 's/version: 2/\u00a0&/'")
     assert run("corosync", "edit").code == 0
+    assert not any("\u00a0" in file.read_text() for file in files)
     assert [file.read_text().startswith("# edited") for file in files].count(True) == 1
     for file, text in zip(files, before, strict=True):
         file.write_text(text)

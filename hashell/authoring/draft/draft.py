@@ -32,6 +32,7 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import ObjectFault
 from hashell.grammar.edit import objects
 from hashell.lightclass import dataclass, replace
+from hashell.model.decoding import read_text
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.secrets import SECRET_PARAMETERS
 from hashell.model.threeway import Clash, merge
@@ -329,8 +330,8 @@ class Draft:
     def load(self, path: Path) -> None:
         """Put what a file defines into the draft, in place of objects of the same name."""
         try:
-            text = path.read_text(encoding="utf-8")
-        except (OSError, UnicodeDecodeError) as error:
+            text = read_text(path)
+        except OSError as error:
             raise HashellError(UnreadableFile(path=str(path), reason=getattr(error, "strerror", "") or "")) from None
         statements = self._space.parser.parse_text(text, str(path)).check()
         self._space.apply(statements, Mode.UPDATE)

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 
 from hashell.client.diagnostics import CommandFailed, Warned
-from hashell.model.decoding import UNDECODABLE
+from hashell.model.characters import diagnose_character, find_suspects
 from hashell.model.diagnostics import HashellError, Place
 
 #: Takes a glob pattern and the including file; returns the name and text of each match.
@@ -96,11 +96,7 @@ def _strip_comments(text: str, file: str) -> Lines:
     for number, line in enumerate(text.split("\n"), 1):
         place, found = Place(file=file, line=number), _CODE.match(line)
         code = found[0] if found else ""
-        for column, char in enumerate(code, 1):
-            if char == UNDECODABLE:
-                raise input_error(place, f"invalid UTF-8 in column {column}", "convert the file with iconv")
-            if char in "\u2018\u2019\u201c\u201d" or not (char.isprintable() or char in "\t\r\f\v"):
-                raise input_error(
-                    place, f"unexpected character U+{ord(char):04X} in column {column}", "retype it in ASCII"
-                )
+        for offset, char in find_suspects(code):
+            if char not in "\r\f\v":
+                raise HashellError(diagnose_character(char, Place(file=file, line=number, column=offset + 1)))
         yield code.strip(), place

@@ -7,6 +7,7 @@ import re
 from hashell.authoring.keepalived.preprocessor import Preprocessor, input_error
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError, Place
+from hashell.model.inputlimits import MAX_NESTING
 
 _TOKEN = re.compile(r'"((?:[^"\\]|\\.)*)"|([{}])|([^\s{}"]+)')
 
@@ -59,6 +60,8 @@ class _Tree:
         """What stands before a brace is what it belongs to, be it on the line before."""
         if not self._around:
             raise _wrong(place, "a { without a name before it")
+        if len(self.open) == MAX_NESTING:
+            raise _wrong(place, f"blocks are nested more than {MAX_NESTING} levels deep")
         self.open.append(self._around[-1])
 
     def end(self, place: Place) -> None:

@@ -26,7 +26,9 @@ from hashell.deploy.running import Running, configuration
 from hashell.deploy.secrets.provisioning import plan_provisioning
 from hashell.grammar.cib import Cib
 from hashell.lightclass import dataclass, field
+from hashell.model.characters import check_lines
 from hashell.model.cibsecrets import can_run_remotely, required_secrets
+from hashell.model.decoding import encode_text
 from hashell.model.nodekinds import DEFAULT_PORT, NodeKind, RemoteNode, remote_nodes
 
 _PORT_SECONDS = 20.0
@@ -89,6 +91,8 @@ def look(tell: Tell, running: Running, members: Sequence[Host], options: RemoteO
     config = configuration(running)
     sshkeys.ensure_login(tell, host, terminal=options.terminal)
     found = machine.look(host)
+    for warning in check_lines(found.settings.text, f"{host.name}: pacemaker settings", refuse=False):
+        tell(warning)
     name = options.name or found.name
     _check_no_member(config, host, name)
     address = options.address or _address(host.name)
@@ -205,7 +209,7 @@ def _equip(adding: Adding, tell: Tell) -> None:
     host, found = adding.host, adding.found
     credentials.give(host, adding.credentials.files_of(found))
     if adding.settings != found.settings:
-        host.write(machine.locate_settings(host), adding.settings.text.encode())
+        host.write(machine.locate_settings(host), encode_text(adding.settings.text))
     if open_firewall(host):
         note(tell, f"{host.name}: firewalld lets the cluster through")
     machine.start(host, found)
@@ -224,7 +228,7 @@ def _strip(adding: Adding) -> None:
     """Make the machine what it was."""
     credentials.put_back(adding.host, adding.files)
     if adding.settings != adding.found.settings:
-        adding.host.write(machine.locate_settings(adding.host), adding.found.settings.text.encode())
+        adding.host.write(machine.locate_settings(adding.host), encode_text(adding.found.settings.text))
     machine.put_back(adding.host, adding.found)
 
 

@@ -12,6 +12,7 @@ from hashell.client.hosts import Host, at_once, own_of
 from hashell.deploy.remotes.machine import Machine, locate_settings
 from hashell.deploy.remotes.settings import Settings
 from hashell.lightclass import dataclass, field
+from hashell.model.decoding import decode_text
 from hashell.stack.wire.remote.credentials import CERTIFICATES, DEFAULT_KEY, KEY
 
 #: As many bytes as Pacemaker's manual takes.
@@ -44,7 +45,7 @@ class Credentials:
 def of_cluster(members: Sequence[Host]) -> Credentials:
     """Those that its members have, a new key if they have none. Raises HashellError when they differ."""
     local = own_of(members)
-    settings = Settings((local.read_optional(locate_settings(local)) or b"").decode("utf-8", "replace"))
+    settings = Settings(decode_text(local.read_optional(locate_settings(local)) or b""))
     if paths := settings.certificates:
         here = own_of(members)
         return Credentials({Path(path): here.read(Path(path)) for path in paths}, dict(zip(CERTIFICATES, paths)))

@@ -10,6 +10,7 @@ from hashell.client.hosts import Host, last_line
 from hashell.deploy.machines.unit import write_unit
 from hashell.deploy.remotes.settings import Settings
 from hashell.lightclass import dataclass
+from hashell.model.decoding import decode_text
 from hashell.stack.envfiles import find_settings
 
 #: What the units of the two daemons are called, by the names of the programs: ours first.
@@ -65,7 +66,7 @@ def locate_settings(host: Host) -> Path:
 def look(host: Host) -> Machine:
     """Raises HashellError when it is not reached."""
     said = [line.split(" ") for line in host.run(_LOOK).stdout.decode("utf-8", "replace").splitlines()]
-    text = (host.read_optional(locate_settings(host)) or b"").decode("utf-8", "replace")
+    text = decode_text(host.read_optional(locate_settings(host)) or b"")
     return read(said, text)
 
 

@@ -16,10 +16,13 @@ from hashell.deploy.plan import Plan, Step, remark
 from hashell.deploy.ring.check import addresses_in, check_machines, checked, doubts, machines_of, runs_bundled
 from hashell.deploy.running import Running
 from hashell.lightclass import replace
+from hashell.model.characters import check_lines
+from hashell.model.decoding import encode_text
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.atstart import Kept, kept
 from hashell.stack.corosyncconf.editor import CorosyncEditor
+from hashell.stack.corosyncconf.lines import decode_conf, is_portable
 from hashell.stack.corosyncconf.text import CorosyncText, cluster_in
 
 #: Has the ring of a machine read its file, be it ours or Corosync's.
@@ -40,7 +43,7 @@ def check_writable(settings: NodeSettings) -> None:
 def cluster_of(host: Host) -> CorosyncText | None:
     """The cluster that a machine is in, by its file. Raises HashellError when it is not reached."""
     said = host.run(f"cat -- {shlex.quote(str(host.settings.corosync_conf))}").stdout
-    return cluster_in(said.decode("utf-8", "replace"))
+    return cluster_in(decode_conf(said))
 
 
 def usable(tell: Tell, hosts: Sequence[Host], own: Host, text: str, where: str = "", before: str = "") -> str:
@@ -48,6 +51,10 @@ def usable(tell: Tell, hosts: Sequence[Host], own: Host, text: str, where: str =
 
     hosts: the cluster. before: the file that it replaces.
     """
+    old = set(before.split("\n"))
+    new_lines = "\n".join("" if line in old else line for line in text.split("\n"))
+    if suspect := next(check_lines(new_lines, where or "the new corosync.conf"), None):
+        raise HashellError(suspect)
     checked(text, where or "the new corosync.conf", bundled=runs_bundled(own.settings))
     check_machines(tell, text, machines_of(text, hosts), addresses_in(before))
     return text
@@ -181,7 +188,7 @@ def writing(
 
     def do(tell: Tell) -> None:
         for host in targets:
-            if host.update(host.settings.corosync_conf, text_for(text, own, host).encode()):
+            if host.update(host.settings.corosync_conf, encode_text(text_for(text, own, host))):
                 mark_changed(tell)
 
     return Step(
@@ -196,6 +203,17 @@ def text_for(text: str, origin: Host, host: Host) -> str:
     return text
 
 
+def check_encoding(host: Host, data: bytes) -> None:
+    """Raise HashellError if the host runs Corosync and its corosync.conf is in a form that only hashell reads."""
+    if not is_portable(data) and not runs_bundled(host.settings):
+        raise failed(
+            f"{host.name}: Corosync cannot read corosync.conf: it has a byte order mark, UTF-16, CR line ends or "
+            "no-break spaces",
+            "`corosync edit` on that node rewrites it as plain text",
+            reason="invalid-file",
+        )
+
+
 def check_files(tell: Tell, hosts: Sequence[Host], known: Collection[tuple[str, str]] = ()) -> None:
     """Raise HashellError when the ring could not start, or go on, with the files that nodes have now.
 
@@ -203,10 +221,12 @@ def check_files(tell: Tell, hosts: Sequence[Host], known: Collection[tuple[str, 
     """
     for host in hosts:
         try:
-            text = host.conf()
+            data = host.read(host.settings.corosync_conf)
         except HashellError as error:
             warn(tell, f"{error.diagnostics[0].text()}: its corosync.conf is not checked")
             continue
+        check_encoding(host, data)
+        text = decode_conf(data)
         checked(text, f"{host.name}: corosync.conf", bundled=runs_bundled(host.settings))
         check_machines(tell, text, [host], known)
 

@@ -16,6 +16,7 @@ from hashell.deploy.sbd import fencing, machine
 from hashell.deploy.sbd.settings import RACE_SECONDS, start_delay
 from hashell.deploy.sbd.setup import Setup, has_quorum_device, not_shared, of_cluster
 from hashell.deploy.transaction import all_or_nothing
+from hashell.model.decoding import encode_text
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.parser import parse_conf
 from hashell.stack.corosyncconf.text import CorosyncText
@@ -105,7 +106,7 @@ def _start_anew(hosts: Sequence[Host], setup: Setup, delay: int) -> None:
     written = {path: machine.create(hosts[0], path, setup.timeouts) for path in setup.fresh}
     at_once(hosts, lambda host: _check_written(hosts[0], host, written))
     at_once(hosts, machine.start)
-    at_once(hosts, lambda host: host.write(machine.locate_settings(host), delayed(setup, delay).encode()))
+    at_once(hosts, lambda host: host.write(machine.locate_settings(host), encode_text(delayed(setup, delay))))
 
 
 def _check_written(writer: Host, host: Host, written: Mapping[str, str]) -> None:

@@ -14,6 +14,7 @@ from hashell.deploy.events import Tell, note
 from hashell.deploy.machines.unit import UNIT
 from hashell.deploy.sbd.settings import Header, Timeouts, read_dump, unit_seconds
 from hashell.lightclass import dataclass
+from hashell.model.decoding import decode_text, encode_text
 from hashell.stack.envfiles import find_settings
 from hashell.stack.supervisor.prepare import WITH_SBD
 from hashell.stack.watchdog.sbd import read_variables
@@ -221,7 +222,7 @@ def locate_settings(host: Host) -> Path:
 def former_settings(host: Host) -> str:
     """The text that settings are made from: those there are, or were before sbd was purged."""
     path = locate_settings(host)
-    return host.run(f"cat -- {path} 2>/dev/null || cat -- {path}.bak").stdout.decode("utf-8", "replace")
+    return decode_text(host.run(f"cat -- {path} 2>/dev/null || cat -- {path}.bak").stdout)
 
 
 def read_settings(host: Host) -> bytes | None:
@@ -237,7 +238,7 @@ def install(host: Host, settings: str, delay: int) -> None:
 
     delay: what SBD_DELAY_START says, in seconds.
     """
-    host.write(locate_settings(host), settings.encode())
+    host.write(locate_settings(host), encode_text(settings))
     host.write(WITH_SBD, _NODE_TEXT.encode())
     host.write(_SBD_PART, _SBD_TEXT.format(seconds=unit_seconds(delay)).encode())
     result = host.run("systemctl daemon-reload && systemctl enable sbd.service")
@@ -256,7 +257,7 @@ def disable_if_unconfigured(tell: Tell, host: Host) -> None:
     """
     if host.run("systemctl is-enabled --quiet sbd.service").returncode:
         return
-    variables = Variables((read_settings(host) or b"").decode("utf-8", "replace"))
+    variables = Variables(decode_text(read_settings(host) or b""))
     watchdog = shlex.quote(variables.get("SBD_WATCHDOG_DEV") or WATCHDOG)
     if not variables.devices and not host.run(f"test ! -e {watchdog} && systemctl disable sbd.service").returncode:
         note(tell, f"{host.name}: disabled sbd, which has no disk and no watchdog; `cluster init sbd` sets it up")

@@ -11,6 +11,8 @@ from hashell.deploy.events import Tell, note, warn
 from hashell.deploy.sbd import machine
 from hashell.deploy.sbd.settings import MAX_DEVICES, SLOW_VOTES, TIMEOUTS, Timeouts, chosen_devices
 from hashell.lightclass import dataclass, field, replace
+from hashell.model.characters import check_lines
+from hashell.model.decoding import decode_text
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.text import CorosyncText
 from hashell.stack.watchdog.sbd import SCHEMAS
@@ -51,6 +53,8 @@ def new(
     variables = Variables(machine.former_settings(hosts[0]))
     variables.set("SBD_DEVICE", ";".join(devices))
     variables.set("SBD_PACEMAKER", "yes")
+    for warning in check_lines(str(variables), f"{hosts[0].name}: sbd settings", refuse=False):
+        tell(warning)
     setup = Setup(str(variables), SLOW_VOTES if quorum_device else Timeouts())
     return with_watchdog(hosts, look_at(tell, hosts, devices, setup), watchdog)
 
@@ -156,7 +160,7 @@ def has_quorum_device(host: Host) -> bool:
 def of_cluster(contact: Host) -> str:
     """The settings of sbd on a node that fences by disk, '' for one that does not."""
     files = machine.files_of(contact)
-    text = (files.settings or b"").decode("utf-8", "replace")
+    text = decode_text(files.settings or b"")
     uses = files.enabled or contact.run("systemctl is-active -q sbd").returncode == 0
     return text if uses and Variables(text).devices else ""
 
@@ -182,7 +186,7 @@ def of_joining(contact: Host, here: Host) -> Setup | None:
 
 def settings_of(hosts: Sequence[Host]) -> Variables:
     """Those of a cluster, this machine first, which fences by disk. Raises HashellError for one that does not."""
-    settings = Variables((machine.read_settings(hosts[0]) or b"").decode("utf-8", "replace"))
+    settings = Variables(decode_text(machine.read_settings(hosts[0]) or b""))
     if not settings.devices:
         raise failed(
             "this cluster does not use sbd",

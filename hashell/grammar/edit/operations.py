@@ -6,6 +6,7 @@ from lxml import etree
 
 from hashell.grammar.agents import AgentDirectory
 from hashell.grammar.cib import Cib, fault
+from hashell.grammar.ids import IdStore
 from hashell.model.durations import same_span
 
 Element = etree._Element
@@ -25,7 +26,7 @@ def own_operations(element: Element, hint: str = "change them where they are def
     return operations
 
 
-def add_monitor(cib: Cib, target: str, interval: str, timeout: str = "") -> None:
+def add_monitor(cib: Cib, target: str, interval: str, timeout: str = "", ids: IdStore | None = None) -> None:
     """Append a monitor operation to `RSC[:ROLE]`."""
     name, _, role = target.partition(":")
     element = cib.get(name)
@@ -43,7 +44,7 @@ def add_monitor(cib: Cib, target: str, interval: str, timeout: str = "") -> None
     op.set("interval", interval)
     if timeout:
         op.set("timeout", timeout)
-    op.set("id", cib.ids().new(f"{name}-monitor-{interval}"))
+    op.set("id", (ids or cib.ids()).new(f"{name}-monitor-{interval}"))
 
 
 def set_value(cib: Cib, path: str, value: str) -> None:

@@ -134,6 +134,8 @@ _OLD_CHILDREN: dict[str, str] = {
     "bundle": f"{_CHILDREN['bundle']} rkt",
     "rkt": "",
     "rsc_location": "rule* resource_set* lifetime",
+    "rsc_colocation": "resource_set* lifetime",
+    "rsc_order": "resource_set* lifetime",
     **dict.fromkeys(("cluster_property_set", "instance_attributes", "meta_attributes", "utilization"), "rule* nvpair*"),
 }
 

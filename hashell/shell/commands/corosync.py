@@ -12,6 +12,7 @@ from hashell.client.hosts import Host, all_hosts
 from hashell.client.source import LiveSource, find_source
 from hashell.lightclass import replace
 from hashell.model.commandcodes import ExitCode
+from hashell.model.decoding import read_text
 from hashell.model.diagnostics import HashellError
 from hashell.settings import NodeSettings
 from hashell.shell.session import Session
@@ -186,7 +187,7 @@ def _cpg(session: Session, settings: NodeSettings) -> None:
 def show(session: Session, words: list[str]) -> None:
     path = _settings(session).corosync_conf
     try:
-        session.out(path.read_text(encoding="utf-8", errors="replace").rstrip("\n"))
+        session.out(read_text(path).rstrip("\n"))
     except OSError as error:
         raise HashellError(UnreadableFile(path=str(path), reason=error.strerror or str(error))) from None
 
@@ -228,7 +229,7 @@ def reload(session: Session, words: list[str]) -> None:
     session.note("the ring has read corosync.conf again")
     running = answer(session, services.read_map(settings, prefix="totem."))
     with suppress(OSError):
-        text = settings.corosync_conf.read_text(encoding="utf-8", errors="replace")
+        text = read_text(settings.corosync_conf)
         if waiting := restart_for(still_kept(running, text)):
             session.tell(Warned(message=f"not all of it is in force: {waiting}"))
     warn_of_unsafe_timing(session)

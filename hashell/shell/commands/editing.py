@@ -11,10 +11,12 @@ from pathlib import Path
 
 from lxml import etree
 
+from hashell.authoring.inputfiles import read_source
 from hashell.client.diagnostics import failed
 from hashell.grammar.apply import Mode, apply_statements
 from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.edit import objects
+from hashell.grammar.legacy import convert_legacy
 from hashell.grammar.selection import select
 from hashell.grammar.tree import Statement
 from hashell.model.diagnostics import HashellError
@@ -76,7 +78,9 @@ def filter_(session: Session, words: list[str]) -> None:
     """`filter COMMAND [xml] [SPEC…]`."""
     as_xml, elements, text = _selection(session, words[1:], one_line=True)
     try:
-        result = subprocess.run(words[0], shell=True, input=text + "\n", capture_output=True, text=True)  # noqa: S602
+        result = subprocess.run(  # noqa: S602
+            words[0], shell=True, input=text + "\n", capture_output=True, errors="surrogateescape"
+        )
     except OSError as error:
         raise failed(f"filter: {words[0]}: {error.strerror}", reason="program-failed") from None
     if result.returncode != 0:
@@ -118,10 +122,10 @@ def _edited(command: list[str], text: str, as_xml: bool) -> str:
     modeline = "#vim:set syntax=pcmk\n" if Path(command[0]).name.startswith("vi") and not as_xml else ""
     handle, path = tempfile.mkstemp(prefix="hashell-", suffix=".xml" if as_xml else ".crm")
     try:
-        with os.fdopen(handle, "w", encoding="utf-8") as file:
+        with os.fdopen(handle, "w", encoding="utf-8", errors="surrogateescape") as file:
             file.write(text + "\n" + modeline)
         run_editor(command, path)
-        edited = Path(path).read_text(encoding="utf-8", errors="replace")
+        edited = read_source(path)
     finally:
         os.unlink(path)
     return edited.removesuffix(modeline).rstrip("\n")
@@ -138,6 +142,7 @@ def replace_selection(session: Session, elements: list[Element], text: str, as_x
     known = [(e.tag == "node", object_id(e)) for e in elements]
     with space.change() as before:
         _refuse_outsiders(session, known, statements)
+        statements = convert_legacy(space.config, statements)
         apply_statements(space.config, statements, Mode.EDIT)
         kept = {(s.is_node, s.id or "fencing_topology") for s in statements}
         gone = [name for is_node, name in known if (is_node, name) not in kept]

@@ -5,19 +5,20 @@ See docs/reference/crm-language.md 5.1.
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Collection
 from copy import deepcopy
 
 from lxml import etree
 
-from hashell.authoring.examples import readable_path
-from hashell.client.diagnostics import Note, UnreadableFile, Warned, failed
+from hashell.authoring.inputfiles import read_source, read_source_bytes
+from hashell.client.diagnostics import Note, Warned, failed
 from hashell.grammar.apply import Mode, apply_statements
 from hashell.grammar.cib import Cib, object_id
 from hashell.grammar.edit import objects
+from hashell.grammar.legacy import convert_legacy
 from hashell.grammar.tree import CHILD_REF, PROPERTY_LIKE, Statement, detach, keyword_of
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
+from hashell.model.inputlimits import MAX_XML_BYTES
 from hashell.model.xmltext import parse
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.interruption import WouldInterrupt, refuse_interruption, refuse_nothing
@@ -38,17 +39,17 @@ def load(session: Session, words: list[str]) -> None:
     method, path = rest
     if method not in METHODS:
         raise HashellError(WrongArguments(command="configure.load", usage=usage, problem=f"unknown method {method}"))
-    text = read_source(path)
-    file = "" if path == "-" else path
+    file = "stdin" if path == "-" else path
     if as_xml:
-        _take(session, xml_statements(text, path), method, in_order=True)
+        _take(session, xml_statements(read_source_bytes(path, MAX_XML_BYTES), path), method, in_order=True)
         return
+    text = read_source(path)
     outcome = session.workspace.parser.parse_text(text, file)
     try:
         statements = outcome.check()
         session.tell(*outcome.diagnostics)
         _take(session, statements, method)
-        _tell_changed(session, file or "standard input")
+        _tell_changed(session, "standard input" if path == "-" else path)
     except HashellError as error:
         if error.diagnostics[0].place is None:  # the text is not to blame
             raise
@@ -78,6 +79,7 @@ def _with_all_faults(session: Session, error: HashellError, text: str, file: str
     if method == "replace":
         objects.erase(into)
     found = check_text(text, file, space.agents, parser=space.parser, into=into.root)
+    found = [one for one in found if one.severity is not Severity.NOTE]
     lines = [one.place.line for one in found if one.place is not None]
     found = [one for one in error.diagnostics if one.place is None or one.place.line not in lines] + found
     return HashellError(*found, Note(message=f"{tally(found)}; nothing was changed"), exit_code=error.exit_code)
@@ -124,6 +126,7 @@ def _apply(session: Session, statements: list[Statement], method: str, *, in_ord
     with space.change() as before:
         if method == "replace":
             objects.erase(space.config)
+        statements = convert_legacy(space.config, statements)  # push must keep the defaults that this adds
         apply_statements(space.config, statements, Mode.UPDATE, previous=before)
         if method == "push":
             _delete_unnamed(Cib(space.config.root), statements, space.present())
@@ -155,28 +158,7 @@ def _delete_unnamed(cib: Cib, statements: list[Statement], present: etree._Eleme
             objects.delete(cib, [name])
 
 
-def read_source(path: str) -> str:
-    """The text of a file, a URL (http, https, file) or `-`. Raises HashellError (UnreadableFile)."""
-    try:
-        if path == "-":
-            return sys.stdin.read()
-        if path.startswith(("http://", "https://", "file://")):
-            import urllib.request
-
-            with urllib.request.urlopen(path, timeout=30) as answer:  # noqa: S310
-                return str(answer.read().decode("utf-8", "replace"))
-        data = readable_path(path).read_bytes()
-    except (OSError, ValueError) as error:
-        reason = getattr(error, "strerror", None) or getattr(error, "reason", None) or str(error)
-        raise HashellError(UnreadableFile(path=path, reason=str(reason))) from None
-    try:
-        return data.decode("utf-8")
-    except UnicodeDecodeError as error:
-        line = data[: error.start].count(b"\n") + 1
-        raise HashellError(UnreadableFile(path=path, reason=f"line {line} is not UTF-8 text")) from None
-
-
-def xml_statements(text: str, path: str) -> list[Statement]:
+def xml_statements(text: str | bytes, path: str) -> list[Statement]:
     """The objects of a CIB document as statements. Raises HashellError."""
     try:
         root = parse(text)

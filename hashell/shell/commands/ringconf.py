@@ -6,12 +6,15 @@ import tempfile
 from collections.abc import Callable, Mapping
 from pathlib import Path
 
+from hashell.authoring.inputfiles import read_source_bytes
 from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host, all_hosts, chosen_hosts
 from hashell.deploy.plan import Plan, carry_out
 from hashell.deploy.ring import conffile
 from hashell.deploy.ring.check import doubts
+from hashell.model.decoding import encode_text
 from hashell.model.diagnostics import HashellError
+from hashell.model.inputlimits import MAX_TEXT_BYTES
 from hashell.shell.commandoptions import Arguments
 from hashell.shell.commands.corosync import own_host
 from hashell.shell.commands.hostfiles import compare
@@ -19,6 +22,7 @@ from hashell.shell.commands.running import SessionCluster
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.editor import CorosyncEditor
+from hashell.stack.corosyncconf.lines import decode_conf, is_portable
 from hashell.stack.corosyncconf.text import CorosyncText
 from hashell.status.history.records import logs_of
 
@@ -77,14 +81,15 @@ def edit(session: Session, words: list[str]) -> None:
             reason="terminal-required",
         )
     own = own_host(session)
-    before = current = own.conf()
+    stored = own.read(own.settings.corosync_conf)
+    before = current = decode_conf(stored)
     while True:
-        with tempfile.NamedTemporaryFile("w+", suffix=".conf", prefix="corosync-", encoding="utf-8") as file:
-            file.write(current)
+        with tempfile.NamedTemporaryFile(suffix=".conf", prefix="corosync-") as file:
+            file.write(encode_text(current))
             file.flush()
             run_editor(editor_command(preferred), file.name)
-            current = Path(file.name).read_text(encoding="utf-8", errors="replace")
-        if current == before:
+            current = decode_conf(read_source_bytes(file.name, MAX_TEXT_BYTES))
+        if current == before and is_portable(stored):
             session.note("nothing was changed")
             return
         try:
@@ -97,7 +102,7 @@ def edit(session: Session, words: list[str]) -> None:
                 return
             continue
         session.tell(*doubts(current, before))
-        own.write(own.settings.corosync_conf, current.encode())
+        own.write(own.settings.corosync_conf, encode_text(current))
         session.connection.count_change()
         session.note(f"written; `corosync push` gives it to the others; {conffile.next_step(current, before)}")
         return
@@ -106,6 +111,7 @@ def edit(session: Session, words: list[str]) -> None:
 def push(session: Session, words: list[str]) -> None:
     """Give the own file to other nodes, all of them without a name."""
     own = own_host(session)
+    conffile.check_encoding(own, own.read(own.settings.corosync_conf))
     text = _usable(session, own, own)
     others = [host for host in chosen_hosts(session.environ(), words) if host.name != own.name]
     before = others[0].conf() if others else text
@@ -137,7 +143,7 @@ def diff(session: Session, words: Arguments) -> None:
 
     def common(host: Host) -> bytes:
         """Those of embedded nodes differ in their log file."""
-        return conffile.text_for(host.conf(), host, own).encode()
+        return encode_text(conffile.text_for(host.conf(), host, own))
 
     own = own_host(session)
     hosts = chosen_hosts(session.environ(), words)

@@ -11,6 +11,7 @@ from hashell.deploy.ring.conffile import check_one_cluster
 from hashell.deploy.sbd import applying, fencing, machine, setup, state
 from hashell.deploy.sbd.settings import TIMEOUTS
 from hashell.deploy.sbd.setup import CRASHDUMP, WATCHDOG_DEVICE, Setup
+from hashell.model.characters import check_lines
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
 from hashell.shell.commands.running import SessionCluster
@@ -150,6 +151,7 @@ def _show(session: Session, words: Sequence[str]) -> ExitCode:
         )
     hosts = _hosts(session, all_reached=False)
     settings = setup.settings_of(hosts)
+    session.tell(*check_lines(str(settings), f"{hosts[0].name}: sbd settings", refuse=False))
     for part in words or _SHOWN:
         session.note(f"sbd configure show {part}")
         if part == "disk_metadata":

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from hashell.client.diagnostics import failed
 from hashell.grammar.apply import Mode
 from hashell.grammar.diagnostics import UnusableMember
 from hashell.grammar.edit.operations import add_monitor
+from hashell.grammar.legacy import convert_legacy
 from hashell.grammar.lines import Word
 from hashell.model.diagnostics import HashellError
 from hashell.shell.diagnostics import UnknownCommand, WrongArguments
@@ -22,7 +22,7 @@ def define(session: Session, words: list[Word]) -> None:
     _refuse_other_levels(session, head.text.lower(), [word.text for word in rest])
     name = _ALIASES.get(head.text.lower(), head.text)
     if name == "monitor":
-        _monitor(session, rest)
+        _monitor(session, head, rest)
         return
     if name == "property" and not rest:
         from hashell.shell.commands.ra import property_names
@@ -53,24 +53,14 @@ def _refuse_other_levels(session: Session, head: str, rest: list[str]) -> None:
         )
 
 
-def _monitor(session: Session, words: list[Word]) -> None:
+def _monitor(session: Session, head: Word, words: list[Word]) -> None:
     if len(words) != 2:
         raise HashellError(
             WrongArguments(
                 command="configure.monitor", given=len(words), usage="monitor RESOURCE[:ROLE] INTERVAL[:TIMEOUT]"
             )
         )
-    interval, _, timeout = words[1].text.partition(":")
-    with session.workspace.change():
-        add_monitor(session.workspace.config, words[0].text, interval, timeout)
-
-
-def old_ms(session: Session, words: list[str]) -> None:
-    """`ms` is text of files only; at the prompt say how it is written now."""
-    name = words[0] if words else "ID"
-    child = words[1] if len(words) > 1 else "RESOURCE"
-    raise failed(
-        "configure.ms: no such command",
-        f"write: clone {name} {child} meta promotable=true",
-        reason="unsupported-feature",
-    )
+    space = session.workspace
+    with space.change():
+        wanted = convert_legacy(space.config, [space.parser.parse_words([head, *words])])[0].element
+        add_monitor(space.config, wanted.get("target", ""), wanted.get("interval", ""), wanted.get("timeout", ""))

@@ -5,11 +5,14 @@ from __future__ import annotations
 import difflib
 from pathlib import Path
 
+from hashell.authoring.inputfiles import read_source
 from hashell.client.diagnostics import UnreadableFile
 from hashell.model.commandcodes import ExitCode
+from hashell.model.decoding import encode_text
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
+from hashell.model.inputlimits import MAX_ERRORS
 from hashell.shell.commandoptions import Arguments
-from hashell.shell.commands.loading import read_source, tally
+from hashell.shell.commands.loading import tally
 from hashell.shell.session import Session
 
 
@@ -40,12 +43,9 @@ def fmt(session: Session, words: Arguments) -> ExitCode:
     broken: list[Diagnostic] = []
     for path in words:
         text = read_source(path)
-        result = format_text(text, parser)
-        broken += [
-            d
-            for d in parser.parse_text(text, "(stdin)" if path == "-" else path).diagnostics
-            if d.severity is Severity.ERROR
-        ]
+        errors = parser.parse_text(text, "(stdin)" if path == "-" else path).diagnostics
+        broken += errors
+        result = text if len(errors) > MAX_ERRORS else format_text(text, parser)
         if path == "-" and not words.options:
             session.out(result.rstrip("\n"))
             continue
@@ -59,7 +59,7 @@ def fmt(session: Session, words: Arguments) -> ExitCode:
             session.out(f"{path} is not formatted")
         else:
             try:
-                write_atomically(Path(path), result)
+                write_atomically(Path(path), encode_text(result))
             except OSError as error:
                 raise HashellError(UnreadableFile(path=path, reason=error.strerror or str(error))) from None
             session.note(f"{path} formatted")

@@ -178,8 +178,8 @@ def _other_statements() -> tuple[Command, ...]:
         _statement("monitor", "add a monitor operation", "RESOURCE[:ROLE] INTERVAL[:TIMEOUT]",
                    "monitor RESOURCE[:role] interval[:timeout]", "monitor",
                    example="monitor cache 15s:20s", crmsh="same"),
-        Command("ms", "statements:old_ms", "", (Argument("WORDS", optional=True, repeat=True),),
-                aliases=("master",), hidden=True, crmsh="same"),
+        Command("ms", "statements:define", "", (Argument("WORDS", optional=True, repeat=True),),
+                aliases=("master",), hidden=True, statement=True, edits=True, crmsh="same"),
     )  # fmt: skip
 
 

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from enum import Enum, auto
 
-_BLANK = " \t\xa0\r\n"
+from hashell.model.decoding import decode_text, encode_text
+
+_BLANK = " \t\xa0\udca0\r\n"
+_NO_BREAK_SPACES = re.compile("[\xa0\udca0]")  # in UTF-8 and in Latin-1
 
 
 class Kind(Enum):
@@ -30,3 +34,26 @@ def read_line(raw: str) -> tuple[Kind, str, str]:
         if found:
             return kind, name.strip(_BLANK), rest.strip(_BLANK)
     return Kind.UNKNOWN, line, ""
+
+
+def decode_conf(data: bytes) -> str:
+    """Decode a corosync.conf into text that Corosync can read, replacing no-break spaces around keys and values."""
+    return "\n".join(map(_replace_blanks, decode_text(data).split("\n")))
+
+
+def _replace_blanks(line: str) -> str:
+    if line.isascii():
+        return line
+    kind, _, value = read_line(line)
+    kept = line.strip(_BLANK) if kind is Kind.EMPTY else value
+    before, kept, after = line.rpartition(kept) if kept else (line, "", "")
+    return _NO_BREAK_SPACES.sub(" ", before) + kept + (after if kind is Kind.EMPTY else "")
+
+
+def is_portable(data: bytes) -> bool:
+    """Return whether Corosync reads the file as hashell does. It accepts CRLF and Latin-1 no-break spaces."""
+
+    def split_words(content: bytes) -> list[list[bytes]]:
+        return [line.split() for line in content.replace(b"\xa0", b" ").split(b"\n")]
+
+    return split_words(data) == split_words(encode_text(decode_conf(data)))

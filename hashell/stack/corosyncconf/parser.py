@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from difflib import get_close_matches
+from itertools import islice
 
+from hashell.model.characters import check_lines
 from hashell.model.diagnostics import Diagnostic, HashellError, Place
+from hashell.model.inputlimits import MAX_ERRORS, MAX_NESTING
 from hashell.stack.corosyncconf.diagnostics import ConfSyntax, ConfValue, UnknownKey
 from hashell.stack.corosyncconf.keys import FREE_SECTIONS, SECTIONS, KeyRule
 from hashell.stack.corosyncconf.lines import Kind, read_line
@@ -147,6 +150,8 @@ class _Parser:
     def unknown(self, name: str, path: str, key: str, line: int) -> None:
         if (path or key).startswith(FREE_SECTIONS) or path.startswith("quorum.device."):
             return
+        if len(self.conf.warnings) >= MAX_ERRORS:
+            return
         keys = SECTIONS.get(path)
         options = [*keys] if keys else [p.rpartition(".")[2] for p in SECTIONS]
         close = get_close_matches(key, options, 1)
@@ -194,8 +199,18 @@ def parse_conf(content: str, file: str = "") -> Conf:
     line = 0
     for line, raw in enumerate(content.split("\n"), start=1):
         parser.feed(line, raw)
-    for section in parser.stack:
-        parser.syntax(section.line, "Missing closing brace", f"a `}}` that ends section {section.name}")
+        if len(parser.stack) > MAX_NESTING:
+            parser.syntax(line, "Sections are nested too deeply", f"at most {MAX_NESTING} levels")
+            break
+        if len(parser.errors) >= MAX_ERRORS:
+            parser.syntax(line, f"Stopped after {MAX_ERRORS} errors", "a file in the format of corosync.conf")
+            break
+    else:
+        for section in parser.stack:
+            parser.syntax(section.line, "Missing closing brace", f"a `}}` that ends section {section.name}")
+    # These are warnings, so that a node still starts with a file that has worked so far.
+    suspects = list(islice(check_lines(content.replace("\r\n", "\n"), file, refuse=False), MAX_ERRORS))
     if parser.errors:
-        raise HashellError(*sorted(parser.errors, key=lambda e: e.place.line if e.place else 0))
+        raise HashellError(*sorted(parser.errors, key=lambda e: e.place.line if e.place else 0), *suspects)
+    parser.conf.warnings += suspects
     return parser.conf

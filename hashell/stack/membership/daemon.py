@@ -10,6 +10,7 @@ import socket
 from dataclasses import replace
 from pathlib import Path
 
+from hashell.model.decoding import read_text
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.diagnostics import ConfRule, ConfUnreadable, RingFileFault
@@ -35,13 +36,13 @@ def read_conf(settings: NodeSettings) -> Conf:
     """The node's corosync.conf. Raises HashellError when it cannot be read or has errors."""
     path = settings.corosync_conf
     try:
-        content = path.read_text(errors="surrogateescape")
+        content = read_text(path)
     except OSError as error:
         raise HashellError(ConfUnreadable(reason=f"{path}: {error.strerror}")) from None
     conf = parse_conf(content, str(path))
     for extra in sorted(path.parent.glob("uidgid.d/*")):
         try:
-            more = parse_conf(extra.read_text(errors="surrogateescape"), str(extra))
+            more = parse_conf(read_text(extra), str(extra))
         except OSError as error:
             raise HashellError(ConfUnreadable(reason=f"{extra}: {error.strerror}")) from None
         conf.values.update({k: v for k, v in more.values.items() if k.startswith("uidgid.")})

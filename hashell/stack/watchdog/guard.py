@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from hashell.atomicfile import write_atomically
+from hashell.model.decoding import read_text
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.text import CorosyncText
 from hashell.stack.watchdog import sbd
@@ -75,7 +76,7 @@ def obstacle(settings: NodeSettings) -> str:
 def _is_pair(settings: NodeSettings) -> bool:
     """Has each of two nodes the majority without the other?"""
     try:
-        conf = CorosyncText(settings.corosync_conf.read_text(encoding="utf-8", errors="replace"))
+        conf = CorosyncText(read_text(settings.corosync_conf))
     except OSError:
         return False
     return conf.value("quorum.two_node") == "1" and not conf.value("quorum.device.model")

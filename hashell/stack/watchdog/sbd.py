@@ -10,6 +10,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
+from hashell.model.decoding import read_text
 from hashell.stack.envfiles import find_settings
 from hashell.stack.watchdog.device import is_watchdog, read_attribute
 from hashell.stack.watchdog.sbdoptions import SbdOptions, parse_options
@@ -50,7 +51,7 @@ def resets_in() -> int:
 def read_variables() -> dict[str, str]:
     """Return the variables in sbd's settings file; none if it is missing or unreadable."""
     try:
-        return Variables(find_settings("sbd").read_text(encoding="utf-8-sig", errors="replace")).to_dict()
+        return Variables(read_text(find_settings("sbd"))).to_dict()
     except OSError:
         return {}
 
@@ -78,7 +79,7 @@ def _observe(pid: int, variables: dict[str, str]) -> SbdState:
     The settings file may not be what sbd was started with, so its watcher processes and the kernel must confirm it.
     """
     options, watchers = parse_options(variables, os.uname().machine), _list_watchers(pid)
-    is_current = bool(variables) and _settings_predate_start()
+    is_current = bool(variables) and _started_with_settings()
     if watchers.keys() - {"Pacemaker", "Cluster"} or (options.has_disk and is_current):
         return SbdState(has_disk=True)
     if options.has_disk:  # either added since, or its watcher is being restarted
@@ -100,9 +101,11 @@ def _observe(pid: int, variables: dict[str, str]) -> SbdState:
     return SbdState(problem=f"its timeout is unknown: {find_settings('sbd')} is unreadable, newer than sbd, or has -T")
 
 
-def _settings_predate_start() -> bool:
+def _started_with_settings() -> bool:
+    """Return whether the settings file predates sbd's start and is not UTF-16, which systemd does not decode."""
+    path = find_settings("sbd")
     try:
-        return find_settings("sbd").stat().st_ctime_ns <= PID_FILE.stat().st_mtime_ns
+        return path.stat().st_ctime_ns <= PID_FILE.stat().st_mtime_ns and b"\0" not in path.read_bytes()
     except OSError:
         return False
 

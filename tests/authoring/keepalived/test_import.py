@@ -87,3 +87,8 @@ def test_every_line_is_translated_or_reported(hashell: Hashell, seed: int) -> No
 
 def test_a_file_without_addresses_is_reported(hashell: Hashell) -> None:
     assert "node1" in import_and_load(hashell, "")[1]
+
+
+def test_deep_nesting_is_refused(hashell: Hashell) -> None:
+    result = hashell("from-keepalived", "-", stdin="a {\n" * 5000 + "}\n" * 5000)
+    assert result.code == 1 and ":33" in result.err

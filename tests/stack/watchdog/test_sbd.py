@@ -129,3 +129,11 @@ def test_a_crashing_pacemaker_watcher_guards_nothing(node, monkeypatch, cause):
         monkeypatch.setattr(time, "clock_gettime", lambda clock: 0.1)
     found = guard.look(settings)
     assert not found.there and not found.resets_in and found.problem in guard.obstacle(settings)
+
+
+@pytest.mark.parametrize(("encoding", "resets_in"), [("utf-8-sig", 30000), ("latin-1", 30000), ("utf-16", 0)])
+def test_encodings_are_read_but_utf16_is_no_evidence(node: Node, encoding: str, resets_in: int) -> None:
+    node.start_sbd(DISKLESS)
+    envfiles.find_settings("sbd").write_bytes(f"# café\r{DISKLESS}\r".encode(encoding))
+    sbd.PID_FILE.touch()
+    assert (sbd.read_variables()["SBD_WATCHDOG_TIMEOUT"], sbd.resets_in()) == ("30", resets_in)

@@ -1,0 +1,165 @@
+"""Encodings, pasted characters and limits, by every route that a crm script can take."""
+
+import io
+import random
+from pathlib import Path
+
+import pytest
+
+from hashell.cli import main
+from hashell.grammar.cib import Cib
+from hashell.model.inputlimits import MAX_ERRORS, MAX_LINES, MAX_STATEMENT_LENGTH, InputTooLarge, read_stream
+from hashell.shell import batch
+from hashell.shell.session import Session
+from tests.hashellcommand import CIB, Hashell
+
+DUMMY = "primitive a ocf:pacemaker:Dummy"
+TEXT = f'# café\n{DUMMY} \\\n  params fake="x y"\ngroup g a\n'
+ROUTES = ("-f in.crm configure", "configure", "configure load update in.crm", "configure load update -", "edit")
+
+
+def feed(route: str, data: bytes, monkeypatch: pytest.MonkeyPatch) -> int:
+    Path("in.crm").write_bytes(data)
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(data)))
+    if route != "edit":
+        return main(route.split())
+    monkeypatch.setenv("VISUAL", "cp in.crm")
+    session = Session()
+    session.terminal = session.options.yes = True
+    try:
+        return batch.run_arguments(session, ["configure", "edit", "type:primitive"])[0]
+    finally:
+        session.close()
+
+
+@pytest.mark.parametrize("route", ROUTES)
+@pytest.mark.parametrize(
+    ("encoding", "newline"), [("utf-8-sig", "\n"), ("utf-16", "\r\n"), ("utf-8", "\r"), ("latin-1", "\n")]
+)
+def test_encodings(cib_file: Path, monkeypatch: pytest.MonkeyPatch, route: str, encoding: str, newline: str) -> None:
+    assert feed(route, TEXT.replace("\n", newline).encode(encoding), monkeypatch) == 0
+    assert 'value="x y"' in cib_file.read_text() and '<group id="g"' in cib_file.read_text()
+
+
+@pytest.mark.parametrize("route", ROUTES)
+@pytest.mark.parametrize(
+    ("value", "name"),
+    [("\u201d/a\u2033".encode(), "U+201D"), ('\u201ca"'.encode(), "U+201C"), ("\u200ba".encode(), "U+200B"),
+     (b"\x1b[0m", "U+001B"), (b"\xe9", "0xE9")],
+)  # fmt: skip
+def test_pasted_characters_are_named(
+    cib_file: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+    route: str,
+    value: bytes,
+    name: str,
+) -> None:
+    assert feed(route, f"{DUMMY} \\\n  params fake=".encode() + value, monkeypatch) == 1
+    errors = capsys.readouterr().err
+    assert name in errors and ":2:15: error" in errors and "\x1b" not in errors
+    assert cib_file.read_text() == CIB
+
+
+@pytest.mark.parametrize("value", ["a\u200bb", "\u201ca\u201d", "a\rb", "a\u00a0b"])
+def test_quoted_characters_are_reported_and_survive_saving(hashell: Hashell, cib_file: Path, value: str) -> None:
+    result = hashell("configure", stdin=f'{DUMMY} params fake="{value}"\n')
+    assert result.code == 0 and "U+" in result.err
+    before = hashell("configure", "show").out
+    cib_file.write_text(CIB)
+    assert hashell("configure", "load", "update", "-", stdin=before).code == 0
+    assert hashell("configure", "show").out == before and "\u240d" not in before
+
+
+@pytest.mark.parametrize(
+    "command", ["node attribute node1", "node status-attr node1", "resource meta a", "resource param a"]
+)
+def test_an_escape_in_an_argument_is_refused(hashell: Hashell, command: str) -> None:
+    hashell("configure", *DUMMY.split())
+    result = hashell(*command.split(), "set", "fake", "a\x1b[0m")
+    assert result.code == 1 and "U+001B" in result.err
+
+
+def test_an_invisible_character_in_a_command_is_named(hashell: Hashell) -> None:
+    assert "U+200B" in hashell(stdin="\u200bstatus").err
+
+
+def test_a_carriage_return_is_shown_as_a_sign(hashell: Hashell) -> None:
+    hashell("node", "attribute", "node1", "set", "z", "a\rb")
+    assert "a\u240db" in hashell("node", "show").out
+
+
+@pytest.mark.parametrize(
+    ("words", "stored"),
+    [(['fake="ab"'], "ab"), (["fake='a", "b'"], "a b"), (["fake=it's"], "it's"), (['fake=a "b"'], "a &quot;b&quot;")],
+)
+def test_quotes_in_arguments(hashell: Hashell, cib_file: Path, words: list[str], stored: str) -> None:
+    assert hashell("configure", *DUMMY.split(), "params", *words).code == 0
+    assert f'value="{stored}"' in cib_file.read_text()
+
+
+def test_fmt_keeps_the_bytes_of_legacy_comments(hashell: Hashell) -> None:
+    Path("f").write_bytes(b"# caf\xe9\ngroup  g a\n")
+    assert hashell("fmt", "f").code == 0 and Path("f").read_bytes() == b"# caf\xe9\ngroup g a\n"
+
+
+@pytest.mark.parametrize("command", ["check", "fmt", "-f", "configure load update"])
+def test_a_wrong_file_is_abandoned(hashell: Hashell, cib_file: Path, command: str) -> None:
+    Path("log").write_text(f"configure\n{DUMMY}\n" + "Jan 1 00:00:00 node1 kernel: link up\n" * 5000)
+    result = hashell(*command.split(), "log")
+    assert result.code and result.err.count("error:") == MAX_ERRORS + 1 and cib_file.read_text() == CIB
+
+
+@pytest.mark.parametrize(
+    "command",
+    ["check", "-f", "configure load update", "configure load xml update", "from-keepalived", "simulate -x", ""],
+)
+def test_a_huge_file_is_refused(hashell: Hashell, monkeypatch: pytest.MonkeyPatch, command: str) -> None:
+    with open("big", "wb") as file:
+        file.truncate(3 << 30)
+    if not command:
+        monkeypatch.setenv("CIB_file", "big")
+    result = hashell(*command.split(), "big") if command else hashell("status")
+    Path("big").unlink()
+    assert result.code and "MiB" in result.err
+
+
+def test_endless_and_overlong_input_is_refused(hashell: Hashell) -> None:
+    with open("/dev/zero", "rb") as stream, pytest.raises(InputTooLarge):
+        read_stream(stream, 1 << 20)
+    assert f"{MAX_LINES:,}" in hashell("check", "-", stdin="\n" * (MAX_LINES + 1)).err
+    assert f"{MAX_STATEMENT_LENGTH:,}" in hashell("check", "-", stdin="a " * MAX_STATEMENT_LENGTH).err
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_bulk_definitions_equal_single_ones(hashell: Hashell, monkeypatch: pytest.MonkeyPatch, seed: int) -> None:
+    rng = random.Random(seed)
+    forms = [
+        "primitive r{0} Dummy",
+        "group g{0} r{1}",
+        "order o{0} r{1} r{2}",
+        "ms m{0} r{1}",
+        "monitor r{1} {0}",
+        "tag",
+    ]
+    lines = [f"primitive r{n} ocf:pacemaker:Dummy" for n in range(20)]
+    lines += [rng.choice(forms).format(*rng.sample(range(25), 3)) for _ in range(90)]
+    script = "\n".join([*lines, "undo", "show xml", "reset"])
+    bulk = hashell("configure", stdin=script)
+    monkeypatch.setattr(batch, "apply_definitions", lambda _session, lines: lines)
+    Path("cib.xml").write_text(CIB)
+    assert bulk == hashell("configure", stdin=script) and "<group" in bulk.out
+
+
+def test_a_long_script_does_not_scan_the_cib_for_each_line(hashell: Hashell, monkeypatch: pytest.MonkeyPatch) -> None:
+    scans, ids = [], Cib.ids
+    monkeypatch.setattr(Cib, "ids", lambda cib: scans.append(cib) or ids(cib))
+    assert hashell("configure", stdin="".join(f"primitive r{n} ocf:pacemaker:Dummy\n" for n in range(200))).code == 0
+    assert len(scans) < 10
+
+
+@pytest.mark.parametrize("command", ["check", "fmt --check", "-d -f", "configure load update", "from-keepalived"])
+def test_binary_data_is_refused(hashell: Hashell, command: str) -> None:
+    Path("binary").write_bytes(b'group "\xff\n' + random.Random(0).randbytes(2000))
+    result = hashell(*command.split(), "binary")
+    assert result.code and (result.out + result.err).replace("\n", "").replace("\t", "").isprintable()

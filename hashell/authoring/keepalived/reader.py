@@ -7,7 +7,7 @@ import re
 from hashell.authoring.keepalived.preprocessor import Preprocessor, input_error
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import HashellError, Place
-from hashell.model.inputlimits import MAX_NESTING
+from hashell.model.inputlimits import MAX_ERRORS, MAX_NESTING
 
 _TOKEN = re.compile(r'"((?:[^"\\]|\\.)*)"|([{}])|([^\s{}"]+)')
 
@@ -46,6 +46,7 @@ class _Tree:
     def __init__(self) -> None:
         self.top: list[Item] = []
         self.open: list[Item] = []
+        self._stray = 0  #: top-level lines since the last block; keepalived has only a few such keywords
 
     @property
     def _around(self) -> list[Item]:
@@ -55,6 +56,11 @@ class _Tree:
         """The words of a line, or of a part of it before a brace."""
         if words:
             self._around.append(Item(words[0], words[1:], place))
+            self._stray += not self.open
+        if self._stray > MAX_ERRORS:
+            raise input_error(
+                place, f"stopped after {MAX_ERRORS} lines outside a block", "check that it is a keepalived.conf"
+            )
 
     def begin(self, place: Place) -> None:
         """What stands before a brace is what it belongs to, be it on the line before."""
@@ -62,6 +68,7 @@ class _Tree:
             raise _wrong(place, "a { without a name before it")
         if len(self.open) == MAX_NESTING:
             raise _wrong(place, f"blocks are nested more than {MAX_NESTING} levels deep")
+        self._stray = 0
         self.open.append(self._around[-1])
 
     def end(self, place: Place) -> None:

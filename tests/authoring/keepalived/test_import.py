@@ -92,3 +92,8 @@ def test_a_file_without_addresses_is_reported(hashell: Hashell) -> None:
 def test_deep_nesting_is_refused(hashell: Hashell) -> None:
     result = hashell("from-keepalived", "-", stdin="a {\n" * 5000 + "}\n" * 5000)
     assert result.code == 1 and ":33" in result.err
+
+
+def test_a_wrong_file_is_abandoned(hashell: Hashell) -> None:
+    result = hashell("from-keepalived", "-", stdin="Jan 1 kernel: link up\n" * 5000)
+    assert result.code == 1 and result.err.count("\n") == 1

@@ -150,7 +150,7 @@ def _early(server: Element, name: str) -> CheckWarning:
     own, group = server.get("id", ""), server.getparent()
     members = [each.get("id", "") for each in group.iterfind("primitive")] if group is not None else []
     hint = f"`configure order {own}-after-{name} Mandatory: {name} {own}` has it wait"
-    if name in members and group is not None:
+    if name in members and group is not None and group.tag == "group":
         hint = f"put {name} before {own} in the group {group.get('id')}"
     return CheckWarning(owner=own, message=f"may start before its address {name} is there", hint=hint)
 

@@ -165,3 +165,9 @@ def test_the_address_of_a_node_does_not_float() -> None:
     )
     config.root.find("status").append(parse(started))
     assert not list(borrowed(config, list(config.objects()))), "the cluster has brought it"
+
+
+def test_ungrouped_resources_are_advised_an_order() -> None:
+    config = configured(f"{SITE}\ncolocation c inf: web vip")
+    (warning,) = unconnected(config, list(config.objects()))
+    assert "configure order" in warning.hint

@@ -80,6 +80,10 @@ class Output:
     def out(self, text: str = "") -> None:
         self._write(self.stdout, text)
 
+    def print_value(self, value: str) -> None:
+        """Print a bare value. A script that reads it through a pipe gets its control characters unchanged."""
+        self._write(self.stdout, value, exact=not self.stdout.isatty())
+
     def prose(self, text: str) -> None:
         """Print sentences: on a terminal they are broken between words."""
         self._write(self.stdout, broken(text, self.stdout))
@@ -127,8 +131,9 @@ class Output:
             text = text.replace(f"{word}:", f"\x1b[{_COLOURS[diagnostic.severity]}m{word}\x1b[0m:", 1)
         self._write(stream, text)
 
-    def _write(self, stream: TextIO, text: str) -> None:
-        text = show_controls(text, keep_colours=self.coloured(stream))
+    def _write(self, stream: TextIO, text: str, *, exact: bool = False) -> None:
+        if not exact:
+            text = show_controls(text, keep_colours=self.coloured(stream))
         try:
             print(text.encode("utf-8", "replace").decode("utf-8"), file=stream, flush=True)
         except BrokenPipeError:

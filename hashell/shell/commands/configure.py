@@ -87,7 +87,7 @@ def get_property(session: Session, words: Arguments) -> None:
             )
         if truth:
             value = "true" if is_true(value) else "false"
-        session.out(value or "")
+        session.output.print_value(value or "")
 
 
 def validate_all(session: Session, words: list[str]) -> ExitCode:

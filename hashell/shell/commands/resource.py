@@ -302,7 +302,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
         if pair is None:
             session.note(f"{label} '{attribute}' of {name} is not set")
             return
-        session.out(pair.get("value", ""))
+        session.output.print_value(pair.get("value", ""))
     elif verb == "delete" and len(words) == 3:
         change(session, lambda c: values.delete_parameter(c, name, attribute, tag=tag))
         session.out(f"Deleted '{name}' option: name={attribute}")

@@ -69,7 +69,7 @@ def secret(session: Session, words: Arguments) -> ExitCode | None:
         return _check(session, secrets, cib.root, parameter)
     elif verb in ("show", "get"):
         stored = parameter.find_secrets(cib.root) or [parameter.secret]
-        session.out(choose_shared_value(secrets.inspect(cib.root, stored)))
+        session.output.print_value(choose_shared_value(secrets.inspect(cib.root, stored)))
     elif verb in ("unstash", "delete"):
         secrets.remove(parameter, unstash=verb == "unstash")
         session.note(f"{parameter} is " + ("in the CIB again" if verb == "unstash" else "deleted"))

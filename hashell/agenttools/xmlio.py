@@ -11,7 +11,8 @@ from lxml import etree
 
 from hashell.agenttools.errors import ToolError
 from hashell.model.commandcodes import ExitCode
-from hashell.model.inputlimits import MAX_XML_BYTES, read_file, read_stream
+from hashell.model.inputlimits import MAX_XML_BYTES, read_stream
+from hashell.stack.localfiles import read_file
 from hashell.model.xmltext import parse, pretty, unpacked
 
 

@@ -9,8 +9,8 @@ from hashell.client.diagnostics import UnreadableFile, UnwritableCib
 from hashell.client.file import CibFile
 from hashell.grammar.apply import Mode, apply_statements
 from hashell.grammar.configuration import MANDATORY_SECTIONS, Configuration
-from hashell.model.decoding import read_text
 from hashell.model.diagnostics import HashellError
+from hashell.stack.localfiles import read_text
 from hashell.model.readable import COUNTER_LIMIT
 from hashell.model.schema import schema_names
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass
-from hashell.model.decoding import read_text
+from hashell.stack.localfiles import read_text
 from hashell.settings import NodeSettings, embedded_dir
 
 #: The ending of files that are drawings.

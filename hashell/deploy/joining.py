@@ -39,8 +39,9 @@ from hashell.deploy.snapshot import keep, set_state_aside
 from hashell.lightclass import dataclass, replace
 from hashell.model.cibsecrets import required_secrets
 from hashell.model.commandcodes import ExitCode
-from hashell.model.decoding import encode_text, read_text
+from hashell.model.decoding import encode_text
 from hashell.model.diagnostics import HashellError
+from hashell.stack.localfiles import read_text
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.text import CorosyncText

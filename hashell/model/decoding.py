@@ -3,17 +3,9 @@
 from __future__ import annotations
 
 import codecs
-import os
 import re
 
-from hashell.model.inputlimits import MAX_TEXT_BYTES, read_file
-
 _QUOTED_VALUE_OR_CR = re.compile(r'(="[^"\n]*")(?!\S)|\r')
-
-
-def read_text(path: str | os.PathLike[str]) -> str:
-    """Read and decode a local text file. Raises OSError, also for a file over the size limit."""
-    return decode_text(read_file(path, MAX_TEXT_BYTES))
 
 
 def encode_text(text: str) -> bytes:

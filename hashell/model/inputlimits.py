@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import errno
 import io
-import os
 from typing import IO
 
 MAX_TEXT_BYTES = 16 << 20
@@ -38,11 +37,3 @@ def read_stream(stream: IO[bytes] | io.BufferedIOBase, limit: int) -> bytes:
         if len(chunk) < _CHUNK:  # another read from a terminal would wait for a second Ctrl-D
             break
     return data.getvalue()
-
-
-def read_file(path: str | os.PathLike[str], limit: int) -> bytes:
-    """Read a file of at most `limit` bytes. Raises OSError."""
-    with open(path, "rb") as stream:
-        if os.fstat(stream.fileno()).st_size > limit:
-            raise InputTooLarge(f"{limit >> 20} MiB")
-        return read_stream(stream, limit)

@@ -30,7 +30,7 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.lines import LogicalLine, logical_lines
 from hashell.grammar.selection import changed_statements
 from hashell.model.commandcodes import ExitCode
-from hashell.model.decoding import read_text
+from hashell.stack.localfiles import read_text
 from hashell.model.secrets import has_secret_argument
 from hashell.settings import cache_dir
 from hashell.shell.completion import complete

@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING, ClassVar
 from hashell.atomicfile import write_atomically
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.model.inputlimits import MAX_XML_BYTES, read_file, read_stream
+from hashell.model.inputlimits import MAX_XML_BYTES, read_stream
+from hashell.stack.localfiles import read_file
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fence_device
 from hashell.model.values import boolean

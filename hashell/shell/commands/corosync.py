@@ -12,8 +12,8 @@ from hashell.client.hosts import Host, all_hosts
 from hashell.client.source import LiveSource, find_source
 from hashell.lightclass import replace
 from hashell.model.commandcodes import ExitCode
-from hashell.model.decoding import read_text
 from hashell.model.diagnostics import HashellError
+from hashell.stack.localfiles import read_text
 from hashell.settings import NodeSettings
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.text import CorosyncText

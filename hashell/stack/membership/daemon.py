@@ -10,8 +10,8 @@ import socket
 from dataclasses import replace
 from pathlib import Path
 
-from hashell.model.decoding import read_text
 from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.stack.localfiles import read_text
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.diagnostics import ConfRule, ConfUnreadable, RingFileFault
 from hashell.stack.corosyncconf.links import crypto_names, link_numbers

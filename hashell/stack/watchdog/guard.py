@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from hashell.atomicfile import write_atomically
-from hashell.model.decoding import read_text
+from hashell.stack.localfiles import read_text
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.text import CorosyncText
 from hashell.stack.watchdog import sbd

@@ -1,0 +1,21 @@
+"""Reading of local files within the size limits. It is separate from decoding, which cores import."""
+
+from __future__ import annotations
+
+import os
+
+from hashell.model.decoding import decode_text
+from hashell.model.inputlimits import MAX_TEXT_BYTES, InputTooLarge, read_stream
+
+
+def read_text(path: str | os.PathLike[str]) -> str:
+    """Read and decode a local text file. Raises OSError, also for a file over the size limit."""
+    return decode_text(read_file(path, MAX_TEXT_BYTES))
+
+
+def read_file(path: str | os.PathLike[str], limit: int) -> bytes:
+    """Read a file of at most `limit` bytes. Raises OSError."""
+    with open(path, "rb") as stream:
+        if os.fstat(stream.fileno()).st_size > limit:
+            raise InputTooLarge(f"{limit >> 20} MiB")
+        return read_stream(stream, limit)

@@ -12,8 +12,8 @@ from lxml import etree
 from hashell.agenttools.errors import ToolError
 from hashell.model.commandcodes import ExitCode
 from hashell.model.inputlimits import MAX_XML_BYTES, read_stream
-from hashell.stack.localfiles import read_file
 from hashell.model.xmltext import parse, pretty, unpacked
+from hashell.stack.localfiles import read_file
 
 
 def read_xml(*, file: str | None = None, text: str | None = None, code: ExitCode) -> etree._Element:

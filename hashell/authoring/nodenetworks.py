@@ -10,9 +10,9 @@ from ipaddress import IPv4Network, IPv6Network, ip_address, ip_network
 from hashell.authoring.nodeagents import ask_others
 from hashell.client.hosts import this_host
 from hashell.model.diagnostics import HashellError
-from hashell.stack.localfiles import read_text
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.localfiles import read_text
 
 Network = IPv4Network | IPv6Network
 

@@ -10,9 +10,9 @@ from hashell.client.file import CibFile
 from hashell.grammar.apply import Mode, apply_statements
 from hashell.grammar.configuration import MANDATORY_SECTIONS, Configuration
 from hashell.model.diagnostics import HashellError
-from hashell.stack.localfiles import read_text
 from hashell.model.readable import COUNTER_LIMIT
 from hashell.model.schema import schema_names
+from hashell.stack.localfiles import read_text
 
 
 class CrmFile(CibFile):

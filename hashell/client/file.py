@@ -14,9 +14,9 @@ from hashell.client.source import FileSource
 from hashell.client.tickets import put_ticket
 from hashell.model.diagnostics import HashellError
 from hashell.model.inputlimits import MAX_XML_BYTES
-from hashell.stack.localfiles import read_file
 from hashell.model.version import CibVersion
 from hashell.model.xmltext import compact, parse, pretty
+from hashell.stack.localfiles import read_file
 
 
 class CibFile(Cluster):

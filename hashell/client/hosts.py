@@ -16,10 +16,10 @@ from hashell.client.diagnostics import FIRST_STEP, failed
 from hashell.client.source import embedded_nodes, is_running
 from hashell.lightclass import dataclass
 from hashell.model.diagnostics import HashellError
-from hashell.stack.localfiles import read_text
 from hashell.settings import NodeSettings, embedded_dir
 from hashell.stack.corosyncconf.lines import decode_conf
 from hashell.stack.corosyncconf.text import CorosyncText, cluster_in
+from hashell.stack.localfiles import read_text
 
 T = TypeVar("T")
 _SECONDS = 60.0

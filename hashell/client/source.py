@@ -9,8 +9,8 @@ from pathlib import Path
 
 from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass
-from hashell.stack.localfiles import read_text
 from hashell.settings import NodeSettings, embedded_dir
+from hashell.stack.localfiles import read_text
 
 #: The ending of files that are drawings.
 DRAWN = ".crm"

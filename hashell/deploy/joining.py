@@ -41,10 +41,10 @@ from hashell.model.cibsecrets import required_secrets
 from hashell.model.commandcodes import ExitCode
 from hashell.model.decoding import encode_text
 from hashell.model.diagnostics import HashellError
-from hashell.stack.localfiles import read_text
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.localfiles import read_text
 
 _RUNS = "if command -v hashell >/dev/null; then hashell cluster status; else corosync-cfgtool -s; fi >/dev/null"
 _PACEMAKER = "pgrep -x pacemakerd >/dev/null"  #: ours are called hashelld

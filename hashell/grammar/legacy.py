@@ -50,7 +50,7 @@ def convert_legacy(cib: Cib, statements: Iterable[Statement]) -> list[Statement]
         if statement.keyword == "property":
             for pair in statement.element.findall("nvpair[@name][@value]"):
                 _convert_property(cib, statement, pair, converted)
-        if statement.keyword == "ms" and not cib.has_legacy_roles and not _is_stored_master(cib, statement.id):
+        if statement.keyword == "ms" and cib.schema_version >= (4, 0):
             _convert_master(cib, statement)
         if cib.schema_version >= (3, 1):
             _convert_limits(cib, statement)
@@ -89,10 +89,6 @@ def _rename(cib: Cib, statement: Statement, pair: Element, name: str) -> None:
     else:
         pair.set("name", name)
         _note(cib, statement, old, f"is converted to {name}")
-
-
-def _is_stored_master(cib: Cib, name: str) -> bool:
-    return any(master.get("id") == name for master in cib.section("resources").iterchildren("master"))
 
 
 def _convert_master(cib: Cib, statement: Statement) -> None:

@@ -30,7 +30,6 @@ from hashell.grammar.configuration import Configuration
 from hashell.grammar.lines import LogicalLine, logical_lines
 from hashell.grammar.selection import changed_statements
 from hashell.model.commandcodes import ExitCode
-from hashell.stack.localfiles import read_text
 from hashell.model.secrets import has_secret_argument
 from hashell.settings import cache_dir
 from hashell.shell.completion import complete
@@ -40,6 +39,7 @@ from hashell.shell.preferences import preferences_file
 from hashell.shell.promptreader import PromptReader
 from hashell.shell.session import Session
 from hashell.shell.toolbar import toolbar
+from hashell.stack.localfiles import read_text
 
 _HISTORY_SHOWN = 200
 

@@ -12,11 +12,11 @@ from hashell.atomicfile import write_atomically
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.inputlimits import MAX_XML_BYTES, read_stream
-from hashell.stack.localfiles import read_file
 from hashell.model.query import CibQuery
 from hashell.model.query.fencing import has_fence_device
 from hashell.model.values import boolean
 from hashell.shell.simulatequestions import answer, asked, question_options
+from hashell.stack.localfiles import read_file
 
 if TYPE_CHECKING:
     from pathlib import Path

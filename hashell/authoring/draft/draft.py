@@ -33,9 +33,9 @@ from hashell.grammar.diagnostics import ObjectFault
 from hashell.grammar.edit import objects
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
-from hashell.stack.localfiles import read_text
 from hashell.model.secrets import SECRET_PARAMETERS
 from hashell.model.threeway import Clash, merge
+from hashell.stack.localfiles import read_text
 
 if TYPE_CHECKING:
     from hashell.authoring.agents import ClusterAgents

@@ -13,10 +13,10 @@ from hashell.client.source import LiveSource, find_source
 from hashell.lightclass import replace
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError
-from hashell.stack.localfiles import read_text
 from hashell.settings import NodeSettings
 from hashell.shell.session import Session
 from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.localfiles import read_text
 
 if TYPE_CHECKING:
     from hashell.stack.wire.ipc.client import IpcError

@@ -11,12 +11,12 @@ from dataclasses import replace
 from pathlib import Path
 
 from hashell.model.diagnostics import Diagnostic, HashellError
-from hashell.stack.localfiles import read_text
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.diagnostics import ConfRule, ConfUnreadable, RingFileFault
 from hashell.stack.corosyncconf.links import crypto_names, link_numbers
 from hashell.stack.corosyncconf.nodes import ConfNode, find_local, read_nodes, required_nodes
 from hashell.stack.corosyncconf.parser import Conf, parse_conf, printable
+from hashell.stack.localfiles import read_text
 from hashell.stack.membership.effective import RingFacts, ring_facts, short_times
 from hashell.stack.membership.host import RingHost
 from hashell.stack.membership.ipc.services import local_services

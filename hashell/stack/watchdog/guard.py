@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from hashell.atomicfile import write_atomically
-from hashell.stack.localfiles import read_text
 from hashell.settings import NodeSettings
 from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.stack.localfiles import read_text
 from hashell.stack.watchdog import sbd
 
 #: The watchdog that hashelld may keep, or `no`; from the environment, for which /etc/default/pacemaker is read.

@@ -10,8 +10,8 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from hashell.stack.localfiles import read_text
 from hashell.stack.envfiles import find_settings
+from hashell.stack.localfiles import read_text
 from hashell.stack.watchdog.device import is_watchdog, read_attribute
 from hashell.stack.watchdog.sbdoptions import SbdOptions, parse_options
 from hashell.stack.watchdog.variables import Variables

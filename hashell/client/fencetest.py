@@ -26,6 +26,8 @@ class FenceTest:
     good: bool
     text: str
     known: bool = True
+    was_asked: bool = True  #: false if the configured action might switch the power
+    is_off: bool = False  #: the device reports that the node is off
 
 
 async def ask_device(fencer: FencerClient, device: str, node: str) -> FenceTest:
@@ -36,11 +38,15 @@ async def ask_device(fencer: FencerClient, device: str, node: str) -> FenceTest:
     action = "status" if found.flags & _HAS_STATUS else "monitor"
     meant = found.params.get(f"pcmk_{action}_action", action)
     if meant not in _HARMLESS:
-        return FenceTest(device, node, False, f"not tried: pcmk_{action}_action={meant} may switch something")
+        return FenceTest(
+            device, node, False, f"not tried: pcmk_{action}_action={meant} may switch something", was_asked=False
+        )
     outcome = await fencer.execute(device, action, SECONDS, target=node if action == "status" else "")
     if action == "status" and outcome.rc in (_ON, _OFF) and (outcome.ok or outcome.rc == _OFF):
         state = "on" if outcome.rc == _ON else "off"
-        return FenceTest(device, node, True, f"yes, it could switch {node} off (it is {state} now)")
+        return FenceTest(
+            device, node, True, f"yes, it could switch {node} off (it is {state} now)", is_off=outcome.rc == _OFF
+        )
     if outcome.ok:
         return FenceTest(device, node, True, "it answers")
     return FenceTest(device, node, False, outcome.reason or outcome.output.strip() or f"exit code {outcome.rc}")

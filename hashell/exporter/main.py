@@ -28,6 +28,12 @@ def build_parser() -> argparse.ArgumentParser:
     parser.add_argument("--host", default="0.0.0.0", help="the address to listen on (all)")
     parser.add_argument("--port", type=int, default=PORT, help=f"the port to listen on ({PORT})")
     parser.add_argument("--once", action="store_true", help="print the metrics and end")
+    parser.add_argument(
+        "--health",
+        choices=("local", "all", "off"),
+        default="local",
+        help="health checks of this host (local), also of the other hosts and the fence devices (all), or none",
+    )
     return parser
 
 
@@ -44,6 +50,8 @@ def main(argv: list[str]) -> int:
         print(f"error: the exporter needs prometheus_client, which this installs: {how}", file=sys.stderr)
         return int(ExitCode.NOT_INSTALLED)
     from hashell.exporter.collector import ClusterCollector
+    from hashell.exporter.health import HealthCollector
+    from hashell.health.context import Scope
 
     registry = CollectorRegistry(auto_describe=False)
     try:
@@ -52,6 +60,13 @@ def main(argv: list[str]) -> int:
         print(error, file=sys.stderr)
         return int(error.exit_code)
     registry.register(ClusterCollector(source))
+    if options.health != "off":
+        health = HealthCollector(source, Scope(peers=options.health == "all", devices=options.health == "all"))
+        registry.register(health)
+        if options.once:
+            health.refresh()
+        else:
+            threading.Thread(target=health.refresh_forever, daemon=True).start()
     if options.once:
         sys.stdout.write(generate_latest(registry).decode())
         return 0

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from hashell.client.source import LiveSource, Source, find_source
+from hashell.client.source import Source, find_source
 from hashell.shell.session import Session
 
 if TYPE_CHECKING:
@@ -18,12 +18,6 @@ def ring_lease(session: Session) -> LeaseView | None:
     from hashell.status.ring.lease import expected_lease
 
     return session.run(expected_lease(_place(session)))
-
-
-def is_embedded(session: Session) -> bool:
-    """Whether the nodes are processes of this machine, as those of the demo."""
-    source = _place(session)
-    return isinstance(source, LiveSource) and source.settings.embedded
 
 
 def silent_now(session: Session, cib: _Element) -> frozenset[int]:

@@ -93,13 +93,17 @@ TOPICS = (
           "Services run only where more than half of the votes are. Nodes that are fewer cannot know whether the "
           "others are off or only cut off, and serve. `corosync status quorum` shows the votes; `cluster start --all` "
           "brings back those that are only stopped.\n\n"
-          "If the others are gone for days, and what is left has to serve:\n\n"
+          "A two-node cluster also has wait_for_all: after a start, a node has no quorum until it has seen its peer. "
+          "If the peer stays down, `cluster unblock` fences it and starts the resources; `cluster unblock "
+          "--confirm-down` takes your word that it is powered off. Neither changes a setting. The peer may hold newer "
+          "data.\n\n"
+          "If most nodes of a larger cluster are gone for days, and what is left has to serve:\n\n"
           "- Switch the others off, and see to it that they stay off. If one of them ran services, too, it would "
           "destroy their data.\n"
           "- When `status` names a DC: `node clearstate NODE` for each of them that it calls UNCLEAN.\n"
           "- `configure property no-quorum-policy=ignore` lets the services start.\n"
-          "- When a majority is back: `configure property no-quorum-policy=stop`, at once. Until then, a node that is "
-          "cut off goes on serving, and fences the others."),
+          "- When a majority is back: `configure property no-quorum-policy=stop` (freeze with GFS2), at once. Until "
+          "then, a node that is cut off goes on serving and fences the others, and `cluster health` fails."),
     Topic("Encryption", "closing a ring that is open",
           "Whoever reaches the network of an open ring can disturb the cluster. An encrypted one has transport knet, "
           "and a key that all nodes share.\n\n"

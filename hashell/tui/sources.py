@@ -33,6 +33,7 @@ from hashell.status.ring.collect import read_ring
 from hashell.status.ring.lease import LeaseView, lease_of
 from hashell.status.ring.view import RingView
 from hashell.tui.feed import ShotSource
+from hashell.tui.healthwatch import HealthWatch
 from hashell.tui.operator import ClusterOperator, Operator
 from hashell.tui.remote import PREFIX, connect_by_ssh
 
@@ -62,6 +63,7 @@ class ClusterShots:
         self._later: asyncio.TimerHandle | None = None
         self._reasons = FencingReasons(cluster)
         self._controllers = ControllerWatch(cluster.silent_controller, lambda: self._callback())
+        self._health = HealthWatch(lambda: self._callback())
         self._watching: list[asyncio.Task[None]] = []
         self.alive = cluster.alive
         self.wait_lost = cluster.wait_lost
@@ -71,6 +73,8 @@ class ClusterShots:
         self._cluster.on_change(callback)
         if not self._watching:
             self._watching = [asyncio.ensure_future(each) for each in (self._controllers.run(), self._watch_ring())]
+            if not self._source.settings.embedded and not os.geteuid():  # only root can inspect the hosts
+                self._watching.append(asyncio.ensure_future(self._health.run()))
 
     async def _watch_ring(self) -> None:
         while True:
@@ -122,7 +126,7 @@ class ClusterShots:
 
     def _read(self, cib: etree._Element) -> Snapshot:
         shot = self._reader.read(cib, self._fencing, self._ring, lease=self._lease)
-        return replace(shot, board=self._pace.told(self._controllers.told(shot.board), shot.when))
+        return replace(shot, board=self._pace.told(self._controllers.told(self._health.add_to(shot.board)), shot.when))
 
 
 def _in_short(ring: RingView | None, lease: LeaseView | None) -> object:

@@ -17,6 +17,7 @@ from prometheus_client import CollectorRegistry
 
 from hashell.cli import main
 from hashell.client.source import FileSource
+from hashell.exporter import health
 from hashell.exporter.collector import ClusterCollector
 from hashell.exporter.families import corosync_families
 from hashell.exporter.main import build_parser as exporter
@@ -44,6 +45,7 @@ _ASKED = {
     "why NODE": ("why", "node1"),
     "simulate --why": ("simulate", "-x", "cib.xml", "--why", "db"),
     "simulate --survive": ("simulate", "-x", "cib.xml", "--survive", "1"),
+    "cluster health": ("cluster", "health"),
     "any other command": ("node", "show"),
     "a failure": ("resource", "stop", "nothing"),
 }
@@ -75,7 +77,7 @@ def metrics() -> set[str]:
     with _cluster() as folder:
         registry = CollectorRegistry(auto_describe=False)
         registry.register(ClusterCollector(FileSource(folder / "cib.xml")))
-        families = [*registry.collect(), *corosync_families(RING), *build_storage_families()]
+        families = [*registry.collect(), *corosync_families(RING), *build_storage_families(), *health.build_families()]
     samples = [sample for family in families for sample in family.samples]
     return {" ".join((sample.name, *sorted(sample.labels))) for sample in samples}
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from prometheus_client.core import GaugeMetricFamily
 
 from hashell.client.source import FileSource
-from hashell.exporter import drbd, sbd
+from hashell.exporter import drbd, health, sbd
 from hashell.exporter.collector import PATIENCE, ClusterCollector
 from hashell.exporter.families import corosync_families
 from hashell.exporter.main import PORT
@@ -25,6 +25,9 @@ unit is included; `systemd-run --unit hashell-exporter hashell exporter` runs it
 
 If a collector fails or takes more than {PATIENCE:.0f} seconds, its metrics are omitted and its
 `ha_cluster_scrape_success` is 0.
+
+The `ha_cluster_health` metrics come from the [health checks](../operate/health.md#monitoring), which run every
+{health.INTERVAL / 60:.0f} minutes instead of at each scrape.
 
 The SBD and DRBD metrics appear on nodes that have `sbd` or `drbdsetup` installed. Reading SBD disks needs root, and
 `drbdsetup` must support `status --json`. `ha_cluster_drbd_split_brain` needs a DRBD `split-brain` handler that creates
@@ -88,7 +91,7 @@ def page() -> str:
         cib = Path(directory) / "cib.xml"
         cib.write_text(_CIB, encoding="utf-8")
         families = [*ClusterCollector(FileSource(cib)).collect(), *corosync_families(_RING)]
-    families += build_storage_families()
+    families += [*build_storage_families(), *health.build_families()]
     rows = [
         (f"`{family.name}`", code_list(sorted(family.samples[0].labels)), family.documentation) for family in families
     ]

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import errno
 from collections.abc import Coroutine, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from hashell.client.diagnostics import CommandFailed, NeedsLiveCluster, NotConnected, UnreadableFile, Warned, failed
+from hashell.client.diagnostics import NeedsLiveCluster, UnreadableFile, Warned, failed
 from hashell.client.hosts import Host, all_hosts
 from hashell.client.source import LiveSource, find_source
 from hashell.lightclass import replace
@@ -19,7 +18,6 @@ from hashell.stack.corosyncconf.text import CorosyncText
 from hashell.stack.localfiles import read_text
 
 if TYPE_CHECKING:
-    from hashell.stack.wire.ipc.client import IpcError
     from hashell.status.ring.view import RingView
 
 T = TypeVar("T")
@@ -48,30 +46,10 @@ def _settings(session: Session) -> NodeSettings:
 
 def answer(session: Session, work: Coroutine[Any, Any, T]) -> T:
     """What the ring of this node answers. Raises HashellError."""
-    from hashell.stack.wire.corosync.clients import CorosyncError
-    from hashell.stack.wire.ipc.client import IpcError
+    from hashell.status.ring.errors import translate_errors
 
-    try:
+    with translate_errors():
         return session.run(work)
-    except IpcError as error:
-        raise _unreachable(error) from None
-    except (CorosyncError, TimeoutError) as error:
-        raise failed(
-            f"the membership daemon refused the request: {error}",
-            "see: corosync log",
-            reason="corosync-config-rejected",
-        ) from None
-
-
-def _unreachable(error: IpcError) -> HashellError:
-    """What to say when the ring of this node takes no connection."""
-    if error.errno in (errno.EACCES, errno.EPERM):
-        hint = "run as root, or with haclient as the primary group: newgrp haclient"
-        refused = CommandFailed(
-            message="the ring of this node: permission denied", hint=hint, reason="permission-denied"
-        )
-        return HashellError(refused, exit_code=ExitCode.INSUFFICIENT_PRIV)
-    return HashellError(NotConnected(where="the ring of this node", reason=str(error.strerror or error)))
 
 
 def ring_values(session: Session, keys: tuple[str, ...]) -> list[str] | None:
@@ -146,7 +124,7 @@ def _view(session: Session, settings: NodeSettings) -> RingView:
 
 
 def _quorum(session: Session, settings: NodeSettings) -> None:
-    from hashell.status.ring.services import quorum
+    from hashell.status.ring.services import quorum, read_membership
 
     found = answer(session, quorum(settings))
     session.out(f"quorate:        {'yes' if found.quorate else 'NO'}")
@@ -155,6 +133,8 @@ def _quorum(session: Session, settings: NodeSettings) -> None:
     session.out(f"quorum:         {found.needed}\n")
     for node in found.nodes:
         session.out(f"  {node.name} ({node.nodeid}): {node.votes} vote{'s' * (node.votes != 1)}, {node.state}")
+    if not found.quorate and (membership := session.run(read_membership(LiveSource(settings)))).waits_for_all:
+        session.out(session.directed(f"\n{membership.describe_wait()}; see `help Quorum`"))
 
 
 def _device(session: Session, settings: NodeSettings) -> None:

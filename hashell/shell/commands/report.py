@@ -231,10 +231,11 @@ def _cluster(session: Session, top: Path, options: ReportOptions) -> None:
 
 def _health(session: Session) -> str:
     """What `cluster health` finds."""
-    from hashell.shell.commands.health import findings
+    from hashell.health.context import Scope
+    from hashell.health.runner import check_health
 
     try:
-        return "".join(f"{one}\n" for one in findings(session))
+        return "".join(f"{one}\n" for one in check_health(session.connection, Scope(devices=False)).checks)
     except HashellError as error:
         return f"{error}\n"
 

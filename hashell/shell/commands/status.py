@@ -50,6 +50,11 @@ def status(session: Session, words: list[str]) -> None:
         if known is not None:
             session.out(full_report(facts_then(known, display, request), form, session.directed))
         raise
+    if form == "text" and facts.beside.membership.absent:  # programs that poll the status must not wait for SSH
+        from hashell.status.ring.peers import inspect_absent_nodes
+
+        membership = inspect_absent_nodes(session.cluster().source, facts.beside.membership)
+        facts.beside = replace(facts.beside, membership=membership)
     session.out(full_report(facts, form, session.directed))
     if session.terminal and not session.is_file and facts.cib.get("have-quorum") == "0":
         from hashell.deploy.ring.former import removal_here
@@ -97,6 +102,19 @@ def verify(session: Session, words: list[str]) -> ExitCode:
     return ExitCode.CONFIG if bad else ExitCode.OK
 
 
+def _warn_of_absences(session: Session, names: list[str]) -> None:
+    """Print the causes that the CIB does not have: why a named node cannot join, and wait_for_all."""
+    from hashell.status.ring.peers import inspect_absent_nodes
+    from hashell.status.ring.services import read_membership
+
+    source = session.cluster().source
+    membership = session.run(read_membership(source))
+    named = replace(membership, absent=tuple(each for each in membership.absent if each.node in names))
+    session.tell(*(Warned(message=each.explain()) for each in inspect_absent_nodes(source, named).absent if each.cause))
+    if membership.waits_for_all:
+        session.tell(Warned(message=membership.describe_wait(), hint="see `help Quorum`"))
+
+
 def why(session: Session, words: list[str]) -> None:
     """In words of the policy engine's ledger, why a resource is where it is, or a node as it is."""
     from hashell.shell.lease import ring_lease
@@ -114,6 +132,8 @@ def why(session: Session, words: list[str]) -> None:
         raise failed(STARTING, "ask again when `status` names a DC", reason="cluster-starting")
     for name in session.run(shut_out_of(session.cluster().source)) if not session.is_file else ():
         session.tell(Warned(message=IN_VAIN.format(name), hint="no start helps: `corosync status` shows the link"))
+    if not session.is_file:
+        _warn_of_absences(session, names)
     if len(names) == 1 and is_node(cib, names[0]):
         records = None if session.is_file else replay_of(session.cluster().source).records
         explanation = explain_node(cib, names[0], session.board().fencing, records=records)

@@ -94,13 +94,25 @@ def _everywhere() -> tuple[Command, ...]:
                 "overwritten. If hashell\nwas installed from packages, install hashell-tools instead.",
                 example="install-tools", needs="machine", crmsh="new",
                 options=(Option("--remove", "remove the tools instead"),), strict=True, changes_hosts=True),
-        Command("health", "health:health", "check the whole cluster", (
+        Command("health", "health:health", "check whether a failover would work now", (
             Argument("TOPIC", optional=True, repeat=True),),
-                "health\n\nThe configuration, what `status` says needs attention, and the ring's encryption; each "
-                "problem with\nwhat helps.", tells=True, example="health", needs="cluster",
-                crmsh="better: looks at the whole cluster, and names the command that tells more",
-                options=(Option("--fix", "accepted for crmsh; no effect", hidden=True),)),
-        Command("crash_test", "health:crash_test", "break something and see the cluster get over it", (nodes,),
+                "health [--local] [--no-devices]\n\nChecks the configuration and status, simulates the loss of each "
+                "node, inspects every host over SSH,\nand queries the fence devices. Changes nothing. Exits with 1 if "
+                "a check finds a problem or\ncannot be made; most checks of hosts need root.",
+                tells=True, forms=True, example="health", needs="cluster",
+                crmsh="better: checks every node's readiness for a failover, and names the remedy",
+                options=(Option("--local", "do not inspect the other hosts"),
+                         Option("--no-devices", "do not query the fence devices"),
+                         Option("--query-device", "query DEVICE about NODE for another node's check", hidden=True),
+                         Option("--fix", "accepted for crmsh; no effect", hidden=True))),
+        Command("unblock", "quorum:unblock", "start resources without the nodes that wait_for_all awaits", (),
+                "unblock [-y] [--confirm-down]\n\nFor a two-node cluster of which only one node returns after an "
+                "outage. Asks first, fences the\nmissing node, ends the wait and starts the resources. No setting "
+                "is changed. The missing node\nmay hold newer data. See `help Quorum`.",
+                grave="The missing node is fenced, and may hold newer data.", example="unblock -y", needs="cluster",
+                confirmed=True, crmsh="new", strict=True,
+                options=(Option("--confirm-down", "do not fence: you have verified that the node is powered off"),)),
+        Command("crash_test", "crashtest:crash_test", "break something and see the cluster get over it", (nodes,),
                 "crash_test --kill-corosync|--kill-pacemakerd|--kill-controld|--kill-based|--kill-sbd [-l] [-y] "
                 "[NODE]\ncrash_test --split-brain [-y]\ncrash_test --fence-node [-y] NODE\n\nAsks first. Then it "
                 "tells what happens until the cluster is as well as before, for at most three\nminutes. -l kills the "

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from hashell.client.fencing import FencingEvent
 from hashell.lightclass import dataclass, field, replace
 from hashell.status.board.silence import AGAIN_SECONDS, ANSWER_SECONDS
+from hashell.status.ring.absence import Membership
 
 if TYPE_CHECKING:
     from lxml.etree import _Element
@@ -28,12 +29,15 @@ class Beside:
     lists: NodeLists | None = None
     shut_out: tuple[str, ...] = ()  #: nodes that try to join the ring in vain
     silent: str | None = None  #: as `Cluster.silent_controller` names it
+    membership: Membership = field(default_factory=Membership)
 
 
 def of_ring(fencing: Sequence[FencingEvent], ring: RingView | None, lease: LeaseView | None) -> Beside:
     """The same from a ring that is being watched."""
     return (
-        Beside(fencing, lease=lease) if ring is None else Beside(fencing, ring.voters, lease, ring.lists, ring.shut_out)
+        Beside(fencing, lease=lease)
+        if ring is None
+        else Beside(fencing, ring.voters, lease, ring.lists, ring.shut_out, membership=ring.membership)
     )
 
 
@@ -52,7 +56,7 @@ async def _at_once(cluster: Cluster) -> Beside:
     import contextlib
 
     from hashell.status.ring.lease import lease_of
-    from hashell.status.ring.services import PATIENCE, node_lists_of, shut_out_of, voters_of
+    from hashell.status.ring.services import PATIENCE, node_lists_of, read_membership, shut_out_of, voters_of
 
     async def history() -> Sequence[FencingEvent]:
         with contextlib.suppress(TimeoutError):
@@ -62,4 +66,6 @@ async def _at_once(cluster: Cluster) -> Beside:
 
     source = cluster.source
     asked = (history(), voters_of(source), lease_of(source), node_lists_of(source), shut_out_of(source))
-    return Beside(*await asyncio.gather(*asked, cluster.silent_controller(ANSWER_SECONDS)))
+    others = asyncio.gather(*asked, cluster.silent_controller(ANSWER_SECONDS))
+    parts, membership = await asyncio.gather(others, read_membership(source))
+    return Beside(*parts, membership=membership)

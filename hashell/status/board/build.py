@@ -35,6 +35,7 @@ from hashell.stack.pengine.unpack import unpack_cluster
 from hashell.stack.pengine.unpack.constraints.ticket import unpack_ticket
 from hashell.stack.pengine.unpack.upgrade import upgrade
 from hashell.stack.pengine.workingset import WorkingSet
+from hashell.status.board.absences import find_refused_replicas
 from hashell.status.board.advice import with_warnings
 from hashell.status.board.beside import Beside, ask_beside
 from hashell.status.board.confined import confined, parked_devices
@@ -190,6 +191,7 @@ def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Bo
         fencers=tuple(fencers_of(cib, doubted).items()) if doubted and working_set.fencing_enabled else (),
         turns=tuple(turns_in(cib)),
     )
+    board = replace(board, risks=tuple(find_refused_replicas(working_set, board.failures)))
     if board.unseen:
         resources = tuple(replace(r, unseen=True) if r.idle and not r.nodes else r for r in board.resources)
         board = replace(board, resources=resources)
@@ -214,6 +216,7 @@ def with_beside(board: Board, cib: etree._Element, beside: Beside, now: float) -
         fenced=explaining(beside.fencing, board.nodes, cib, now),
         voters=tuple(beside.voters.items()),
         shut_out=beside.shut_out,
+        membership=beside.membership,
         lists=beside.lists,
         lease=_missed(cib, beside.lease),
         kept=held_feature_set(cib) if beside.lease is not None else "",

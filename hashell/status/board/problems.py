@@ -8,6 +8,7 @@ from hashell.lightclass import replace
 from hashell.model.ids import base_name
 from hashell.model.query.agents import is_fence_agent
 from hashell.model.silentdaemons import CONTROLLER, EXECUTOR
+from hashell.status.board.absences import explain_absences
 from hashell.status.board.cures import CLEANUP, alike, cure, often, times
 from hashell.status.board.migrating import begun, other_kinds
 from hashell.status.board.problem import Problem, some
@@ -66,6 +67,7 @@ def problems_of(board: Board) -> list[Problem]:
         what = f"no watchdog resets {some(list(board.unguarded))}: what runs there waits when the node is lost"
         found.append(Problem(what, "help Fencing", "; {} tells how to set it up", grave=False))
     found += [*_missing_voters(board), *(begun(board, turn) for turn in board.turns)]
+    found = explain_absences(board.membership, [*found, *board.risks], NO_QUORUM)
     return sorted([*found, *_lease(board), *other_kinds(board)], key=lambda problem: not problem.grave)
 
 

@@ -12,12 +12,14 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from hashell.client.fencing import FencingEvent
-from hashell.lightclass import dataclass
+from hashell.lightclass import dataclass, field
 from hashell.model.agentcodes import OcfCode, exit_words
 from hashell.model.turns import Turn
+from hashell.status.ring.absence import Membership
 
 if TYPE_CHECKING:
     from hashell.client.fencereach import Lack
+    from hashell.status.board.problem import Problem
     from hashell.status.ring.lease import LeaseView
     from hashell.status.ring.nodelists import NodeLists
 
@@ -251,6 +253,8 @@ class Board:
     fencers: tuple[tuple[str, tuple[str, ...]], ...] = ()
     voters: tuple[tuple[str, bool], ...] = ()  #: nodes that only vote, and whether each is in the ring
     shut_out: tuple[str, ...] = ()  #: nodes that try to join the ring in vain
+    membership: Membership = field(default_factory=Membership)
+    risks: tuple[Problem, ...] = ()  #: missing replicas and, in the monitor, failed health checks
     lists: NodeLists | None = None  #: the nodes of corosync.conf and of the ring, as the node has them that is asked
     turns: tuple[Turn, ...] = ()  #: what a migration or an upgrade is at
     lease: LeaseView | None = None  #: of the node that is asked, if it is mute or has none though leases are wanted

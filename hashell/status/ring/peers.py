@@ -23,7 +23,7 @@ _SCRIPT = """
 echo $(ps -e -o etimes= -o comm= | awk '$2 ~ /^(corosync$|hashelld-member)/ {{print $1; exit}}')
 echo $({digest})
 if systemctl show -p Result --value hashelld | grep -qvx success; then
-    printf 'failed %s\\n' "$(journalctl -q -b -o cat -n 1 _SYSTEMD_UNIT=hashelld.service | tail -n 1)"
+    printf 'failed %s\\n' "$(journalctl -q -b -o cat -n 1 -u hashelld -t hashelld | tail -n 1)"
 else echo; fi
 cat {conf}
 """

@@ -1,0 +1,1 @@
+"""Checks whether a failover would work now. `runner.check_health` is the entry point."""

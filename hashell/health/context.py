@@ -1,0 +1,92 @@
+"""The snapshot of a cluster that all health checks share."""
+
+from __future__ import annotations
+
+import os
+import time
+from dataclasses import dataclass
+from functools import cached_property
+
+from hashell.client.connection import Connection
+from hashell.client.hosts import Host, at_once, own_cluster, this_machine
+from hashell.client.secrets.nodes import Nodes
+from hashell.client.source import LiveSource
+from hashell.lightclass import replace
+from hashell.model.diagnostics import HashellError
+from hashell.model.query import CibQuery
+from hashell.settings import NodeSettings
+from hashell.stack.corosyncconf.text import CorosyncText
+from hashell.status.board.build import read_board, read_whole, read_with_ring
+from hashell.status.eligibility import find_eligible_nodes
+from hashell.status.ring.collect import read_ring
+from hashell.status.ring.peers import inspect_absent_nodes
+
+_HOST_TIMEOUT = 15.0
+
+
+@dataclass(frozen=True)
+class Scope:
+    """Selects the checks that reach beyond the local host."""
+
+    peers: bool = True  #: log in to the other nodes
+    devices: bool = True  #: ask the fence devices for the power state
+
+
+class Context:
+    """Reads the cluster once. Raises HashellError if its CIB is unavailable."""
+
+    def __init__(self, connection: Connection, scope: Scope) -> None:
+        self.connection, self.scope = connection, scope
+        self.source = connection.cluster().source
+        self.is_live = isinstance(self.source, LiveSource)
+        self.settings = self.source.settings if isinstance(self.source, LiveSource) else NodeSettings()
+        self.board = connection.result_of((read_with_ring if self.is_live else read_board)(connection.cluster()))
+        self.cib = connection.cib().root
+        self.ring = connection.run(read_ring(self.settings)) if self.is_live else None
+        if scope.peers:
+            membership = inspect_absent_nodes(self.source, self.board.membership, _HOST_TIMEOUT)
+            self.board = replace(self.board, membership=membership)
+        self.query = CibQuery(self.cib)
+        self.working_set = read_whole(self.cib, time.time())
+        self.eligible = find_eligible_nodes(self.working_set)
+        self.local_name = self.settings.name or (self.ring.name(self.ring.here) if self.ring else this_machine())
+
+    @property
+    def has_real_hosts(self) -> bool:
+        """Return whether the cluster is neither a file nor embedded."""
+        return self.is_live and not self.settings.embedded
+
+    @cached_property
+    def conf(self) -> CorosyncText | None:
+        """Return the local corosync.conf. Raises HashellError."""
+        return own_cluster(self.settings)
+
+    def list_online(self, *kinds: str) -> list[str]:
+        """Return the nodes of these kinds (member, remote, guest, voter) that are in the cluster now."""
+        names = [n.name for n in self.board.nodes if n.kind in kinds and n.state not in ("offline", "UNCLEAN")]
+        return names + [name for name, is_member in self.board.voters if is_member and "voter" in kinds]
+
+    @cached_property
+    def access(self) -> dict[str, Host | str]:
+        """Return the host of each online node in scope, or the reason why it cannot be inspected."""
+        names = [n for n in self.list_online("member", "remote", "voter") if self.scope.peers or n == self.local_name]
+        if os.geteuid() and not self.settings.embedded:
+            return dict.fromkeys(names, "this needs root")
+        nodes = Nodes.find(self.cib, self.settings)
+
+        def connect(host: Host) -> Host | str:
+            if not host.local and (host.name in nodes.members or host.name in nodes.remotes):
+                host = nodes.locate(host.name)
+            host = replace(host, seconds=_HOST_TIMEOUT)
+            try:
+                host.run("true")
+            except HashellError as error:
+                return error.diagnostics[0].text()
+            return host
+
+        return dict(zip(names, at_once((Host(n, self.settings, local=n == self.local_name) for n in names), connect)))
+
+    @property
+    def hosts(self) -> dict[str, Host]:
+        """Return the hosts that can be inspected, by node name."""
+        return {name: host for name, host in self.access.items() if isinstance(host, Host)}

@@ -1,0 +1,72 @@
+"""The health check that simulates the loss of each cluster node."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+
+from hashell.health.context import Context
+from hashell.health.results import Check, State, conclude
+from hashell.model.ids import base_name
+from hashell.stack.pengine.kinds import Variant
+from hashell.stack.pengine.state import Resource
+from hashell.status.board.problem import some
+from hashell.status.simulation.survive import PROMOTED, Outcome, Survival
+
+_ID = "failover"
+#: Seconds after which no further node is simulated.
+_BUDGET = 60.0
+
+
+def check_failover(context: Context) -> list[Check]:
+    """Report the resources that the scheduler would leave stopped after the loss of any one node."""
+    board = context.board
+    if not board.resources:
+        return []
+    if not board.have_quorum:
+        return [Check(_ID, State.UNKNOWN, "failover cannot be simulated without quorum")]
+    if sum(node.kind == "member" for node in board.nodes) == 1:
+        return [Check(_ID, State.NOTE, "the cluster has a single node, so nothing can fail over")]
+    return conclude(_ID, _simulate_losses(context), "the simulated failover of each node succeeds")
+
+
+def _simulate_losses(context: Context) -> Iterator[Check]:
+    deadline = time.monotonic() + _BUDGET
+    survival = Survival(context.cib, 1, context.working_set.now, context.ring)
+    for loss in (loss for loss in survival.losses if loss.nodes):
+        if time.monotonic() < deadline:
+            yield from _assess(context, survival, survival.outcome(loss))
+        else:
+            message = f"there was no time left to simulate the {loss.text()}"
+            yield Check(_ID, State.UNKNOWN, message, "run `simulate --survive 1`", loss.nodes[0])
+
+
+def _assess(context: Context, survival: Survival, outcome: Outcome) -> Iterator[Check]:
+    (node,) = outcome.loss.nodes
+    if not outcome.quorum:
+        message = f"the loss of {node} would leave the other nodes without quorum"
+        yield Check(_ID, State.PROBLEM, message, "`corosync status quorum` shows the votes", node)
+        return
+    tops = {base_name(part.id): top for top in context.working_set.resources for part in top.walk()}
+    stranded, pinned = {}, []
+    for unit in outcome.down:
+        name = base_name(unit.removesuffix(PROMOTED))
+        top = tops[name]
+        if context.eligible.get(top.id) == {node}:
+            pinned.append(unit)
+        elif top.variant != Variant.BUNDLE or _is_bundle_down(top, outcome, survival):
+            stranded[unit] = name
+    if pinned:
+        yield Check(_ID, State.NOTE, f"constraints pin {some(pinned)} to {node}, without failover", node=node)
+    if stranded:
+        first = next(iter(stranded.values()))
+        message = f"if {node} failed now, no node would take over {some(list(stranded))}"
+        advice = (
+            f"{node} cannot be fenced" if outcome.unfenced else f"`why {first}` shows what excludes the other nodes"
+        )
+        yield Check(_ID, State.PROBLEM, message, advice, node, first)
+
+
+def _is_bundle_down(bundle: Resource, outcome: Outcome, survival: Survival) -> bool:
+    """Return whether no replica is left. Unlike the instances of a clone, each replica has names of its own."""
+    return all(leaf.display_id() in outcome.down for leaf in bundle.leaves() if survival.places.get(leaf.display_id()))

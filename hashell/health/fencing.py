@@ -1,0 +1,43 @@
+"""Health checks of the fencing configuration and its timeouts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from hashell.client.nodetiming import check_timing
+from hashell.grammar.cib import Cib
+from hashell.grammar.fencingrace import RACE, fence_at_once
+from hashell.health.context import Context
+from hashell.health.results import Check, State, conclude
+from hashell.model.query.fencing import has_fence_device, has_watchdog_fencing
+from hashell.model.timingchecks import TimingSettings, read_settings
+from hashell.status.board.unfenced import doubted_nodes
+
+
+def check_fencing(context: Context) -> Iterator[Check]:
+    """Report how nodes are fenced. Nodes that cannot be fenced are among the problems of `status` instead."""
+    board = context.board
+    if has_fence_device(context.query):
+        if not board.unfenced and not doubted_nodes(board):
+            yield Check("fencing", State.OK, "each node has a fencing device")
+    elif not has_watchdog_fencing(context.query):
+        yield Check("fencing", State.PROBLEM, "no fencing device is defined", "see `help Fencing`")
+    elif board.stonith_enabled and not board.unguarded:
+        yield Check("fencing", State.OK, "watchdog fencing is configured")
+    is_two_node = context.has_real_hosts and context.conf and context.conf.value("quorum.two_node") == "1"
+    if is_two_node and fence_at_once(Cib(context.cib)):
+        yield Check("fence-race", State.NOTE, *RACE)  # a note, because a device may have a delay of its own
+
+
+def check_timeouts(context: Context) -> list[Check]:
+    """Check the timeouts of watchdog fencing, sbd and tickets, if the cluster uses any of them."""
+    settings = read_settings(context.query)
+    if not context.is_live or settings == TimingSettings():
+        return []
+    report = context.connection.run(check_timing(context.settings, settings))
+    found = [Check("timeouts", State.PROBLEM, each.text(), each.remedy(), separator=": ") for each in report.hazards]
+    for source in report.unreadable:
+        found.append(Check("timeouts", State.UNKNOWN, f"timeouts were not fully checked: cannot read {source}"))
+    return conclude(
+        "timeouts", found, "the timeouts on this node let a lost node stop before its resources are recovered"
+    )

@@ -1,0 +1,109 @@
+"""Health checks of the membership layer: links, encryption and the lease."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from hashell.client.connection import Connection
+from hashell.client.hosts import own_cluster
+from hashell.client.source import LiveSource
+from hashell.health.context import Context
+from hashell.health.results import Check, State, conclude
+from hashell.settings import NodeSettings
+from hashell.stack.corosyncconf.text import is_open
+from hashell.stack.wire.corosync.clients import CorosyncError
+from hashell.stack.wire.ipc.client import IpcError
+from hashell.status.ring.advice import IN_VAIN
+from hashell.status.ring.lease import expected_lease
+from hashell.status.ring.services import quorum, read_map, read_membership, shut_out_of
+
+_CRYPTO = ("totem.transport", "totem.secauth", "totem.crypto_hash")
+_STALE_ADVICE = (
+    "the node stops it after the resources that depend on it. If `status` then still shows it here, use "
+    "`resource restart`; if no resource has it any more, remove it with ip addr del, or keep it with "
+    "`hashelld --forget {}`"
+)
+
+
+def check_network(context: Context) -> Iterator[Check]:
+    """Check the encryption, and this node's links to the other members."""
+    if not context.has_real_hosts:
+        return
+    yield from _check_encryption(context.connection, context.settings)
+    ring = context.ring
+    if ring is None:
+        message = "links and votes were not checked: the membership daemon did not answer"
+        yield Check("links", State.UNKNOWN, message, "`corosync status` shows the error")
+    elif links := [link for link in ring.links if link.node in ring.members]:
+        advice = "check the interface, the cable and the firewall"
+        down = ((link, ring.name(link.node)) for link in links if not link.connected)
+        found = (
+            Check("links", State.PROBLEM, f"link {link.number} to {node} ({link.ends()}) is down", advice, node)
+            for link, node in down
+        )
+        yield from conclude("links", found, "this node's links to the other members are up")
+
+
+def _check_encryption(connection: Connection, settings: NodeSettings) -> Iterator[Check]:
+    try:
+        values = connection.run(read_map(settings, _CRYPTO))
+        is_exposed = is_open(*(str(values.get(key) or "") for key in _CRYPTO))
+    except (IpcError, CorosyncError, TimeoutError):
+        conf = own_cluster(settings)  # readable for users whom the daemon refuses
+        if conf is None:
+            yield Check("encryption", State.UNKNOWN, "cannot read the encryption settings")
+            return
+        is_exposed = conf.is_open()
+    if is_exposed:
+        message = "the ring is OPEN: any host on its network can disturb the cluster"
+        yield Check("encryption", State.PROBLEM, message, "see `help Encryption`")
+    else:
+        yield Check("encryption", State.OK, "the ring is encrypted")
+
+
+def check_lease(context: Context) -> Iterator[Check]:
+    """Report blocked and duplicate addresses. Having no lease is only a note: failover then waits for fencing."""
+    if context.settings.embedded:
+        message = "these nodes share one machine, so they have no lease: all services wait until a lost one is fenced"
+        yield Check("lease", State.NOTE, message)
+    lease = context.connection.run(expected_lease(context.source)) if context.has_real_hosts else None
+    if lease is None:
+        return
+    lease = lease.under(context.cib)
+    names = {node.id: node.name for node in context.board.nodes}
+    for nodeid, address in lease.doubles:
+        node = names.get(str(nodeid), f"node {nodeid}")
+        message = f"{node} has {address}, too, which the cluster has elsewhere"
+        yield Check("lease", State.PROBLEM, message, "remove it with ip addr del", node)
+    for address in lease.stale:
+        message = f"{address} is silent here, as this node was cut off"
+        yield Check("lease", State.PROBLEM, message, _STALE_ADVICE.format(address), context.local_name)
+    if lease.state != "muted":
+        can_have_lease = len(names) + len(context.board.voters) > 2
+        advice = f"`{lease.remedy()}` changes that" if lease.remedy() and can_have_lease else ""
+        yield Check("lease", State.OK if lease.held else State.NOTE, lease.text(), advice)
+    elif not lease.stale:
+        yield Check("lease", State.PROBLEM, lease.text(), f"`{lease.remedy()}` here ends it", context.local_name)
+
+
+def check_voter(connection: Connection, source: LiveSource) -> Iterator[Check]:
+    """Check what a voter knows, which has no CIB. Raises IpcError, CorosyncError or TimeoutError."""
+    votes = connection.run(quorum(source.settings))
+    lost = [node.name for node in votes.nodes if node.state != "member"]
+    causes = {each.node: each.explain() for each in connection.run(read_membership(source)).absent if each.cause}
+    found = [Check("status-node", State.PROBLEM, text, node=node) for node, text in causes.items()]
+    if votes.quorate:
+        yield Check("status-cluster", State.OK, "the ring has quorum")
+        shut_out = connection.run(shut_out_of(source))
+        for name in (name for name in lost if name not in causes):
+            message, advice = f"{name} is not in the ring", f"`cluster start {name}` brings it back"
+            if name in shut_out:
+                message, advice = IN_VAIN.format(name), "`corosync status` on each of them shows which link is down"
+            found.append(Check("status-node", State.PROBLEM, message, advice, name))
+        found = conclude("status-node", found, "all nodes are in the ring")
+    else:
+        message = f"this machine has no quorum, and does not hear {', '.join(lost) or 'enough votes'}"
+        advice = "`hashell status` there shows whether they serve, `corosync status` here whether they are reached"
+        yield Check("status-cluster", State.PROBLEM, message, advice)
+    yield from found
+    yield from _check_encryption(connection, source.settings)

@@ -1,0 +1,71 @@
+"""Runs all health checks."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+
+from hashell.client.connection import Connection
+from hashell.client.source import LiveSource
+from hashell.client.voter import nodes_to_ask
+from hashell.deploy.ring.former import removal_here
+from hashell.health import consistency, devices, failover, fencing, hosts, network, state
+from hashell.health.context import Context, Scope
+from hashell.health.results import Check, Report, State
+from hashell.model.diagnostics import HashellError
+from hashell.status.ring.errors import translate_errors
+
+#: By the id under which a check is reported if it cannot be completed.
+_CHECKS: Mapping[str, Callable[[Context], Iterable[Check]]] = {
+    "configuration": state.check_configuration,
+    "fencing": fencing.check_fencing,
+    "status-cluster": state.check_status,
+    "safeguards": state.check_safeguards,
+    "failover": failover.check_failover,
+    "hosts": hosts.check_hosts,
+    "secrets": consistency.check_secrets,
+    "fence-devices": devices.check_fence_devices,
+    "timeouts": fencing.check_timeouts,
+    "links": network.check_network,
+    "lease": network.check_lease,
+    "keys": consistency.check_keys,
+    "releases": consistency.check_releases,
+    "corosync-conf": consistency.check_corosync_conf,
+}
+
+
+def check_health(connection: Connection, scope: Scope | None = None) -> Report:
+    """Check whether a failover would work now, without changing anything.
+
+    This blocks for seconds, or minutes if hosts or devices hang. Raises HashellError if the cluster does not answer.
+    """
+    source = connection.place()
+    if isinstance(source, LiveSource) and (others := nodes_to_ask(source.settings)):
+        advice = f"on {' or '.join(others)}, `hashell cluster health` checks the resources, too"
+        with translate_errors():
+            checks = tuple(network.check_voter(connection, source))
+        return Report((*checks, Check("scope", State.NOTE, "this machine only votes", advice)))
+    return Report(tuple(run_checks(Context(connection, scope or Scope()))))
+
+
+def run_checks(context: Context) -> Iterator[Check]:
+    """Yield the results of all checks. A check that fails is unknown, and does not prevent the others."""
+    if context.board.partial:
+        message = "you may see a part of the cluster only, so its health is unknown"
+        yield Check("status-cluster", State.UNKNOWN, message, "see `help Security`")
+        return
+    is_isolated = context.is_live and context.scope.peers and not context.board.have_quorum
+    if is_isolated and (removed := removal_here(dict(context.connection.environ()))) is not None:
+        yield Check("status-cluster", State.PROBLEM, removed.text(), removed.remedy(), separator=": ")
+        return
+    for id, check in _CHECKS.items():
+        try:
+            yield from check(context)
+        except HashellError as error:
+            cause = error.diagnostics[0]
+            yield Check(id, State.UNKNOWN, f"the {id} check could not be completed: {cause.text()}", cause.remedy())
+    if not context.is_live:
+        yield Check("scope", State.NOTE, "this is a CIB file, so no host or fence device was checked")
+    if not context.scope.peers:
+        yield Check("scope", State.NOTE, "the other hosts were not inspected, as requested")
+    if not context.scope.devices:
+        yield Check("scope", State.NOTE, "the fence devices were not queried, as requested")

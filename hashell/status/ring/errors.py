@@ -1,0 +1,31 @@
+"""Turns the errors of the membership daemon's services into diagnostics."""
+
+from __future__ import annotations
+
+import errno
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from hashell.client.diagnostics import CommandFailed, NotConnected, failed
+from hashell.model.commandcodes import ExitCode
+from hashell.model.diagnostics import HashellError
+from hashell.stack.wire.corosync.clients import CorosyncError
+from hashell.stack.wire.ipc.client import IpcError
+
+
+@contextmanager
+def translate_errors() -> Iterator[None]:
+    """Raise HashellError for a refused connection or request inside the block."""
+    try:
+        yield
+    except IpcError as error:
+        if error.errno in (errno.EACCES, errno.EPERM):
+            hint = "run as root, or with haclient as the primary group: newgrp haclient"
+            refused = CommandFailed(
+                message="the ring of this node: permission denied", hint=hint, reason="permission-denied"
+            )
+            raise HashellError(refused, exit_code=ExitCode.INSUFFICIENT_PRIV) from None
+        raise HashellError(NotConnected(where="the ring of this node", reason=str(error.strerror or error))) from None
+    except (CorosyncError, TimeoutError) as error:
+        message = f"the membership daemon refused the request: {error}"
+        raise failed(message, "see: corosync log", reason="corosync-config-rejected") from None

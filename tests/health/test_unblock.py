@@ -1,0 +1,58 @@
+"""Two embedded nodes lose power, and one returns."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from hashell.stack.embedded.cluster import EmbeddedCluster
+from tests.hashellcommand import Hashell
+
+
+@pytest.fixture
+def cluster(hashell: Hashell, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[EmbeddedCluster]:
+    monkeypatch.delenv("CIB_file")
+    monkeypatch.setenv("HASHELL_EMBEDDED_DIR", str(tmp_path / "embedded"))
+    try:
+        assert hashell("-w", "cluster", "start", "--embedded", "2").code == 0
+        yield EmbeddedCluster()
+    finally:
+        hashell("cluster", "destroy", "-y")
+
+
+def cut_power(hashell: Hashell, cluster: EmbeddedCluster) -> None:
+    for name in cluster.names:
+        asyncio.run(cluster.kill_node(name))
+    asyncio.run(cluster.start_node("node1"))
+    deadline = time.monotonic() + 60
+    while "wait_for_all" not in (status := hashell("status").out):
+        assert time.monotonic() < deadline, status
+        time.sleep(0.2)
+    assert "cluster unblock" in status
+
+
+def test_one_node_returns(hashell: Hashell, cluster: EmbeddedCluster) -> None:
+    def run(command: str, *, fails: bool = False) -> str:
+        result = hashell(*command.split())
+        assert bool(result.code) is fails, result
+        return result.out + result.err
+
+    run("configure property dc-deadtime=1s")
+    run("-w configure primitive web Dummy op monitor interval=10s")
+    assert "fence devices answer" in run("cluster health")
+    run("cluster unblock -y")
+    assert cluster.node_running("node2")
+
+    hashell("-F", "-w", "resource", "param", "fencing", "set", "pcmk_reboot_action", "unsupported")
+    configuration = run("configure show")
+    cut_power(hashell, cluster)
+    assert "newer data" in run("cluster unblock", fails=True)
+    assert "--confirm-down" in run("cluster unblock -y", fails=True)
+    assert "wait_for_all" in run("corosync status quorum")
+    run("cluster unblock -y --confirm-down")
+    assert "node1" in run("resource locate web")
+    assert run("configure show") == configuration

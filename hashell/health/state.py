@@ -58,7 +58,8 @@ def check_status(context: Context) -> Iterator[Check]:
     found: dict[str, list[Check]] = {kind: [] for kind in _HEALTHY}
     for problem in problems_of(board):
         found[problem.kind].append(_convert(problem, State.PROBLEM))
-    for name in (node.name for node in board.nodes if node.state == "pending"):
+    reported = {check.node for check in found["node"]}
+    for name in (node.name for node in board.nodes if node.state == "pending" and node.name not in reported):
         message = f"{name} is a member, but its controller has not joined, which can block starts and promotions"
         advice = f"if this lasts, run `cluster restart {name}`, or set node-pending-timeout to have such nodes fenced"
         found["node"].append(Check("pending-node", State.PROBLEM, message, advice, name))

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from hashell.lightclass import replace
 from hashell.model.ids import base_name
 from hashell.status.board.problem import Problem
+from hashell.status.board.unfenced import STARTING
 from hashell.status.ring.absence import Membership
 
 if TYPE_CHECKING:
@@ -23,6 +24,9 @@ def explain_absences(membership: Membership, problems: Sequence[Problem], no_quo
     known = [each for each in membership.absent if each.cause]
     futile = {f"cluster start {each.node}" for each in known}
     result = [Problem(*each.describe(), "node", each.node, each.node) for each in known]
+    if membership.waits_for_all and not any(problem.state == no_quorum for problem in problems):
+        # Until a DC is elected, the CIB still claims the quorum that it had before the outage.
+        problems = [Problem("", "", "", state=no_quorum), *(each for each in problems if each.what != STARTING)]
     for problem in problems:
         if problem.state == no_quorum:
             result.append(_explain_quorum(membership, problem))

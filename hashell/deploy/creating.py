@@ -18,7 +18,7 @@ from hashell.deploy import node
 from hashell.deploy.events import Tell, note, warn
 from hashell.deploy.machines import lateness, sshkeys
 from hashell.deploy.machines.addresses import address_of, beside_of, check_free, is_own
-from hashell.deploy.machines.unit import START, enable_running, prepare
+from hashell.deploy.machines.unit import NODE_SECONDS, START, enable_running, prepare
 from hashell.deploy.node import runs
 from hashell.deploy.options import Options
 from hashell.deploy.plan import Plan, Step, remark
@@ -30,6 +30,7 @@ from hashell.deploy.sbd import applying
 from hashell.deploy.sbd.machine import disable_if_unconfigured
 from hashell.deploy.sbd.setup import Setup
 from hashell.deploy.snapshot import keep, set_state_aside
+from hashell.lightclass import replace
 from hashell.model.commandcodes import ExitCode
 from hashell.model.decoding import encode_text
 from hashell.settings import NodeSettings
@@ -255,7 +256,7 @@ def _equip(host: Host, text: CorosyncText, options: Options, tell: Tell) -> None
     host.write(host.settings.corosync_conf, encode_text(str(text)))
     if options.stage:
         return
-    result = host.run(START)
+    result = replace(host, seconds=NODE_SECONDS).run(START)
     if result.returncode:
         raise failed(
             f"{host.name}: hashelld did not start: {last_line(result.stderr)}",

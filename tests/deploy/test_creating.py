@@ -244,3 +244,17 @@ def test_copies_of_one_machine_need_names_of_their_own(own: str, first: str, mon
     monkeypatch.setattr(Host, "run", lambda _, command: subprocess.CompletedProcess(command, 0, b"debian\n", b""))
     with pytest.raises(HashellError, match=f"has the host name debian, as {first} has"):
         creating._addresses_of([Host(f"192.0.2.{last}", NodeSettings()) for last in (12, 13)], ipv6=False)
+
+
+def test_another_node_has_as_long_to_start_as_its_unit_allows(monkeypatch: pytest.MonkeyPatch) -> None:
+    timeouts = {}
+
+    def run(host: Host, command: str, data: bytes | None = None) -> subprocess.CompletedProcess[bytes]:
+        timeouts[command] = host.seconds
+        return subprocess.CompletedProcess(command, 0, b"", b"")
+
+    monkeypatch.setattr(Host, "run", run)
+    monkeypatch.setattr(creating, "ring_key", lambda _settings: b"key")
+    creating._equip(Host("beta", NodeSettings()), CorosyncText(""), Options(), lambda _event: None)
+    unit = Path(creating.__file__).with_name("machines").joinpath("hashelld.service").read_text()
+    assert timeouts[creating.START] > int(unit.partition("TimeoutStartSec=")[2].split()[0])

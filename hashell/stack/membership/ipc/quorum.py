@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
 from hashell.stack.effects import Effect
 from hashell.stack.membership.effects import NodelistChanged, QuorumChanged, Refused
 from hashell.stack.membership.host import RingHost
 from hashell.stack.membership.ipc.callers import Callers
+from hashell.stack.membership.ipc.lockspaces import LockspaceGate
 from hashell.stack.membership.ipc.service import Service
 from hashell.stack.wire.corosync import quorum
-from hashell.stack.wire.corosync.layout import CsError
+from hashell.stack.wire.corosync.layout import CsError, Message
 from hashell.stack.wire.ipc.server import Connection
 
 
@@ -18,10 +20,15 @@ class QuorumService(Service):
     codec = quorum.CODEC
     effects = (NodelistChanged, QuorumChanged)
 
-    def __init__(self, host: RingHost, callers: Callers) -> None:
+    def __init__(self, host: RingHost, callers: Callers, gate: LockspaceGate) -> None:
         super().__init__(host, callers)
+        self._gate = gate
         self._models: dict[int, int] = {}
         self._tracks: dict[int, int] = {}
+
+    def tell(self, clients: Sequence[int], event: Message) -> None:
+        for connection in filter(None, map(self.connections.get, clients)):
+            self._gate.send(connection, event.encode())
 
     def closed(self, client: int) -> None:
         self._models.pop(client, None)

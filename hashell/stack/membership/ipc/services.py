@@ -7,6 +7,7 @@ from hashell.stack.membership.ipc.callers import Callers
 from hashell.stack.membership.ipc.cfg import CfgService
 from hashell.stack.membership.ipc.cmap import CmapService
 from hashell.stack.membership.ipc.cpg import CpgService
+from hashell.stack.membership.ipc.lockspaces import LockspaceGate
 from hashell.stack.membership.ipc.quorum import QuorumService
 from hashell.stack.membership.ipc.service import Service
 from hashell.stack.membership.ipc.votequorum import VoteQuorumService
@@ -15,5 +16,6 @@ from hashell.stack.membership.ipc.votequorum import VoteQuorumService
 def local_services(host: RingHost) -> list[Service]:
     """The services, not started; they share what they know of their clients."""
     callers = Callers(host.settings, host.node.cmap)
-    kinds = (CmapService, CfgService, CpgService, QuorumService, VoteQuorumService)
-    return [kind(host, callers) for kind in kinds]
+    cpg = CpgService(host, callers)
+    quorum = QuorumService(host, callers, LockspaceGate(cpg))
+    return [CmapService(host, callers), CfgService(host, callers), cpg, quorum, VoteQuorumService(host, callers)]

@@ -5,10 +5,12 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import errno
+import fcntl
 import logging
 import mmap
 import os
 import socket
+import termios
 import time
 from collections.abc import Callable
 from dataclasses import replace
@@ -70,6 +72,12 @@ class Connection:
     def backlog(self) -> int:
         """Events not yet taken by the client's end."""
         return self._end.events.backlog if self._end else 0
+
+    def has_unread_events(self) -> bool:
+        """Return whether an event is still queued here, or has been sent but not yet read by the client."""
+        if self._end is None or self.closed:
+            return False
+        return bool(self.backlog) or any(fcntl.ioctl(self._end.event_fd, termios.TIOCOUTQ, bytes(4)))
 
     def set_flow_control(self, value: int) -> None:
         """Ask the client to hold its requests: 0 off, 1 or 2 as in section 1.4."""

@@ -48,6 +48,7 @@ class DatagramEnd:
         self.handshake = Handshake(0, qbframe.SOCKET, max_message, 0, self._control, base)
         self.responses = Outbox(self._requests, f"{base}-response", give_up)
         self.events = Outbox(self._event_socket, f"{base}-event", give_up)
+        self.event_fd = self._event_socket.fileno()
         self._readable = readable
         self.listen(True)
 
@@ -119,6 +120,7 @@ class RingEnd:
         self.handshake = Handshake(0, qbframe.SHM, max_message, 0, *(ring.base for ring in self._rings))
         self.responses = RingBox(responses, give_up)
         self.events = RingBox(events, give_up, setup)
+        self.event_fd = setup.fileno()  #: carries one byte for each event
 
     def listen(self, wanted: bool) -> None:
         """The connection's own socket tells of requests."""

@@ -11,7 +11,12 @@ from hashell.ra.bundled import TOOLS
 
 
 def test_every_public_tool_gets_a_launcher() -> None:
-    assert {path.name for path in TOOLS.iterdir()} == {*systemtools.NAMES, "ping_hosts", "set_attributes"}
+    assert {path.name for path in TOOLS.iterdir()} == {
+        *systemtools.NAMES,
+        "dlm_stonith",
+        "ping_hosts",
+        "set_attributes",
+    }
 
 
 def test_launcher_works_without_an_environment_and_is_not_taken_for_pacemaker(tmp_path: Path) -> None:

@@ -14,6 +14,8 @@ BOTH = "corosync pacemaker"
     ("claimed", "enabled", "running", "proxies"),
     [
         pytest.param("", BOTH, False, "", id="installed beside Pacemaker"),
+        pytest.param("", f"{BOTH} dlm", False, "", id="DLM under Pacemaker"),
+        pytest.param(BOTH, "hashelld dlm", False, BOTH, id="DLM enabled"),
         pytest.param("", "", False, "", id="never started"),
         pytest.param(BOTH, "hashelld", False, BOTH, id="stopped"),
         pytest.param(BOTH, "", False, BOTH, id="not started at boot"),
@@ -41,3 +43,6 @@ def test_only_units_that_hashelld_replaces_become_proxies(tmp_path, claimed, ena
 
     replaced = {path.parent.name for path in tmp_path.glob("early/*/*") if "\nExecStart=\n" in path.read_text()}
     assert replaced == {f"{name}.service.d" for name in proxies.split()}
+    # systemd reports a unit as enabled even if its only link is a mask, and Debian's package would then start it.
+    is_masked = (tmp_path / "early/multi-user.target.wants/dlm.service").is_char_device()
+    assert is_masked == ("corosync" in proxies and "dlm" in enabled)

@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from enum import StrEnum
 
 from hashell.lightclass import dataclass, field
+from hashell.model.terminaltext import harmless
 
 #: Separates the message of a log line from its event.
 MARKER = " | event="
@@ -70,6 +71,7 @@ class EventId(StrEnum):
     )
     DAEMON_EXITED = "daemon.exited", "cluster", "daemon code", "A daemon exited; a negative code is a signal"
 
+    # No daemon logs the following events: readers derive them.
     NODE_STARTED = "node.started", "node", "node", "The cluster was started on a node"
     NODE_LEFT = "node.left", "node", "node", "A node left gracefully"
     NODE_LOST = "node.lost", "node", "node", "A node stopped responding"
@@ -135,7 +137,12 @@ def decode_line(line: str) -> tuple[str, Event | None]:
     if found is None:
         return line, None
     try:
-        fields = {name: json.loads(text) if text[0] == '"' else text for name, text in re.findall(_FIELD, found[2])}
+        fields = {name: _decode_string(text) if text[0] == '"' else text for name, text in re.findall(_FIELD, found[2])}
         return message, Event(EventId(found[1]), fields)
     except ValueError:
         return line, None
+
+
+def _decode_string(quoted: str) -> str:
+    """Decode a JSON string for display: without control characters and lone surrogates."""
+    return harmless(json.loads(quoted).encode(errors="replace").decode())

@@ -14,6 +14,7 @@ from hashell.lightclass import replace
 from hashell.model.agentcodes import outcome_words
 from hashell.model.diagnostics import Diagnostic, HashellError
 from hashell.model.ids import base_name
+from hashell.model.operation.evidence import read_reason
 from hashell.model.values import integer_of
 from hashell.stack.pengine.kinds import OnFail
 from hashell.stack.pengine.operations.configured import find_op, op_meta, parse_on_fail
@@ -68,7 +69,7 @@ class FencingReasons:
             return ""
         resource, entry = found
         result = outcome_words(integer_of(entry, "rc-code"), integer_of(entry, "op-status"))
-        return failure_text(entry.get("operation", ""), resource, event.target, result, entry.get("exit-reason") or "")
+        return failure_text(entry.get("operation", ""), resource, event.target, result, read_reason(entry))
 
 
 def _fencing_failure(
@@ -96,7 +97,7 @@ class LossWatch:
 
     @classmethod
     async def begin(cls, cluster: Cluster) -> LossWatch:
-        return cls(cluster, await _history(cluster), await cluster.cib())
+        return cls(cluster, await ask_fencing_history(cluster), await cluster.cib())
 
     @classmethod
     async def open(cls, source: Source) -> LossWatch:
@@ -113,7 +114,7 @@ class LossWatch:
         """
         new = [
             event
-            for event in await _history(self._cluster)
+            for event in await ask_fencing_history(self._cluster)
             if _identity(event) not in self._known and event.target not in wanted
             if not event.when or event.when > self._began - _AFTER  # the fencer may not have answered before
         ]
@@ -159,8 +160,8 @@ def lost(what: str, events: Iterable[FencingEvent]) -> list[Diagnostic]:
     )
 
 
-async def _history(cluster: Cluster) -> list[FencingEvent]:
-    """Nothing of a fencer that does not answer: nobody waits for it who wants something else."""
+async def ask_fencing_history(cluster: Cluster) -> list[FencingEvent]:
+    """Return the fencer's history, or nothing if it does not answer promptly."""
     if not cluster.live:
         return []
     try:

@@ -15,9 +15,9 @@ from textual.widget import Widget
 from hashell.lightclass import dataclass
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
+from hashell.model.events import Event
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.history.records import Records
-from hashell.status.live.events import Event
 from hashell.status.why.story import Story, element_story, fencing_story, node_story, resource_story
 from hashell.tui.grid import Row
 from hashell.tui.prose import prose

@@ -7,11 +7,11 @@ from collections.abc import Callable, Iterable
 from hashell.client.fencing import FencingEvent
 from hashell.grammar.sentences.links import sentences_in
 from hashell.model.dates import stamp
+from hashell.model.events import Event
 from hashell.status.board.problem import Problem
 from hashell.status.board.snapshot import Snapshot, TicketView
 from hashell.status.board.views import Board
 from hashell.status.history.operations import AgentTimes, OperationLog
-from hashell.status.live.events import Event
 from hashell.status.ring.view import RingView
 from hashell.tui.grid import Row
 

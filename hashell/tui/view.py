@@ -7,13 +7,14 @@ from collections.abc import Iterable
 
 from hashell.authoring.draft.log import Done, script_of, told
 from hashell.client.source import LiveSource
+from hashell.model.events import Event
 from hashell.status.board.notices import in_one_list, notices_of, signed
 from hashell.status.board.problem import Problem
 from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.history.operations import OperationLog
 from hashell.status.live.chronicle import Chronicle
-from hashell.status.live.events import Event, dated, events_of
+from hashell.status.live.events import dated, events_of
 from hashell.tui.boardrows import Folds, RowCache
 from hashell.tui.sources import Watched
 

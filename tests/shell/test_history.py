@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from hashell.status.history.records import is_event
+from hashell.status.history.legacy import is_notable
 from tests.hashellcommand import CIB, Hashell
 
 ONLINE = '<node_state id="1" uname="node1" in_ccm="true" crmd="online" join="member" expected="member"/>'
@@ -253,7 +253,7 @@ def test_the_rc_file_is_run(hashell: Hashell, tmp_path: Path, capsys: pytest.Cap
     ],
 )
 def test_events_are_what_happened_and_not_what_is_always_said(text: str, told: bool) -> None:
-    assert is_event(text) is told
+    assert is_notable(text) is told
 
 
 def test_agent_output_belongs_to_its_resource_and_is_no_cluster_event(hashell: Hashell, stored: str) -> None:

@@ -6,7 +6,7 @@ import threading
 
 import pytest
 
-from hashell.status.live.events import Event
+from hashell.model.events import EventId
 from hashell.tui.app import Monitor
 from hashell.tui.beside import Beside, Question, fitting
 from hashell.tui.prose import prose
@@ -22,7 +22,10 @@ async def test_the_board_has_its_table_after_a_long_list_of_events(
 ) -> None:
     stage = Stage()
     async with stage.open(size) as (app, pilot):
-        many = [Event(1_700_000_000.0 + number, "node", "node3", f"event {number}") for number in range(99)]
+        many = [
+            EventId.NODE_CHANGED.create(f"event {number}", when=1_700_000_000.0 + number, node="node3")
+            for number in range(99)
+        ]
         monkeypatch.setattr(app.view, "events", lambda: many)
         await press(pilot, "3")
         await until(pilot, lambda: any("event 90" in line for line in lines(app)))

@@ -13,6 +13,7 @@ from tools.pages import (
     clusteroptions,
     environment,
     errorcodes,
+    events,
     fromcrmsh,
     manual,
     metrics,
@@ -32,6 +33,7 @@ PAGES: Mapping[str, Callable[[], str]] = {
     "docs/reference/cluster-options.md": clusteroptions.page,
     "docs/reference/environment.md": environment.page,
     "docs/reference/error-codes.md": errorcodes.page,
+    "docs/reference/events.md": events.page,
     "docs/reference/metrics.md": metrics.page,
     "docs/internals/membership.md": lambda: ring.page(
         (REPO / "docs/internals/membership.md").read_text(encoding="utf-8")

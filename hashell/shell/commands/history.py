@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import time
 from collections.abc import Iterator, Sequence
@@ -16,9 +17,13 @@ from hashell.lightclass import replace
 from hashell.model import patterns
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
+from hashell.model.events import Event, EventId
+from hashell.model.excerpts import find_further_lines
 from hashell.model.secrets import without_secrets
+from hashell.ra.redaction import redact_assignments
 from hashell.shell.session import Session
 from hashell.shell.voters import servers_by_id, voters_by_id
+from hashell.status.history import legacy
 from hashell.status.history.gathering import Answer, Progress
 from hashell.status.history.liverecords import LiveRecords, live_records
 from hashell.status.history.logtext import LogLine
@@ -28,9 +33,6 @@ from hashell.status.times import parse_time
 
 _REMEDY = "run it as root (sudo; the other nodes: report -u root), or join the groups haclient and systemd-journal"
 _LAST = 10  #: events that are shown unasked
-_OF_NODES = re.compile(
-    r"fenc|stonith|lost|joined|left|quorum|became|elected|member|shut|standby|state is now", re.IGNORECASE
-)
 
 
 def records(session: Session) -> Records:
@@ -205,21 +207,45 @@ def log(session: Session, words: list[str]) -> None:
 
 def events(session: Session, words: list[str]) -> None:
     """`events [all|log] [NODE…]`: the last things that happened, all of them, or what the logs have of them."""
+    if session.output.form == "text":
+        _print_events(session, words)
+        return
+    shown, lines = session.output.collected(lambda: _print_events(session, words))
+    if session.output.form == "json":
+        document = {"command": "history events", "code": 0, "lines": lines, "events": [e.as_json() for e in shown]}
+        session.out(json.dumps(document, indent=2))
+    else:
+        session.output.document("history events", 0, lines)
+
+
+def _print_events(session: Session, words: list[str]) -> list[Event]:
+    """Print the events that `words` select, and return them."""
     from hashell.status.history.happened import happenings
 
     how = words[0] if words[:1] in (["all"], ["log"]) else ""
     found = records(session)
     nodes = _nodes(found, words[bool(how) :])
     if how == "log":
-        _print(session, found.events(nodes))
-        return
+        lines = found.events(nodes)
+        _print(session, lines)
+        return [_redact(replace(line.event, when=line.when, text=line.text)) for line in lines if line.event]
     if not (lines := found.lines(nodes)):
         session.page(f"no log has a line {period(found)}: {found.more()}")
-        return
+        return []
     happened = happenings(lines, names_of(session, found))
-    session.page("\n".join(map(str, happened if how else happened[-_LAST:])) or f"nothing happened {period(found)}")
+    shown = [_redact(event) for event in (happened if how else happened[-_LAST:])]
+    session.page(
+        "\n".join(f"{stamp(event.when)} {event.text}" for event in shown) or f"nothing happened {period(found)}"
+    )
     if not how and len(happened) > _LAST:
         session.note(f"{len(happened) - _LAST} more before that: `history events all`; the logs: `history events log`")
+    return shown
+
+
+def _redact(event: Event) -> Event:
+    """Hide passwords, which Pacemaker and release 1.0 log as part of exit reasons."""
+    fields = {name: redact_assignments(value) for name, value in event.fields.items()}
+    return replace(event, text=redact_assignments(event.text), fields=fields)
 
 
 def names_of(session: Session, found: Records) -> Names:
@@ -242,7 +268,11 @@ def node(session: Session, words: list[str]) -> None:
     """What happened to nodes, by names or regular expressions."""
     found = records(session)
     wanted = [_pattern(rf"\b(?:{word})\b") for word in words]
-    _print(session, [e for e in found.events() if _OF_NODES.search(e.text) and any(p.search(e.text) for p in wanted)])
+    _print(session, [e for e in found.events() if _is_about_nodes(e) and any(p.search(e.text) for p in wanted)])
+
+
+def _is_about_nodes(line: LogLine) -> bool:
+    return not line.match(EventId.OPERATION_RESULT) if line.is_structured else legacy.is_about_nodes(line.text)
 
 
 def resource(session: Session, words: list[str]) -> None:
@@ -252,7 +282,19 @@ def resource(session: Session, words: list[str]) -> None:
     cib = read_input(inputs[-1].path) if inputs else None
     names = {name for word in words for name in _members(cib, word)}
     wanted = [_pattern(rf"(?:^|[^\w.-])(?:{name})(?:[_:\s]|$)") for name in sorted(names)]
-    _print(session, [line for line in found.events(agents=True) if any(p.search(line.text) for p in wanted)])
+    lines = [line for line in found.events(agents=True) if any(p.search(line.text) for p in wanted)]
+    _print(session, list(_expand_failures(lines)))
+
+
+def _expand_failures(lines: list[LogLine]) -> Iterator[LogLine]:
+    """Show the output of each failure below the first of the nodes' reports, and drop their copies."""
+    reporters: dict[tuple[str, ...], str] = {}
+    for line in lines:
+        failure = line.match(EventId.OPERATION_FAILED, EventId.FENCE_AGENT_FAILED)
+        if failure is None:
+            yield line
+        elif reporters.setdefault(tuple(failure.fields.values()), line.node) == line.node:
+            yield replace(line, text="\n    | ".join([line.text, *find_further_lines(line.text, failure["output"])]))
 
 
 def _members(cib: etree._Element | None, word: str) -> list[str]:

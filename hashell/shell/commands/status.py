@@ -120,6 +120,7 @@ def why(session: Session, words: list[str]) -> None:
     from hashell.shell.lease import ring_lease
     from hashell.status.board.partial import is_partial
     from hashell.status.board.unfenced import STARTING
+    from hashell.status.fencingreasons import ask_fencing_history
     from hashell.status.history.replay import replay_of
     from hashell.status.ring.advice import IN_VAIN
     from hashell.status.ring.services import shut_out_of, voters_of
@@ -144,5 +145,6 @@ def why(session: Session, words: list[str]) -> None:
         if names[0] in voters:
             session.out("\n".join(written(explain_voter(names[0], here=voters[names[0]]), form)))
             return
-    for line in explain(cib, *names, form=form, lease=ring_lease(session)):
+    fencing = () if session.is_file else session.run(ask_fencing_history(session.cluster()))
+    for line in explain(cib, *names, form=form, lease=ring_lease(session), fencing=fencing):
         session.out(line)

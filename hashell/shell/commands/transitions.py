@@ -12,7 +12,7 @@ from hashell.model.secrets import without_secrets
 from hashell.model.xmltext import pretty
 from hashell.shell.commands.history import period, records
 from hashell.shell.session import Session
-from hashell.status.history.records import PeInput, Records, is_event, read_input
+from hashell.status.history.records import PeInput, Records, read_input
 from hashell.status.history.transitionlog import TransitionLog, is_step, tags
 
 _WORDS = ("scores", "nograph", "utilization", "actions")
@@ -99,7 +99,7 @@ def _show_transition(session: Session, found: Records, one: PeInput, words: list
     if "actions" in words:
         return
     for entry in TransitionLog(found.lines()).of(one.name, one.when)[0]:
-        if is_step(entry.text) and is_event(entry.text):
+        if is_step(entry):
             session.out(f"  {entry}")
 
 

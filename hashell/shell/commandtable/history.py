@@ -94,7 +94,7 @@ def _logs() -> tuple[Command, ...]:
                 (Argument("all|log|NODE", "nodes", ("all", "log"), optional=True), _NODES),
                 "events [all|log] [NODE…]\n\nThe last ten things that happened to nodes and services, the newest last. "
                 "all: not only ten.\nlog: the lines of the logs that tell of them.",
-                tells=True, example="source report\nevents",
+                forms=True, tells=True, example="source report\nevents",
                 crmsh="better: says in ten lines what happened; `events log` has the "
                 "lines of the logs"),
         Command("resource", "history:resource", "show what happened to resources",

@@ -41,7 +41,7 @@ from hashell.status.board.beside import Beside, ask_beside
 from hashell.status.board.confined import confined, parked_devices
 from hashell.status.board.drawn import as_file
 from hashell.status.board.failures import failures_of
-from hashell.status.board.fenced import explaining
+from hashell.status.board.fenced import add_reasons, explaining
 from hashell.status.board.monitored import with_unmonitored
 from hashell.status.board.partial import is_partial, veiled
 from hashell.status.board.resting import demoted, resting
@@ -210,10 +210,11 @@ def with_beside(board: Board, cib: etree._Element, beside: Beside, now: float) -
     """The board with what no CIB tells. A node of ours has leases, and knows what kind the others are."""
     version = CibQuery(cib).options().get("dc-version")
     foreign = version is not None and OUR_MARK not in version
+    fencing = add_reasons(cib, beside.fencing)
     return replace(
         board,
-        fencing=tuple(beside.fencing),
-        fenced=explaining(beside.fencing, board.nodes, cib, now),
+        fencing=fencing,
+        fenced=explaining(fencing, board.nodes, cib, now),
         voters=tuple(beside.voters.items()),
         shut_out=beside.shut_out,
         membership=beside.membership,

@@ -9,6 +9,7 @@ from lxml import etree
 
 from hashell.model.agentcodes import ExecStatus, OcfCode, outcome_words
 from hashell.model.ids import base_name
+from hashell.model.operation.evidence import read_output, read_reason
 from hashell.model.query.agents import read_agent
 from hashell.model.values import integer, integer_of
 from hashell.stack.pengine.kinds import INF
@@ -38,7 +39,8 @@ def failures_of(ws: WorkingSet) -> Iterator[FailureView]:
             node=node or entry.get("on_node") or "",
             operation=entry.get("operation") or "",
             result=outcome_words(integer(entry.get("rc-code")), integer(entry.get("op-status"))),
-            reason=reason or unsaid_reason(entry),
+            reason=read_reason(entry) or unsaid_reason(entry),
+            output=read_output(entry),
             when=integer(entry.get("last-rc-change")),
             count=_count(entry, attributes.get(node, {})),
             refused=Entry(entry).is_masked_probe(),

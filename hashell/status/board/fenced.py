@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
+
+from hashell.lightclass import replace
+from hashell.model.events import Event
+from hashell.model.excerpts import summarize
+from hashell.model.operation.evidence import read_records
+from hashell.status.board.views import failure_text
 
 if TYPE_CHECKING:
     from lxml import etree
@@ -13,6 +19,37 @@ if TYPE_CHECKING:
 
 #: For so many seconds it is told of a node that is back, too: whoever has just come wants to know it.
 LATELY = 600.0
+#: Seconds within which fencing follows the failure that calls for it, and by which the clocks of two nodes may differ.
+_FOLLOWS, _SKEW = 900, 5
+
+
+def describe_failure(failure: Event) -> str:
+    """Return one line with a failed operation and its cause."""
+    reason = summarize(failure["reason"], failure["output"])
+    return failure_text(failure["action"], failure["resource"], failure["node"], failure["result"], reason)
+
+
+def find_causes(cib: etree._Element, event: FencingEvent, history: Sequence[FencingEvent]) -> list[Event]:
+    """Return the failed operations for which the cluster fenced a node. A failure explains only the next fencing."""
+    if not (_is_completed(event) and event.by_cluster):
+        return []
+    for when, failures in read_records(cib, event.target):
+        after = (e.moment for e in history if e.target == event.target and _is_completed(e) and e.when >= when - _SKEW)
+        if event.moment == min(after, default=None) and event.when - when <= _FOLLOWS:
+            return failures
+    return []
+
+
+def add_reasons(cib: etree._Element, history: Sequence[FencingEvent]) -> tuple[FencingEvent, ...]:
+    """Return the fencing history with the failed operation as the reason of each event that had one."""
+    return tuple(
+        replace(event, reason=describe_failure(causes[-1])) if (causes := find_causes(cib, event, history)) else event
+        for event in history
+    )
+
+
+def _is_completed(event: FencingEvent) -> bool:
+    return event.state == "success" and event.action != "on"
 
 
 def explaining(
@@ -24,7 +61,7 @@ def explaining(
     """
     last: dict[str, FencingEvent] = {}
     for event in sorted(fencing, key=lambda each: each.moment):
-        if event.state == "success" and event.action != "on":
+        if _is_completed(event):
             last[event.target] = event
     histories = cib.iterfind("status/node_state") if last else ()
     forgotten = {state.get("uname") for state in histories if state.find("lrm") is None}

@@ -190,7 +190,7 @@ def _fenced(board: Board) -> Iterator[Problem]:
     for event in board.fenced:
         if event.target in back:
             node = event.target
-            what = f"{node} {event.done}, and is back" + f": {event.reason}" * bool(event.reason)
+            what = f"{event.reason}; " * bool(event.reason) + f"{node} {event.done}, and is back"
             by = "the cluster" if event.by_cluster else f"somebody on {event.origin}"
             yield Problem(what, f"why {node}", "; {} tells more", "node", node, node, event.when, by=by)
 

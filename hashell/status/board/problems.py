@@ -192,7 +192,7 @@ def _offline(board: Board, node: NodeView) -> Problem:
     what = f"{name} is offline" + (f", and nobody knows what became of {some(left)}" if left else "")
     advice, since = _BACK if node.can_start else _AGAIN, 0
     for event in (each for each in board.fenced if each.target == name):
-        what, since = f"{name} {event.done}, and is offline" + f": {event.reason}" * bool(event.reason), event.when
+        what, since = f"{event.reason}; " * bool(event.reason) + f"{name} {event.done}, and is offline", event.when
         advice = f"; `why {name}` tells more, and {{}} brings it back" if node.can_start else _AGAIN
     return Problem(what, node.way_back(), advice, "node", name, name, since)
 

@@ -87,6 +87,9 @@ def to_be_fenced(board: Board) -> Iterator[Problem]:
             what, condition = "its fencing failed", ""
         else:
             what = "it waits to be fenced"
+        ended = next((each for each in newest_first if each.target == name and each.state != "pending"), None)
+        if ended is not None and ended.state == "failed" and ended.reason:
+            what += f" (last attempt: {ended.reason})"
         state = f"{name} is UNCLEAN, nobody knows what runs there: " if name in unclean else ""
         lack = dict(board.unfenced).get(name)
         bare = lack is not None and not lack.device

@@ -179,6 +179,7 @@ class FailureView:
     lately: int = 0  #: how often of these it failed from `began` until `when`, 0 = unknown
     began: int = 0  #: epoch seconds
     over: bool = False  #: the resource was started or stopped since, and may run there: it is no reason any more
+    output: str = ""  #: an excerpt of the output of the agent or unit
 
 
 @dataclass(frozen=True)

@@ -1,24 +1,19 @@
-"""What the nodes' logs come down to: nodes that were lost, left, started or fenced, and what became of services. Pure.
-
-Reads our logs, and Corosync's and Pacemaker's.
-"""
+"""The events of all nodes' logs merged into one history of nodes, quorum, fencing and resources. Pure."""
 
 from __future__ import annotations
 
-import re
+from collections import defaultdict
 from collections.abc import Iterator
 
-from hashell.lightclass import dataclass, field
-from hashell.model.agentcodes import ExecStatus, outcome_words
-from hashell.model.dates import stamp
-from hashell.stack.wire.stonithd.operation import A_HUMAN
+from hashell.lightclass import replace
+from hashell.model.events import Event, EventId
+from hashell.model.excerpts import summarize
 from hashell.status.history.logtext import LogLine
 from hashell.status.history.losses import losses
 from hashell.status.history.names import Names
 
-#: Seconds within which several nodes say the same.
+#: Seconds within which the reports of several nodes are about the same event.
 _SAME = 10.0
-_NO_QUORUM = "no quorum: services stop"
 _DONE = {
     "start": "started",
     "stop": "stopped",
@@ -26,98 +21,75 @@ _DONE = {
     "demote": "was demoted",
     "migrate_from": "arrived",
 }
-_JOINED = re.compile(r"A new membership \(\S+\) was formed\..* joined: (\d[\d ]*)")
-_LEFT = re.compile(r"A new membership \(\S+\) was formed\..* left: (\d[\d ]*)")
-_QUORUM = re.compile(r"\b[Qq]uorum (lost|gained|acquired)\b")
-_FENCED = re.compile(
-    r"\b(?:reboot|off) of (\S+) by (a human|\S+) for \S+ succeeded|"
-    r"'(?:reboot|off)' targeting (\S+) by (a human|\S+) for .*: (?:OK|ok)\b"
-)
-_OURS = re.compile(r"result of (\S+)_([a-z_]+)_(\d+) on (\S+): rc=(\d+) status=(\d+)")
-_PACEMAKERS = re.compile(r"Result of (\w+) operation for (\S+) on (\S+): (.+)")
-#: A service, and the node on which something happened to it.
-_PLACE = re.compile(r"(\S+) .*? on ([^\s:]+)")
-_FINE = ("0", "8")  #: running, and running promoted
 
 
-@dataclass(frozen=True, slots=True)
-class Happening:
-    """`when` is epoch seconds; `kind` is node, cluster, fencing or service."""
-
-    when: float
-    text: str
-    kind: str = field(default="", compare=False)
-
-    def __str__(self) -> str:
-        return f"{stamp(self.when)} {self.text}"
-
-
-def happenings(lines: list[LogLine], names: Names) -> list[Happening]:
-    """In order of time, each once, whoever tells of it."""
+def happenings(lines: list[LogLine], names: Names) -> list[Event]:
+    """Return the significant events in order of time, each once, however many nodes have logged it."""
     lost = [(node, loss.last_sign(node)) for loss in losses(lines, names) for node in loss.nodes]
-    found = [Happening(when, f"{node} was lost", "node") for node, when in lost]
+    found = [EventId.NODE_LOST.create(f"{node} was lost", when=when, bad=True, node=node) for node, when in lost]
     met: dict[str, float] = {}
     for line in lines:
-        if _JOINED.search(line.text):
+        if line.field(EventId.MEMBERSHIP_FORMED, "joined"):
             met[line.node] = line.when
-        for kind, text, node in _told(line, names):
-            # In the eyes of a node that is cut off it is the others who have gone.
-            alone = any(other == line.node and met.get(other, 0.0) < when < line.when for other, when in lost)
-            missed = any(other == node and _near(line.when, when) for other, when in lost)
-            if text == _NO_QUORUM and alone:
-                found.append(Happening(line.when, f"{line.node} is cut off, and has no quorum", "node"))
-            elif not (text.endswith(" left") and (alone or missed)):
-                found.append(Happening(line.when, text, kind))
-    return list(_once(sorted(found, key=lambda one: one.when)))
+        for event in _describe(line, names):
+            # An isolated node reports that all the others have left.
+            alone = any(node == line.node and met.get(node, 0.0) < when < line.when for node, when in lost)
+            missed = any(node == event.subject and abs(line.when - when) <= _SAME for node, when in lost)
+            if event.id is EventId.QUORUM_LOST and alone:
+                text = f"{line.node} is cut off, and has no quorum"
+                found.append(EventId.NODE_ISOLATED.create(text, when=line.when, node=line.node))
+            elif not (event.id is EventId.NODE_LEFT and (alone or missed)):
+                found.append(replace(event, when=line.when))
+    return list(_drop_repetitions(sorted([*_find_failures(lines), *found], key=lambda event: event.when)))
 
 
-def _near(one: float, other: float) -> bool:
-    return abs(one - other) <= _SAME
+def _drop_repetitions(events: list[Event]) -> Iterator[Event]:
+    """Yield each event once. A second start counts if the resource was stopped in between."""
+    last: dict[str, Event] = {}
+    for event in events:
+        key = f"{event['resource']} {event['node']}" if event["resource"] else event.text
+        before = last.get(key)
+        if before is None or before.text != event.text or event.when - before.when > _SAME:
+            yield event
+        last[key] = event
 
 
-def _once(found: list[Happening]) -> Iterator[Happening]:
-    """What several nodes tell is told once; a service that was stopped meanwhile has started again."""
-    last: dict[str, Happening] = {}
-    for one in found:
-        place = _PLACE.match(one.text) if one.kind == "service" else None
-        subject = " ".join(place.groups()) if place else one.text
-        before = last.get(subject)
-        if before is None or before.text != one.text or not _near(one.when, before.when):
-            yield one
-        last[subject] = one
+def _find_failures(lines: list[LogLine]) -> Iterator[Event]:
+    """Yield each failed operation from one of its reports, preferring those that have the output."""
+    sources: dict[tuple[str, int], set[tuple[str, EventId]]] = defaultdict(set)
+    reports = [(line, event) for line in lines if (event := line.failure)]
+    for line, event in sorted(reports, key=lambda report: (not report[1]["output"], not report[1]["reason"])):
+        text = f"{event['resource']} FAILED on {event['node']}: {event['action']} says {event['result']}"
+        source, period = (line.node, event.id), int(line.when // _SAME)
+        if all(sources[text, period + offset] <= {source} for offset in (-1, 0, 1)):
+            sources[text, period].add(source)
+            reason = summarize(event["reason"], event["output"])
+            fields = {name: event[name] for name in EventId.OPERATION_FAILED.field_names if event[name]}
+            yield Event(EventId.OPERATION_FAILED, fields, f"{text} ({reason})" if reason else text, line.when, True)
 
 
-def _told(line: LogLine, names: Names) -> Iterator[tuple[str, str, str]]:
-    """What a line says has happened: its kind, the words, and the node that it is about."""
-    # A node that starts forms a ring of its own first. What it says of others is when it met them.
-    if (match := _JOINED.search(line.text)) and names.of_ids(match[1]) == (line.node,):
-        yield "node", f"{line.node} started", line.node
-    if match := _LEFT.search(line.text):
-        yield from (("node", f"{node} left", node) for node in names.of_ids(match[1]))
-    elif match := _QUORUM.search(line.text):
-        yield "cluster", _NO_QUORUM if match[1] == "lost" else "there is quorum", ""
-    elif match := _FENCED.search(line.text):
-        node, by = match[1] or match[3], match[2] or match[4]
-        by_hand = f"{node} was confirmed by hand to be down"
-        yield "fencing", by_hand if by == A_HUMAN else f"{node} was fenced by {by}", node
-    elif text := _operation(line.text, names):
-        yield "service", text, ""
-
-
-def _operation(text: str, names: Names) -> str:
-    """What an operation has come to; "" for one that changed nothing."""
-    if match := _OURS.search(text):
-        name, task, interval, node, code, status = match.groups()
-        fine, reason = code in _FINE and status == "0", outcome_words(int(code), int(status))
-        if (task == "monitor" and interval == "0") or int(status) == ExecStatus.CANCELLED:
-            return ""
-    elif match := _PACEMAKERS.search(text):
-        task, name, node, reason = match.groups()
-        fine = reason.lower().startswith(("ok", "promoted"))
-    else:
-        return ""
-    if fine:
-        return f"{name} {_DONE[task]} on {node}" if task in _DONE and name not in names.devices else ""
-    if task == "probe" or "ancelled" in reason:
-        return ""
-    return f"{name} FAILED on {node}: {task} says {reason}"
+def _describe(line: LogLine, names: Names) -> Iterator[Event]:
+    """Yield the entries of the history that follow from a line's event, except failed operations."""
+    event = line.event
+    if event is None or (event.kind == "fencing" and event["action"] == "on"):
+        return
+    node = event["node"]
+    match event.id:
+        case EventId.MEMBERSHIP_FORMED:
+            # A starting node first forms a membership of its own.
+            if names.of_ids(event["joined"]) == (line.node,):
+                yield EventId.NODE_STARTED.create(f"{line.node} started", node=line.node)
+            yield from (EventId.NODE_LEFT.create(f"{name} left", node=name) for name in names.of_ids(event["left"]))
+        case EventId.QUORUM_LOST:
+            yield replace(event, text="no quorum: services stop", bad=True)
+        case EventId.QUORUM_GAINED:
+            yield replace(event, text="there is quorum")
+        case EventId.FENCING_SUCCEEDED:
+            yield replace(event, text=f"{node} was fenced by {event['executor'] or line.node}", bad=True)
+        case EventId.FENCING_CONFIRMED:
+            yield replace(event, text=f"{node} was confirmed by hand to be down", bad=True)
+        case EventId.FENCING_FAILED:
+            yield replace(event, text=f"{node} could not be fenced: {event['reason'] or 'no reason given'}", bad=True)
+        case EventId.OPERATION_RESULT if event["outcome"] == "ok":
+            if event["action"] in _DONE and event["resource"] not in names.devices:
+                yield replace(event, text=f"{event['resource']} {_DONE[event['action']]} on {node}")

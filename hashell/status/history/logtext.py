@@ -10,10 +10,15 @@ import re
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
+from functools import cached_property
 
 from hashell.lightclass import dataclass
+from hashell.model.agentcodes import OcfCode
 from hashell.model.dates import stamp
+from hashell.model.events import Event, EventId, decode_line
+from hashell.model.excerpts import summarize
 from hashell.model.terminaltext import harmless
+from hashell.status.history import legacy
 
 _JOURNAL = re.compile(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)([.,]\d+)?(Z|[+-]\d\d:?\d\d) (\S+) +(.*)\Z", re.DOTALL)
 _OURS = re.compile(r"(\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d)([.,]\d+)? (\S+) +(.*)\Z", re.DOTALL)
@@ -26,6 +31,9 @@ _SAME = 2.0
 #: Characters by which a line is known again: the journal gets only the begin of long ones.
 _ENOUGH = 120
 _DAY = 86400.0
+_ERROR_LEVEL = re.compile(r"\b(?:error|crit|critical|ERROR|CRITICAL):")
+_NOTABLE_LEVEL = re.compile(r"\S+ (?:NOTICE|WARNING|ERROR|CRITICAL):")
+_ROUTINE = (EventId.SYNCHRONIZED, EventId.DC_IDLE, EventId.TRANSITION_CALCULATED, EventId.TRANSITION_ENDED)
 
 
 @dataclass(frozen=True)
@@ -34,7 +42,48 @@ class LogLine:
 
     when: float
     node: str
-    text: str
+    text: str  #: without the encoded event
+    declared: Event | None = None
+    is_structured: bool = False  #: its process declares events, so the text is never parsed
+
+    @cached_property
+    def event(self) -> Event | None:
+        """The event that the line reports."""
+        return self.declared if self.is_structured else legacy.recognize_event(self.text)
+
+    def match(self, *ids: EventId) -> Event | None:
+        """Return the line's event if it has one of these ids."""
+        return self.event if self.event and self.event.id in ids else None
+
+    def field(self, event_id: EventId, name: str) -> str:
+        """Return a field of the line's event if that has this id, else ""."""
+        return event[name] if (event := self.match(event_id)) else ""
+
+    @property
+    def failure(self) -> Event | None:
+        """The event, if it reports a failed operation. A probe that finds no agent on a node is routine."""
+        event = self.match(EventId.OPERATION_FAILED, EventId.OPERATION_RESULT)
+        if event is None or event["outcome"] not in ("", "failed"):
+            return None
+        is_probe = (event["action"], event["interval_ms"]) == ("monitor", "0")
+        return None if is_probe and event["rc"] in ("", str(OcfCode.NOT_INSTALLED)) else event
+
+    @property
+    def is_agent_output(self) -> bool:
+        return bool(self.match(EventId.AGENT_OUTPUT)) if self.is_structured else legacy.is_agent_output(self.text)
+
+    @property
+    def is_error(self) -> bool:
+        return _ERROR_LEVEL.search(self.text) is not None
+
+    @property
+    def is_notable(self) -> bool:
+        """Whether the line reports a change or a failure, as opposed to routine work."""
+        if not self.is_structured:
+            return legacy.is_notable(self.text)
+        if self.event is None:
+            return _NOTABLE_LEVEL.match(self.text) is not None
+        return self.event.id not in _ROUTINE and self.event["actions"] != "0"
 
     def __str__(self) -> str:
         return f"{stamp(self.when)} {self.node} {self.text}"
@@ -93,13 +142,23 @@ def read_lines(text: str, node: str, clock: Clock, latest: float) -> Iterator[Lo
 
     node: whose log it is, for lines that name none. latest: epoch seconds, when the last line was written.
     """
-    when, name = 0.0, node
+    when, name, process = 0.0, node, ""
+    structured: set[str] = set()
     for raw in text.splitlines():
         try:
             when, name, raw = _parts(raw, clock, latest)
         except ValueError:
-            pass
-        yield LogLine(when, name, harmless(raw))
+            yield LogLine(when, name, harmless(raw), None, process in structured)
+            continue
+        process = raw.partition(" ")[0]
+        message, event = decode_line(raw)
+        if event is not None:
+            structured.add(process)
+            if event.id is EventId.OPERATION_FAILED and (reason := summarize(event["reason"], event["output"])):
+                message += f": {reason}"
+        yield LogLine(when, name, harmless(message), event, process in structured)
+        if event is not None and event.id is EventId.DAEMON_EXITED:
+            structured.clear()  # after a downgrade, an older daemon may get the same process id
 
 
 def nearest(lines: Iterable[LogLine], when: float, most: int) -> list[LogLine]:

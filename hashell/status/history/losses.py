@@ -1,17 +1,17 @@
 """What the nodes' logs say of a lost node, from its last sign of life until the cluster is at rest again. Pure.
 
-A node that is lost before the cluster is at rest belongs to the same outage. Reads our logs, and Corosync's and
-Pacemaker's.
+A node that is lost before the cluster is at rest belongs to the same outage.
 """
 
 from __future__ import annotations
 
 import math
-import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from enum import StrEnum
 
 from hashell.lightclass import dataclass, field
+from hashell.model.events import Event, EventId
+from hashell.model.values import integer
 from hashell.status.history.logtext import LogLine
 from hashell.status.history.names import Names
 
@@ -29,8 +29,8 @@ _SETTLED = 20.0
 _LONGEST = 600.0
 
 
-class Event(StrEnum):
-    """What is done in one step."""
+class Stage(StrEnum):
+    """The stages of a failover, as `history failover` names them."""
 
     LAST = "last-token"
     MISSED = "missed"
@@ -53,7 +53,7 @@ class Event(StrEnum):
     BACK = "back"
 
 
-_UP = (Event.STARTED, Event.PROMOTED)
+_UP = (Stage.STARTED, Stage.PROMOTED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +62,7 @@ class Step:
 
     after: float
     who: str
-    event: Event
+    event: Stage
     about: str = ""
 
 
@@ -79,16 +79,17 @@ class Loss:
     steps: tuple[Step, ...]
     unheard: tuple[str, ...] = ()
     homes: Mapping[str, str] = field(default_factory=dict)  #: on which of the nodes a resource ran, where that is known
+    cause: Event | None = None  #: the failed operation for which one of the nodes was fenced
 
     def last_sign(self, node: str) -> float:
         """Of one of the nodes, in epoch seconds."""
-        signs = (step for step in self.steps if step.event in (Event.LAST, Event.FORMED))
+        signs = (step for step in self.steps if step.event in (Stage.LAST, Stage.FORMED))
         return self.when + next((step.after for step in signs if node in step.about.split(JOINT)), 0.0)
 
     def taken_over(self, resources: Collection[str] = ()) -> list[Step]:
         """The steps in which services, or these of them, were up where they could stay."""
         gone = {
-            name: step.after for step in self.steps if step.event is Event.FORMED for name in step.about.split(JOINT)
+            name: step.after for step in self.steps if step.event is Stage.FORMED for name in step.about.split(JOINT)
         }
         up = [step for step in self.steps if step.event in _UP]
         up = [step for step in up if step.after > gone.get(step.who, 0.0) or step.who not in gone]
@@ -96,14 +97,14 @@ class Loss:
 
     def away(self, resource: str) -> float:
         """For how many seconds in all nobody ran a resource that was started elsewhere, perhaps more than once."""
-        up = (step.who for step in self.steps if step.event in (*_UP, Event.STOPPED) and step.about == resource)
+        up = (step.who for step in self.steps if step.event in (*_UP, Stage.STOPPED) and step.about == resource)
         # What came back with its own node was down since that was lost.
         total, since, where = 0.0, 0.0, self.homes.get(resource) or next(up, "")
         for step in self.steps:
             if (
-                step.event in (Event.LAST, Event.FORMED)
+                step.event in (Stage.LAST, Stage.FORMED)
                 and where in step.about.split(JOINT)
-                or step.event is Event.STOPPED
+                or step.event is Stage.STOPPED
                 and (step.about, step.who) == (resource, where)
             ):
                 since, where = step.after, ""
@@ -113,62 +114,66 @@ class Loss:
 
     def quorum_gone(self) -> Step | None:
         """The loss of quorum after which nothing was up again."""
-        last = next((step for step in reversed(self.steps) if step.event in (*_UP, Event.NO_QUORUM)), None)
-        return last if last is not None and last.event is Event.NO_QUORUM else None
+        last = next((step for step in reversed(self.steps) if step.event in (*_UP, Stage.NO_QUORUM)), None)
+        return last if last is not None and last.event is Stage.NO_QUORUM else None
 
     def proofs(self) -> list[str]:
         """By what it was certain of all lost nodes that they did nothing any more."""
-        silent = {name for step in self.steps if step.event is Event.SILENT for name in step.about.split(JOINT)}
-        fenced = {step.about for step in self.steps if step.event is Event.FENCED}
+        silent = {name for step in self.steps if step.event is Stage.SILENT for name in step.about.split(JOINT)}
+        fenced = {step.about for step in self.steps if step.event is Stage.FENCED}
         found = {"lease": silent, "fencing": fenced}
         return [name for name, nodes in found.items() if set(self.nodes) <= nodes]
 
 
-_FORMED = re.compile(r"A new membership \((\S+)\) was formed")
-_GONE = re.compile(r"Failed to receive the leave message\. failed: (\d[\d ]*)")
-#: The first doubt; how long the token had been away by then is in the second.
-_DOUBT = re.compile(r"forming new configuration")
-_AWAY = re.compile(r"(?:not been received for |token timed out \()(\d+) ?ms")
-_AT_REST = re.compile(r"S_TRANSITION_ENGINE -> S_IDLE")
-_QUORUM = re.compile(r"\b[Qq]uorum (lost|gained|acquired)\b")
+#: The stage that an event marks, and the field that names its subject.
+_RING_STAGES = {
+    EventId.LEASE_EXPIRED: (Stage.SILENT, "node_ids"),
+    EventId.MEMBERSHIP_FORMED: (Stage.BACK, "joined"),
+    EventId.SYNCHRONIZED: (Stage.TOLD, ""),
+}
+_NODE_STAGES = {
+    EventId.QUORUM_LOST: (Stage.NO_QUORUM, ""),
+    EventId.DC_ELECTED: (Stage.DC, ""),
+    EventId.FAILOVER_STARTED: (Stage.ORDERED, "resources"),
+    EventId.TRANSITION_STARTED: (Stage.DECIDED, ""),
+    EventId.FENCING_REQUESTED: (Stage.CONDEMNED, "node"),
+    EventId.FENCING_SUCCEEDED: (Stage.FENCED, "node"),
+    EventId.FENCING_CANCELLED: (Stage.SPARED, "node"),
+    EventId.FENCING_CONFIRMED: (Stage.CONFIRMED, "node"),
+    EventId.FENCING_FAILED: (Stage.NOT_FENCED, "node"),
+}
+_OPERATION_STAGES = {
+    ("start", "ok"): Stage.STARTED,
+    ("promote", "ok"): Stage.PROMOTED,
+    ("stop", "ok"): Stage.STOPPED,
+    ("start", "failed"): Stage.FAILED,
+    ("promote", "failed"): Stage.FAILED,
+}
+_QUORUM = (EventId.QUORUM_GAINED, EventId.QUORUM_LOST)
+#: All nodes log these, and the first one counts.
+_ONCE = (
+    Stage.SILENT, Stage.TOLD, Stage.BACK, Stage.NO_QUORUM, Stage.FENCED, Stage.NOT_FENCED, Stage.CONFIRMED,
+    Stage.SPARED,
+)  # fmt: skip
 
-_DECIDED = re.compile(r"\btransition \d+ with [1-9]|: Calculated transition")
-#: This may come long after the cluster is at rest.
-_BACK = re.compile(r"A new membership \(\S+\) was formed\. Members joined: (?P<about>\d[\d ]*)")
 
-#: The lines of a takeover; `about` is what the step is about, `by` who took it, else the node that says so. The first
-#: that fits counts.
-_OF_RING = (
-    (Event.SILENT, re.compile(r"Lost nodes are silent.*: (?P<about>\d[\d ]*)")),
-    (Event.TOLD, re.compile(r"Completed service synchronization")),
-    (Event.BACK, _BACK),
-)
-_OF_NODES = (
-    (Event.NO_QUORUM, re.compile(r"\b[Qq]uorum lost\b")),
-    (Event.DC, re.compile(r"\bis now the DC\b|State transition S_ELECTION -> S_INTEGRATION")),
-    (Event.ORDERED, re.compile(r"standing orders for the loss of .+: \S+ starts (?P<about>.+)")),
-    (Event.DECIDED, _DECIDED),
-    (Event.STARTED, re.compile(r"result of (?P<about>\S+)_start_0 on \S+: rc=0 ")),
-    (Event.STARTED, re.compile(r"Result of start operation for (?P<about>\S+) on \S+: OK")),
-    (Event.PROMOTED, re.compile(r"result of (?P<about>\S+)_promote_0 on \S+: rc=0 ")),
-    (Event.PROMOTED, re.compile(r"Result of promote operation for (?P<about>\S+) on \S+: OK")),
-    (Event.STOPPED, re.compile(r"result of (?P<about>\S+)_stop_0 on ")),
-    (Event.STOPPED, re.compile(r"Result of stop operation for (?P<about>\S+) on ")),
-    (Event.FAILED, re.compile(r"result of (?P<about>\S+)_(?:start|promote)_0 on ")),
-    (Event.FAILED, re.compile(r"Result of (?:start|promote) operation for (?P<about>\S+) on ")),
-    (Event.CONDEMNED, re.compile(r"equesting fencing \(\w+\) (?:of|targeting) (?:node )?(?P<about>\S+)")),
-    (Event.FENCED, re.compile(r"\b(?:reboot|off) of (?P<about>\S+) by (?P<by>\S+) for \S+ succeeded")),
-    (Event.FENCED, re.compile(r"'(?:reboot|off)' targeting (?P<about>\S+) by (?P<by>\S+) for .*: (?:OK|ok)\b")),
-    (Event.SPARED, re.compile(r"\bfencing of (?P<about>\S+): it is back since")),
-    (Event.CONFIRMED, re.compile(r"\b(?:of|targeting) (?P<about>\S+) by a human for .*(?: succeeded|: (?:OK|ok)\b)")),
-    (Event.NOT_FENCED, re.compile(r"\b(?:reboot|off) of (?P<about>\S+)(?: by (?P<by>\S+))? for \S+ failed")),
-    (Event.NOT_FENCED, re.compile(r"'(?:reboot|off)' targeting (?P<about>\S+) .*\bfor \S+@\S+: (?!OK|ok)")),
-)
-#: By a device, or as somebody says.
-_DOWN = re.compile(r"\b(?:reboot|off)'? (?:of|targeting) (?P<about>\S+) by .+ for .*(?: succeeded|: (?:OK|ok)\b)")
-_MOVED = re.compile(r"result of (\S+)_(start|stop)_0 on |Result of (start|stop) operation for (\S+) on ")
-#: All nodes log it, and the first one counts.
-_ONCE = (Event.SILENT, Event.TOLD, Event.BACK, Event.NO_QUORUM, Event.FENCED, Event.NOT_FENCED, Event.CONFIRMED)
+def _read_ring(line: LogLine) -> str:
+    return line.field(EventId.MEMBERSHIP_FORMED, "ring")
+
+
+def _read_joined(line: LogLine) -> str:
+    return line.field(EventId.MEMBERSHIP_FORMED, "joined")
+
+
+def _read_fenced(line: LogLine) -> str:
+    """Return the node that a line reports as fenced, by a device or by manual confirmation."""
+    event = line.match(EventId.FENCING_SUCCEEDED, EventId.FENCING_CONFIRMED)
+    return event["node"] if event and event["action"] != "on" else ""
+
+
+def _is_decision(line: LogLine) -> bool:
+    event = line.match(EventId.TRANSITION_STARTED)
+    return event is not None and event["actions"] != "0"
 
 
 @dataclass
@@ -207,14 +212,12 @@ def losses(lines: list[LogLine], names: Names) -> Iterator[Loss]:
 
 def fencing_seconds(lines: list[LogLine], node: str) -> float | None:
     """How long the last fencing of a node took that lines in order of time tell of, from the request to its end."""
-    patterns = [[p for event, p in _OF_NODES if event is wanted] for wanted in (Event.CONDEMNED, Event.FENCED)]
     asked: float | None = None
     took: float | None = None
     for line in lines:
-        begun, done = (any((m := p.search(line.text)) and m["about"] == node for p in found) for found in patterns)
-        if begun:
+        if line.field(EventId.FENCING_REQUESTED, "node") == node:
             asked = line.when
-        elif done and asked is not None:
+        elif _read_fenced(line) == node and asked is not None:
             took, asked = line.when - asked, None
     return took
 
@@ -225,7 +228,7 @@ def _is_over(lines: list[LogLine], ring: _Ring, following: _Ring, names: Names) 
         return True
     moments = _of_members(lines, [ring])
     whole = _whole(moments, ring)
-    if any(whole < line.when < following.when - _TOLD and _AT_REST.search(line.text) for line in lines):
+    if any(whole < line.when < following.when - _TOLD and line.match(EventId.DC_IDLE) for line in lines):
         return True  # the DC may be one that came back
     return min(_rest(moments, ring, names), whole + _SETTLED) < following.when
 
@@ -234,8 +237,8 @@ def _whole(moments: list[tuple[float, LogLine]], ring: _Ring) -> float:
     """When all that were lost were back. One of them may be the DC then, and those who stayed log no rest."""
     away = set(ring.ids.split())
     for when, line in moments:
-        if when >= ring.when and (back := _BACK.search(line.text)):
-            away.difference_update(back["about"].split())
+        if when >= ring.when and (back := _read_joined(line)):
+            away.difference_update(back.split())
             if not away:
                 return when
     return math.inf
@@ -245,9 +248,7 @@ def _something_else(moments: list[tuple[float, LogLine]], rings: Sequence[_Ring]
     """When the cluster began something new, long after all were back."""
     whole = max(_whole(moments, ring) for ring in rings) + _SETTLED
     late = ((when, line) for when, line in moments if when > whole)
-    return next(
-        (when for when, line in late if _DECIDED.search(line.text) or "stop" in dict(_moved(line)).values()), math.inf
-    )
+    return next((when for when, line in late if _is_decision(line) or "stop" in dict(_moved(line)).values()), math.inf)
 
 
 def _rest(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names, before: Sequence[_Ring] = ()) -> float:
@@ -258,17 +259,17 @@ def _rest(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names, befor
     """
     if names.only_vote(ring.ids) and not before:
         soon = (line for when, line in moments if ring.when <= when < ring.when + _TOLD)
-        if not any((found := _QUORUM.search(line.text)) and found[1] == "lost" for line in soon):
+        if not any(line.match(EventId.QUORUM_LOST) for line in soon):
             return ring.when + _TOLD
     quorate, decided, sure = True, False, max(_sure(moments, each, names) for each in (*before, ring))
     for when, line in moments:
         if when < ring.when:
             continue
-        if found := _QUORUM.search(line.text):
-            quorate = found[1] != "lost"
-        elif quorate and when >= sure and (_AT_REST.search(line.text) or (not decided and _BACK.search(line.text))):
+        if found := line.match(*_QUORUM):
+            quorate = found.id is EventId.QUORUM_GAINED
+        elif quorate and when >= sure and (line.match(EventId.DC_IDLE) or (not decided and _read_joined(line))):
             return when
-        decided = decided or _DECIDED.search(line.text) is not None
+        decided = decided or _is_decision(line)
     return math.inf
 
 
@@ -278,10 +279,10 @@ def _sure(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names) -> fl
     for when, line in moments:
         if when < ring.when:
             continue
-        if back := _BACK.search(line.text):
-            lost.difference_update(names.of_ids(back["about"]))
-        elif (down := _DOWN.search(line.text)) and down["about"] in lost:
-            lost.remove(down["about"])
+        if back := _read_joined(line):
+            lost.difference_update(names.of_ids(back))
+        elif (down := _read_fenced(line)) in lost:
+            lost.remove(down)
             sure = when
     return sure
 
@@ -292,14 +293,14 @@ def _cut_off(ring: _Ring, other: _Ring, lines: list[LogLine], names: Names) -> b
     if abs(ring.when - other.when) >= _FORMING or not set(ring.formed) <= set(names.of_ids(other.ids)):
         return False
     first, second = sorted((ring.when, other.when))
-    if any(first < line.when < second - _TOLD and _BACK.search(line.text) for line in lines):
+    if any(first < line.when < second - _TOLD and _read_joined(line) for line in lines):
         return False  # they were together again in between
     if len(other.formed) != len(ring.formed) or not set(other.formed) <= set(names.of_ids(ring.ids)):
         return len(other.formed) > len(ring.formed)
     if more := len(ring.ids.split()) - len(other.ids.split()):  # nobody may have the log of a voter
         return more > 0
     after = (line for line in lines if 0 < line.when - other.when < _LONGEST)
-    fenced = (down["about"] for line in after if (down := _DOWN.search(line.text)))
+    fenced = (down for line in after if (down := _read_fenced(line)))
     return next(fenced, "") in ring.formed
 
 
@@ -328,9 +329,9 @@ def _was_away(ring: _Ring, lines: list[LogLine]) -> bool:
     lost, quorate = set(ring.ids.split()), True
     for line in lines if len(lost) > 1 else ():
         if line.when >= ring.formed.get(line.node, math.inf):
-            if back := _BACK.search(line.text):
-                return (not quorate or f"({ring.name})" in line.text) and lost <= set(back["about"].split())
-            quorate = quorate and not ((said := _QUORUM.search(line.text)) and said[1] == "lost")
+            if back := _read_joined(line):
+                return (not quorate or _read_ring(line) == ring.name) and lost <= set(back.split())
+            quorate = quorate and not line.match(EventId.QUORUM_LOST)
     return False
 
 
@@ -338,16 +339,16 @@ def _rings(lines: list[LogLine], voters: set[str]) -> list[_Ring]:
     latest: dict[str, tuple[str, float, str]] = {}
     found: dict[str, _Ring] = {}
     for line in lines:
-        if formed := _FORMED.search(line.text):
-            latest[line.node] = formed[1], line.when, latest.get(line.node, ("",))[0]
-        elif (gone := _GONE.search(line.text)) and line.node in latest:
+        if formed := _read_ring(line):
+            latest[line.node] = formed, line.when, latest.get(line.node, ("",))[0]
+        elif (gone := line.field(EventId.MEMBERS_FAILED, "node_ids")) and line.node in latest:
             name, when, before = latest[line.node]
-            found.setdefault(name, _Ring(name, gone[1], before)).formed.setdefault(line.node, when)
-        elif line.node in latest and latest[line.node][0] in found and (said := _QUORUM.search(line.text)):
-            found[latest[line.node][0]].quorate = said[1] != "lost"
+            found.setdefault(name, _Ring(name, gone, before)).formed.setdefault(line.node, when)
+        elif line.node in latest and latest[line.node][0] in found and (said := line.match(*_QUORUM)):
+            found[latest[line.node][0]].quorate = said.id is EventId.QUORUM_GAINED
     for line in lines if voters else ():
         # Who joins just as another one is lost does not miss that one, and may be all that is left to serve.
-        ring = found.get(formed[1]) if (formed := _FORMED.search(line.text)) else None
+        ring = found.get(formed) if (formed := _read_ring(line)) else None
         if ring is not None and ring.formed.keys() <= voters and abs(line.when - ring.when) < _FORMING:
             ring.formed.setdefault(line.node, line.when)
     return list(found.values())
@@ -363,22 +364,40 @@ def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
     for ring, end in zip(rings, [*(ring.when for ring in rings[1:]), math.inf]):
         about = JOINT.join(names.of_ids(ring.ids))
         last, missed = _doubt(moments, ring)
-        formed = [(last, Event.LAST), (missed, Event.MISSED)] if missed else []
-        steps += [Step(when - begin, RING, event, about) for when, event in (*formed, (ring.when, Event.FORMED))]
+        formed = [(last, Stage.LAST), (missed, Stage.MISSED)] if missed else []
+        steps += [Step(when - begin, RING, event, about) for when, event in (*formed, (ring.when, Stage.FORMED))]
         stayed = {name for part in rings if part is ring or part.before == ring.before != "" for name in part.formed}
         away = {name: since for name, since in gone.items() if name not in stayed}  # one may be back by now
         heard = [(when, line) for when, line in moments if ring.when <= when < min(end, away.get(line.node, math.inf))]
-        told = [(when, line) for when, line in heard if when <= rest or _BACK.search(line.text)]
+        told = [(when, line) for when, line in heard if when <= rest or _read_joined(line)]
         so_far.update(names.of_ids(ring.ids))
         steps += _steps(told, begin, so_far, names)
     for node, lost in gone.items():
         steps += _came_back(lines, moments, (node, lost, rest), begin, steps, names)
     steps = _of_takeover(sorted(steps, key=lambda step: step.after), names)
-    back = {name for step in steps[:-1] if step.event is Event.BACK for name in step.about.split(JOINT)}
+    back = {name for step in steps[:-1] if step.event is Stage.BACK for name in step.about.split(JOINT)}
     heard_of = {line.node for line in lines} | set(gone).difference(back)  # who came back may have run something
     unheard = tuple(name for name in names.nodes.values() if name not in heard_of)
     homes = {name: node for node in reversed(gone) for name in names.running.get(node, ())}
-    return Loss(tuple(gone), begin, tuple(steps), unheard, homes)
+    return Loss(tuple(gone), begin, tuple(steps), unheard, homes, _find_cause(lines, rings[0], names))
+
+
+def _find_cause(lines: list[LogLine], ring: _Ring, names: Names) -> Event | None:
+    """Return the failure that led to the fencing of a lost node while it was still a member."""
+    lost = names.of_ids(ring.ids)
+    recent = [line for line in lines if abs(ring.when - line.when) < _LONGEST]
+    is_fenced = any(_read_fenced(line) in lost for line in recent if line.when > ring.when - _FORMING)
+    cause: Event | None = None
+    last: LogLine | None = None
+    for line in (line for line in recent if is_fenced and line.when < ring.when - _AGREED):
+        if (failure := line.failure) and failure["node"] in lost:
+            # The request may be missing: a DC that has itself fenced takes its log along.
+            cause, last = failure if failure["action"] == "stop" else cause, line
+        elif last and line.field(EventId.FENCING_REQUESTED, "node") in lost and line.when - last.when < _SETTLED:
+            cause = cause or last.failure
+        elif set(lost) & set(names.of_ids(_read_joined(line))):
+            cause, last = None, None
+    return cause
 
 
 def _of_takeover(steps: list[Step], names: Names) -> list[Step]:
@@ -387,19 +406,19 @@ def _of_takeover(steps: list[Step], names: Names) -> list[Step]:
     What was being started when the node was lost is up before anything is decided, and a copy that a node had before
     has not come for a lost one. A stop matters only where the service was started, too.
     """
-    decided = next((step.after for step in steps if step.event is Event.DECIDED), -math.inf) + _AGREED
-    ordered = {name for step in steps if step.event is Event.ORDERED for name in step.about.split(JOINT)}
-    lost = {name: s.after for s in reversed(steps) if s.event is Event.FORMED for name in s.about.split(JOINT)}
+    decided = next((step.after for step in steps if step.event is Stage.DECIDED), -math.inf) + _AGREED
+    ordered = {name for step in steps if step.event is Stage.ORDERED for name in step.about.split(JOINT)}
+    lost = {name: s.after for s in reversed(steps) if s.event is Stage.FORMED for name in s.about.split(JOINT)}
 
     def is_other(step: Step) -> bool:
-        if step.event is Event.STARTED and step.about in names.copied and step.after > lost.get(step.who, math.inf):
+        if step.event is Stage.STARTED and step.about in names.copied and step.after > lost.get(step.who, math.inf):
             return True
         there = step.about in names.running.get(step.who, ()) and step.about not in ordered
-        return step.event is Event.STARTED and there and (step.after < decided or step.about in names.copied)
+        return step.event is Stage.STARTED and there and (step.after < decided or step.about in names.copied)
 
     steps = [step for step in steps if not is_other(step)]
-    up = {step.about for step in steps if step.event is Event.STARTED} - names.copied
-    return [step for step in steps if step.event is not Event.STOPPED or step.about in up]
+    up = {step.about for step in steps if step.event is Stage.STARTED} - names.copied
+    return [step for step in steps if step.event is not Stage.STOPPED or step.about in up]
 
 
 def _came_back(
@@ -415,14 +434,15 @@ def _came_back(
     loss: the node, when it was lost, and when the cluster was at rest.
     """
     node, lost, rest = loss
-    joined = ((when, found, _FORMED.search(line.text)) for when, line in moments if (found := _BACK.search(line.text)))
-    back = ((when, ring[1]) for when, found, ring in joined if ring and when > lost and node in names.of_ids(found[1]))
+    back = (
+        (when, _read_ring(line)) for when, line in moments if when > lost and node in names.of_ids(_read_joined(line))
+    )
     since, ring = next(back, (math.inf, ""))
     own = [line for line in lines if line.node == node]
-    formed = next((line.when for line in own if (new := _FORMED.search(line.text)) and new[1] == ring), since)
+    formed = next((line.when for line in own if ring and _read_ring(line) == ring), since)
     ahead = formed - since if abs(formed - since) > _AGREED else 0.0
     had: dict[str, bool] = {}
-    steps: dict[tuple[Event, str], Step] = {}
+    steps: dict[tuple[Stage, str], Step] = {}
     elsewhere = {step.about for step in known if step.event in _UP and step.after > lost - begin}
     elsewhere |= {name for when, line in moments if when >= since and line.node != node for name, _ in _moved(line)}
     for line in own:
@@ -430,7 +450,7 @@ def _came_back(
         if when < lost:
             had.update((name, task == "start") for name, task in _moved(line))
         elif since <= when < lost + _LONGEST and (step := _step(line, when - begin, set(), names)) is not None:
-            is_its = step.event is Event.PROMOTED or (step.event is Event.STARTED and step.about not in names.copied)
+            is_its = step.event is Stage.PROMOTED or (step.event is Stage.STARTED and step.about not in names.copied)
             if is_its and step.about not in elsewhere and (when <= rest or had.get(step.about)):
                 steps.setdefault((step.event, step.about), step)
     return list(steps.values())
@@ -438,21 +458,22 @@ def _came_back(
 
 def _moved(line: LogLine) -> list[tuple[str, str]]:
     """The resource that was started or stopped, and which of the two."""
-    return [(m[1] or m[4], m[2] or m[3]) for m in _MOVED.finditer(line.text)]
+    result = line.match(EventId.OPERATION_RESULT)
+    return [(result["resource"], result["action"])] if result and result["action"] in ("start", "stop") else []
 
 
 def _steps(moments: list[tuple[float, LogLine]], begin: float, lost: set[str], names: Names) -> Iterator[Step]:
     """From a new ring to the next one."""
-    seen: set[tuple[Event, str]] = set()
+    seen: set[tuple[Stage, str]] = set()
     for when, line in moments:
         step = _step(line, when - begin, lost, names)
         if step is None or (step.event in _ONCE and (step.event, step.about) in seen):
             continue
-        if step.event is not Event.TOLD or (Event.SILENT, "") not in seen:
+        if step.event is not Stage.TOLD or (Stage.SILENT, "") not in seen:
             yield step
         seen |= {(step.event, step.about), (step.event, "")}
-        if step.event is Event.CONDEMNED:
-            seen.discard((Event.NOT_FENCED, step.about))
+        if step.event is Stage.CONDEMNED:
+            seen.discard((Stage.NOT_FENCED, step.about))
 
 
 def _of_members(lines: list[LogLine], rings: list[_Ring]) -> list[tuple[float, LogLine]]:
@@ -472,23 +493,23 @@ def _doubt(moments: list[tuple[float, LogLine]], ring: _Ring) -> tuple[float, fl
     for when, line in moments:
         if when > ring.when:
             break
-        if line.node in ring.formed and (formed := _FORMED.search(line.text)) and formed[1] != ring.name:
+        if line.node in ring.formed and (formed := _read_ring(line)) and formed != ring.name:
             begin, missed = ring.when, 0.0  # whatever was missed before
-        elif not missed and _DOUBT.search(line.text):
-            away = _AWAY.search(line.text)
-            begin, missed = when - (int(away[1]) / 1000 if away else 0.0), when
+        elif not missed and (lost := line.match(EventId.TOKEN_LOST)):
+            begin, missed = when - integer(lost["elapsed_ms"]) / 1000, when
     return begin, missed
 
 
 def _step(line: LogLine, after: float, lost: set[str], names: Names) -> Step | None:
-    for event, pattern in _OF_RING:
-        if found := pattern.search(line.text):
-            whose = found.groupdict().get("about")
-            about = JOINT.join(name for name in names.of_ids(whose or "") if name in lost)
-            return Step(after, RING, event, about) if about or not whose else None
-    for event, pattern in _OF_NODES:
-        if found := pattern.search(line.text):
-            said = found.groupdict()
-            about = said.get("about") or ""
-            return Step(after, said.get("by") or line.node, event, about) if about not in names.devices else None
-    return None
+    event = line.event
+    if event is None or event["actions"] == "0" or event["action"] == "on":
+        return None
+    if event.id in _RING_STAGES:
+        stage, subject = _RING_STAGES[event.id]
+        about = JOINT.join(name for name in names.of_ids(event[subject]) if name in lost)
+        return Step(after, RING, stage, about) if about or not subject else None
+    if event.id in _NODE_STAGES:
+        stage, subject = _NODE_STAGES[event.id]
+        return Step(after, event["executor"] or line.node, stage, JOINT.join(event[subject].split()))
+    reached = _OPERATION_STAGES.get((event["action"], event["outcome"]))
+    return Step(after, line.node, reached, event.subject) if reached and event.subject not in names.devices else None

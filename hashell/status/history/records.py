@@ -21,32 +21,11 @@ from hashell.status.history.archive import unpack
 from hashell.status.history.cache import kept_folder
 from hashell.status.history.collector import end_of
 from hashell.status.history.gathering import log_folders
+from hashell.status.history.legacy import is_verbose
 from hashell.status.history.logtext import Clock, LogLine, merged, offset_in, read_lines
 
 _NAME = re.compile(r"pe-(input|warn|error)-(\d+)(\.bz2)?\Z")
 _PROMPT = 2.0  #: seconds within which an input is saved after it was made
-#: Idle talk of the originals, which their journal is spared; ours is in capitals.
-_IDLE = re.compile(r"\S+\s*\[\d+\]:?\s+(?:\(\S+\)\s+)?(?:info|debug|trace)\b")
-_AGENT_OUTPUT = re.compile(r"\S+ [A-Z]+: agent output of ")
-_OTHERS = re.compile(r"(?:systemd|sshd|dbus|cron)\b")
-#: What the originals say at every start, election, transition or look at a resource, however it went.
-_ROUTINE = re.compile(
-    "|".join(
-        (
-            r"State transition S_(?!ELECTION -> S_INTEGRATION)",
-            r"Initiating monitor|Result of monitor operation.*: OK|Result of probe operation.*: (?:OK|Not running)",
-            r"Transition \d+ \(.*Incomplete=0,|schedulerd.*(?:Calculated transition|Configuration errors|recorded for)",
-            r"Blind faith|No fencing will be done|Fencer successfully connected|Additional logging",
-            r"Versions did not change",
-            r"pacemaker-(?:based|attrd|fenced) .*(?:state is now|Starting|started|cluster layer)",
-        )
-    )
-)
-_EVENT = re.compile(
-    r"result of |transition \d+ with [1-9]|fenc|stonith|quorum|lost|joined|left|failed|error|became|elected|"
-    r"Result of |Initiating|State transition|Forming new|shut",
-    re.IGNORECASE,
-)
 
 
 @dataclass(frozen=True)
@@ -176,7 +155,7 @@ class Records:
                     line
                     for line in self._lines_of(node, logs)
                     if self.start <= line.when <= self.end and not any(p.search(line.text) for p in unwanted)
-                    if agents or not _AGENT_OUTPUT.match(line.text)
+                    if agents or not line.is_agent_output
                 ]
         return sorted(found, key=lambda line: line.when)
 
@@ -197,20 +176,14 @@ class Records:
     def events(self, nodes: list[str] | None = None, *, agents: bool = False) -> list[LogLine]:
         """Lines that tell what happened, rather than how; with `agents` also all agent output."""
         lines = self.lines(nodes, agents=agents)
-        return [line for line in lines if self.detail or is_event(line.text) or _AGENT_OUTPUT.match(line.text)]
+        return [line for line in lines if self.detail or line.is_notable or line.is_agent_output]
 
     def shown(self, lines: list[LogLine]) -> list[LogLine]:
         """What of a log is shown at the level of detail that is set."""
-        return [line for line in lines if self.detail or not _IDLE.match(line.text)]
+        return [line for line in lines if self.detail or not is_verbose(line.text)]
 
     def nodes(self) -> list[str]:
         return [node for node, _, _ in self.places]
-
-
-def is_event(text: str) -> bool:
-    """Whether a line of a log tells what happened."""
-    no = _IDLE.match(text) or _OTHERS.match(text) or _ROUTINE.search(text)
-    return _EVENT.search(text) is not None and no is None
 
 
 def _rank(path: Path) -> tuple[bool, str]:

@@ -7,31 +7,32 @@ from collections.abc import Collection, Sequence
 from typing import Any
 
 from hashell.model.dates import stamp
-from hashell.status.history.losses import JOINT, RING, Event, Loss, Step
+from hashell.status.board.fenced import describe_failure
+from hashell.status.history.losses import JOINT, RING, Loss, Stage, Step
 
 _WIDTH = 24  #: columns for the time until the last service was up
 
 #: {about} is what the step is about, and {be} what is said of it: is, or are for several.
 _TEXTS = {
-    Event.LAST: "last sign of {about}",
-    Event.MISSED: "{about} {be} missed",
-    Event.FORMED: "new ring without {about}",
-    Event.SILENT: "{about} {be} silent for certain (lease)",
-    Event.TOLD: "the nodes are told",
-    Event.NO_QUORUM: "no quorum: nothing is started",
-    Event.DC: "is the new DC",
-    Event.ORDERED: "starts {about}, as planned beforehand",
-    Event.DECIDED: "decides as the DC",
-    Event.STARTED: "{about} {be} up",
-    Event.PROMOTED: "{about} {be} promoted",
-    Event.STOPPED: "{about} {be} stopped",
-    Event.FAILED: "{about} does not start",
-    Event.CONDEMNED: "asks to fence {about}",
-    Event.FENCED: "{about} {be} fenced",
-    Event.NOT_FENCED: "{about} could not be fenced",
-    Event.SPARED: "{about} is not fenced, as it is back",
-    Event.CONFIRMED: "somebody confirms that {about} is off",
-    Event.BACK: "{about} {be} back",
+    Stage.LAST: "last sign of {about}",
+    Stage.MISSED: "{about} {be} missed",
+    Stage.FORMED: "new ring without {about}",
+    Stage.SILENT: "{about} {be} silent for certain (lease)",
+    Stage.TOLD: "the nodes are told",
+    Stage.NO_QUORUM: "no quorum: nothing is started",
+    Stage.DC: "is the new DC",
+    Stage.ORDERED: "starts {about}, as planned beforehand",
+    Stage.DECIDED: "decides as the DC",
+    Stage.STARTED: "{about} {be} up",
+    Stage.PROMOTED: "{about} {be} promoted",
+    Stage.STOPPED: "{about} {be} stopped",
+    Stage.FAILED: "{about} does not start",
+    Stage.CONDEMNED: "asks to fence {about}",
+    Stage.FENCED: "{about} {be} fenced",
+    Stage.NOT_FENCED: "{about} could not be fenced",
+    Stage.SPARED: "{about} is not fenced, as it is back",
+    Stage.CONFIRMED: "somebody confirms that {about} is off",
+    Stage.BACK: "{about} {be} back",
 }
 
 
@@ -51,6 +52,8 @@ def drawn(loss: Loss, form: str, resources: Collection[str] = ()) -> str:
             for step in loss.steps
         ],
     }
+    if loss.cause:
+        data["cause"] = describe_failure(loss.cause)
     if form == "json":
         return json.dumps(data, indent=2, ensure_ascii=False)
     from hashell.status.jsontoxml import xml_of
@@ -83,6 +86,8 @@ def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
     lines = [_headline(loss, up), ""]
     if gone := loss.quorum_gone():
         lines.insert(1, f"the quorum was lost after {gone.after:.2f} s, and nothing came up since: see `status`")
+    if loss.cause:
+        lines.insert(1, f"{loss.cause['node']} was fenced because {describe_failure(loss.cause)}")
     width = max(len(step.who) for step in loss.steps)
     texts = [_text(step) for step in loss.steps]
     room = max(len(text) for text in texts)

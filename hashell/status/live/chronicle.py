@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from hashell.lightclass import replace
+from hashell.model.events import Event
 from hashell.status.board.snapshot import Snapshot
 from hashell.status.board.views import Board
-from hashell.status.live.events import Event, events_between, events_of
+from hashell.status.live.events import events_between, events_of
 
 #: Events that are kept.
 MOST = 2_000

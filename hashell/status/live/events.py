@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from hashell.model.agentcodes import outcome_words
+from hashell.model.events import Event, EventId
 from hashell.model.ids import base_name
 from hashell.model.operation import TransitionKey
+from hashell.model.operation.evidence import read_reason
 from hashell.model.operation.history import is_failure
 from hashell.model.query.agents import read_agent
 from hashell.model.values import integer
@@ -23,18 +25,9 @@ if TYPE_CHECKING:
 
 #: In which order one transition does these things with a service.
 _TASKS = ("demote", "migrate_to", "migrate_from", "stop", "start", "promote")
-
-
-@dataclass(frozen=True, order=True)
-class Event:
-    """One thing that happened. `when` is epoch seconds; `kind` is node, resource, failure, fencing, cluster."""
-
-    when: float
-    kind: str
-    subject: str
-    text: str
-    bad: bool = False
-    state: str = ""  #: of the subject, that began with it
+#: The state of the cluster that begins with an event, as problems name it.
+_STATES = {EventId.DC_LOST: NO_DC, EventId.QUORUM_LOST: NO_QUORUM, EventId.MAINTENANCE_STARTED: MAINTENANCE}
+_FENCING = {"success": EventId.FENCING_SUCCEEDED, "failed": EventId.FENCING_FAILED}
 
 
 def events_between(old: Board, new: Board, when: float, cib: etree._Element | None = None) -> list[Event]:
@@ -47,7 +40,8 @@ def events_between(old: Board, new: Board, when: float, cib: etree._Element | No
     for f in new.failures:
         if (f.resource, f.node, f.operation, f.when) not in known:
             text = failure_text(f.operation, f.resource, f.node, f.result, f.reason)
-            found.append(Event(min(f.when or when, when), "failure", f.resource, text, True))
+            fields = {"resource": f.resource, "action": f.operation, "node": f.node, "result": f.result}
+            found.append(Event(EventId.OPERATION_FAILED, fields, text, min(f.when or when, when), True))
     past = {(f.target, f.when, f.state) for f in old.fencing}
     for event in new.fencing:
         if (event.target, event.when, event.state) not in past:
@@ -62,22 +56,36 @@ def _fencing(event: FencingEvent, when: float) -> Event:
         text = f"{event.target} {event.done}, on {event.origin}: no device has switched it off"
     elif event.reason:
         text += f": {event.reason}"
-    return Event(when, "fencing", event.target, text, event.state != "success")
+    event_id = EventId.FENCING_CONFIRMED if event.by_hand else _FENCING.get(event.state, EventId.FENCING_REQUESTED)
+    return event_id.create(text, when=when, bad=event.state != "success", node=event.target, action=event.action)
+
+
+def _report_resource(when: float, name: str, text: str, bad: bool = False) -> Event:
+    return EventId.RESOURCE_CHANGED.create(text, when=when, bad=bad, resource=name)
+
+
+def _report_node(when: float, name: str, text: str, bad: bool = False, state: str = "") -> Event:
+    return EventId.NODE_CHANGED.create(text, when=when, bad=bad, node=name, state=state)
 
 
 def _cluster(old: Board, new: Board, when: float) -> Iterator[Event]:
-    if old.dc != new.dc:
-        text = f"{new.dc} became the DC" if new.dc else "there is no DC"
-        yield Event(when, "cluster", new.dc, text, not new.dc, "" if new.dc else NO_DC)
-    if old.have_quorum != new.have_quorum:
-        lost = not new.have_quorum
-        yield Event(when, "cluster", "", "quorum LOST" if lost else "quorum gained", lost, NO_QUORUM if lost else "")
-    if old.maintenance != new.maintenance:
-        begins = new.maintenance
-        text = f"maintenance mode {'on' if begins else 'off'}"
-        yield Event(when, "cluster", "", text, state=MAINTENANCE if begins else "")
+    if new.dc and old.dc != new.dc:
+        yield EventId.DC_ELECTED.create(f"{new.dc} became the DC", when=when, node=new.dc)
+    if old.dc and not new.dc:
+        yield EventId.DC_LOST.create("there is no DC", when=when, bad=True)
+    if new.have_quorum and not old.have_quorum:
+        yield EventId.QUORUM_GAINED.create("quorum gained", when=when)
+    if old.have_quorum and not new.have_quorum:
+        yield EventId.QUORUM_LOST.create("quorum LOST", when=when, bad=True)
+    if new.maintenance and not old.maintenance:
+        yield EventId.MAINTENANCE_STARTED.create("maintenance mode on", when=when)
+    if old.maintenance and not new.maintenance:
+        yield EventId.MAINTENANCE_ENDED.create("maintenance mode off", when=when)
     if old.version[:2] != new.version[:2]:
-        yield Event(when, "cluster", "", f"configuration changed to version {'.'.join(map(str, new.version))}")
+        version = ".".join(map(str, new.version))
+        yield EventId.CONFIGURATION_CHANGED.create(
+            f"configuration changed to version {version}", when=when, version=version
+        )
 
 
 def _nodes(old: Board, new: Board, when: float) -> Iterator[Event]:
@@ -85,12 +93,12 @@ def _nodes(old: Board, new: Board, when: float) -> Iterator[Event]:
     for node in new.nodes:
         was = before.pop(node.name, None)
         if was is None:
-            yield Event(when, "node", node.name, f"{node.name} is new: {node.state}")
+            yield _report_node(when, node.name, f"{node.name} is new: {node.state}")
         elif was != node.state:
             bad = node.state in ("offline", "UNCLEAN")
-            yield Event(when, "node", node.name, f"{node.name}: {was} → {node.state}", bad, node.state)
+            yield _report_node(when, node.name, f"{node.name}: {was} → {node.state}", bad, node.state)
     for name in before:
-        yield Event(when, "node", name, f"{name} was removed")
+        yield _report_node(when, name, f"{name} was removed")
 
 
 def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) -> Iterator[Event]:
@@ -104,19 +112,18 @@ def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) 
             continue
         name, node = place
         if was is None:
-            yield Event(when, "resource", name, f"{name}{':' if node else ' is new:'} {_where(r, node)}", r.problem)
+            yield _report_resource(when, name, f"{name}{':' if node else ' is new:'} {_where(r, node)}", r.problem)
         elif (was.state != r.state or was.nodes != r.nodes) and _where(was, node) != _where(r, node):
-            yield Event(when, "resource", name, f"{name}: {_step(was, r, node)}", r.problem)
+            yield _report_resource(when, name, f"{name}: {_step(was, r, node)}", r.problem)
         elif was.problem != r.problem and not r.coming:  # what is about to start says so when it does
-            yield Event(
+            yield _report_resource(
                 when,
-                "resource",
                 name,
                 f"{name} {'has a problem' if r.problem else 'is well again'}: {', '.join(r.flags()) or r.state}",
                 r.problem,
             )
         elif was.managed != r.managed:
-            yield Event(when, "resource", name, f"{name} is {'managed again' if r.managed else 'unmanaged'}")
+            yield _report_resource(when, name, f"{name} is {'managed again' if r.managed else 'unmanaged'}")
     if before:
         yield from _gone(before, old, new, when, _forgotten(before, new, cib) if cib is not None else ())
 
@@ -158,12 +165,12 @@ def _gone(
     for name, node in places:
         top = wholes.get(within[name])
         if top is not None and (name, node) in forgotten:
-            yield Event(when, "resource", name, f"{name}: Unknown on {node}")
+            yield _report_resource(when, name, f"{name}: Unknown on {node}")
         elif top is not None and node:
-            yield Event(when, "resource", name, f"{name}: Stopped on {node}", top.idle and not top.coming)
+            yield _report_resource(when, name, f"{name}: Stopped on {node}", top.idle and not top.coming)
         elif name not in told:
             told.add(name)
-            yield Event(when, "resource", name, f"{name} was removed")
+            yield _report_resource(when, name, f"{name} was removed")
 
 
 def _where(view: ResourceView, node: str = "") -> str:
@@ -181,7 +188,9 @@ def events_of(cib: etree._Element, board: Board, most: int = 300) -> list[Event]
             done += [
                 (_turn(op), event) for op in lrm.iterchildren("lrm_rsc_op") if (event := _operation(op, lrm, node))
             ]
-    found = [*sorted(_fencing(f, f.moment) for f in board.fencing), *(event for _, event in sorted(done))]
+    done.sort(key=lambda pair: (pair[0], pair[1].kind, pair[1].subject, pair[1].text))
+    fencing = sorted((_fencing(f, f.moment) for f in board.fencing), key=lambda event: event.text)
+    found = [*fencing, *(event for _, event in done)]
     return sorted(found, key=lambda event: event.when)[-most:]
 
 
@@ -202,12 +211,13 @@ def _operation(op: etree._Element, lrm: etree._Element, node: str) -> Event | No
     if when <= 0 or status == -1:
         return None
     if is_failure(op):
-        text = failure_text(task, name, node, outcome_words(rc, status), op.get("exit-reason") or "")
-        return Event(when, "failure", name, text, True)
+        text = failure_text(task, name, node, outcome_words(rc, status), read_reason(op))
+        return EventId.OPERATION_FAILED.create(text, when=when, bad=True, resource=name, action=task, node=node)
     if task == "monitor":
         return None
     called = f"the device {name}" if read_agent(lrm).is_fencing else name
-    return Event(when, "resource", name, f"{task} of {called} on {node}: {outcome_words(rc, status)}", rc != 0)
+    text = f"{task} of {called} on {node}: {outcome_words(rc, status)}"
+    return EventId.OPERATION_RESULT.create(text, when=when, bad=rc != 0, resource=name, action=task, node=node)
 
 
 def dated(
@@ -220,7 +230,7 @@ def dated(
     not what began a notice: it dates from `now`, epoch seconds, if it was not there at a look shortly before; else 0.
     """
     began = {(e.kind, e.subject, ""): int(e.when) for e in events if e.bad and e.subject}
-    began |= {(e.kind, e.subject, e.state): int(e.when) for e in events if e.state}
+    began |= {(e.kind, e.subject, state): int(e.when) for e in events if (state := _STATES.get(e.id, e["state"]))}
     known = {matter_of(p): p for p in before if p.since}
     found = []
     for p in problems:

@@ -7,9 +7,10 @@ from collections.abc import Iterator
 from hashell.client.fencing import FencingEvent
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
+from hashell.model.events import EventId
 from hashell.status.history.logtext import nearest
 from hashell.status.history.losses import losses
-from hashell.status.history.records import PeInput, Records, is_event, read_input
+from hashell.status.history.records import PeInput, Records, read_input
 from hashell.status.history.timeline import drawn
 from hashell.status.history.transitionlog import TransitionLog, is_step
 from hashell.status.past.comparing import difference
@@ -22,7 +23,6 @@ from hashell.status.why.fenced import headline, story_of
 _AROUND, _LINES = 10.0, 40
 #: Seconds within which a cluster decides what to do about something.
 _PROMPT = 5.0
-_LOSS = " was lost"
 
 Section = tuple[str, list[str]]
 
@@ -46,7 +46,7 @@ def _sections(past: Past, moment: Moment, fencing: FencingEvent | None) -> Itera
         yield "What was changed", _changed(inputs, followed)
     elif fencing is not None:
         yield "Why", [headline(fencing), *story_of(fencing, records)]
-    elif moment.text.endswith(_LOSS):
+    elif moment.event == EventId.NODE_LOST:
         yield "What happened then", _loss(past, moment)
     if followed is not None:
         yield "What the cluster did about it", _plan(followed)
@@ -59,7 +59,7 @@ def _decision(records: Records, one: PeInput | None) -> Iterator[Section]:
         return
     yield "What was decided", _plan(one)
     log, ended = TransitionLog(records.lines()).of(one.name, one.when)
-    steps = [str(line) for line in log if is_step(line.text) and is_event(line.text)]
+    steps = [str(line) for line in log if is_step(line)]
     yield "What came of it", steps + ([f"{stamp(log[-1].when)} done"] if ended else [])
 
 
@@ -82,9 +82,8 @@ def _changed(inputs: list[PeInput], followed: PeInput | None) -> list[str]:
 
 
 def _loss(past: Past, moment: Moment) -> list[str]:
-    node = moment.text.removesuffix(_LOSS)
     near = [line for line in past.records.lines() if abs(line.when - moment.when) <= 600]
-    found = (loss for loss in losses(near, past.names()) if node in loss.nodes)
+    found = (loss for loss in losses(near, past.names()) if moment.subject in loss.nodes)
     return next((drawn(loss, "text").splitlines() for loss in found), [])
 
 

@@ -7,19 +7,15 @@ from collections.abc import Collection, Iterable, Sequence
 from enum import StrEnum
 
 from hashell.lightclass import dataclass
+from hashell.model.events import Event, EventId
 from hashell.status.history.happened import happenings
 from hashell.status.history.logtext import LogLine
 from hashell.status.history.names import Names
-from hashell.status.history.records import is_event
-from hashell.status.live.events import Event
 
 #: Seconds by which two sources may differ on when something happened.
 _AGREED = 10.0
 #: Lines of logs that are listed at most, the newest.
 LINES = 5_000
-_BAD = re.compile(
-    r" FAILED on |\w was lost$|^no quorum| was fenced by | confirmed by hand |\b(?:error|ERROR|crit|CRITICAL)\b"
-)
 
 
 class Kind(StrEnum):
@@ -34,19 +30,26 @@ class Kind(StrEnum):
     LOG = "log"
 
 
-#: The kinds of what a monitor sees.
-_SEEN = {"resource": Kind.SERVICE, "failure": Kind.SERVICE, "node": Kind.NODE, "fencing": Kind.FENCING}
+#: The kind of moment for each category of event.
+_KINDS = {"resource": Kind.SERVICE, "failure": Kind.SERVICE, "node": Kind.NODE, "fencing": Kind.FENCING}
 
 
 @dataclass(frozen=True, slots=True)
 class Moment:
-    """One thing that happened. `when` is epoch seconds; `place` tells decisions and changes apart."""
+    """One row of the history: an event, a decision or a log line. `when` is epoch seconds."""
 
     when: float
     kind: Kind
     text: str
     bad: bool = False
-    place: str = ""
+    place: str = ""  #: tells decisions and changes apart
+    event: str = ""  #: the id of its event
+    subject: str = ""
+
+    @classmethod
+    def of(cls, event: Event) -> Moment:
+        kind = Kind.CHANGE if event.id is EventId.CONFIGURATION_CHANGED else _KINDS.get(event.kind, Kind.CLUSTER)
+        return cls(event.when, kind, event.text, event.bad, event=event.id.value, subject=event.subject)
 
     @property
     def key(self) -> str:
@@ -56,36 +59,22 @@ class Moment:
 
 def from_logs(lines: list[LogLine], names: Names) -> list[Moment]:
     """What the lines of all nodes come down to, and the newest of those that tell what happened."""
-    happened = [
-        Moment(one.when, Kind(one.kind), one.text, _BAD.search(one.text) is not None)
-        for one in happenings(lines, names)
-    ]
-    told = [line for line in lines if is_event(line.text)][-LINES:]
-    return happened + [
-        Moment(line.when, Kind.LOG, f"{line.node} {line.text}", _BAD.search(line.text) is not None) for line in told
-    ]
+    notable = [line for line in lines if line.is_notable][-LINES:]
+    rows = [Moment(line.when, Kind.LOG, f"{line.node} {line.text}", line.is_error) for line in notable]
+    return [*map(Moment.of, happenings(lines, names)), *rows]
 
 
 def one_line(read: Iterable[Moment], seen: Sequence[Event], until: float) -> list[Moment]:
     """All of it, newest first. seen: by the monitor itself; until: up to when the logs have told it already."""
-    own = [
-        Moment(event.when, _kind(event), event.text, event.bad)
-        for event in seen
-        if event.when > until or event.kind == "fencing"
-    ]
-    fenced = [(one.when, one.text) for one in own if one.kind is Kind.FENCING]
+    own = [Moment.of(event) for event in seen if event.when > until or event.kind == "fencing"]
+    fenced = [(one.when, one.subject) for one in own if one.kind is Kind.FENCING]
     kept = [one for one in read if not (one.kind is Kind.FENCING and _is_told(one, fenced))]
     return sorted([*kept, *own], key=lambda one: one.when)[::-1]  # of one second, too, the last comes first
 
 
-def _kind(event: Event) -> Kind:
-    return Kind.CHANGE if event.text.startswith("configuration changed") else _SEEN.get(event.kind, Kind.CLUSTER)
-
-
 def _is_told(one: Moment, fenced: Iterable[tuple[float, str]]) -> bool:
     """Whether the fencer itself says the same, and more."""
-    node = one.text.partition(" ")[0]
-    return any(abs(one.when - when) <= _AGREED and f" of {node} " in text for when, text in fenced)
+    return any(abs(one.when - when) <= _AGREED and node == one.subject for when, node in fenced)
 
 
 def about(names: Collection[str]) -> re.Pattern[str]:

@@ -7,11 +7,17 @@ form; `explain` here gives its lines. `story` adds failures, operations and logs
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from hashell.client.fencing import FencingEvent
 from hashell.lightclass import replace
-from hashell.status.why.answer import Explanation
+from hashell.model.operation.history import is_failure
+from hashell.status.board.beside import Beside
+from hashell.status.board.build import build_board
+from hashell.status.why.answer import INCIDENT, Explanation
 from hashell.status.why.explain import explain_resource
+from hashell.status.why.incidents import lead_with_failures
 from hashell.status.why.takeover import takeover_answers
 
 if TYPE_CHECKING:
@@ -22,11 +28,16 @@ if TYPE_CHECKING:
 
 
 def explain(
-    cib: _Element, *words: str, form: str = "text", now: DateTime | None = None, lease: LeaseView | None = None
+    cib: _Element,
+    *words: str,
+    form: str = "text",
+    now: DateTime | None = None,
+    lease: LeaseView | None = None,
+    fencing: Sequence[FencingEvent] = (),
 ) -> list[str]:
     """Lines about RESOURCE [NODE]; words may also be one RESOURCE@NODE. form: text, json or xml.
 
-    lease: what the ring says of leases; with None nothing is said of losses.
+    lease: what the ring says of leases; with None nothing is said of losses. fencing: the fencer's history.
 
     Raises HashellError for an unknown resource or node and for a CIB that cannot be used.
     """
@@ -34,7 +45,12 @@ def explain(
     if not node:
         name, _, node = name.partition("@")
     explanation = explain_resource(cib, name, node, now, lease.silent if lease is not None else ())
-    if lease is not None and not node:
+    if fencing or any(map(is_failure, cib.iter("lrm_rsc_op"))):
+        board = build_board(cib, Beside(fencing), now.epoch() if now else None)
+        explanation = lead_with_failures(explanation, cib, board)
+    # During an outage, a remark about the loss of a node would read like the cause.
+    is_well = not any(answer.question in (INCIDENT, "stopped") for answer in explanation.answers)
+    if lease is not None and not node and is_well:
         explanation = replace(explanation, answers=(*explanation.answers, *takeover_answers(cib, name, lease)))
     return written(explanation, form)
 
@@ -44,7 +60,7 @@ def written(explanation: Explanation, form: str) -> list[str]:
     if form == "xml":
         from hashell.status.jsontoxml import xml_of
 
-        names = {"answers": "answer", "causes": "cause", "because": "cause"}
+        names = {"answers": "answer", "causes": "cause", "because": "cause", "output": "line"}
         return xml_of("explanation", explanation.as_json(), names).split("\n")
     if form == "json":
         return json.dumps(explanation.as_json(), indent=2, ensure_ascii=False).split("\n")

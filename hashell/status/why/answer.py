@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from hashell.lightclass import dataclass, field
@@ -12,6 +12,8 @@ from hashell.stack.pengine.ledger import Kind
 
 #: The kind of a cause that is the wish of a resource from which the one asked about is kept apart.
 AVOIDED = "avoided"
+#: The question of an answer that reports a failed operation.
+INCIDENT = "incident"
 #: Causes that give way to a wish: a move there, or something else that goes elsewhere.
 _SOFT = ("score", "tie", "stickiness", "target-role", "stop-all", Kind.CLONE_MAX, Kind.CAPACITY, AVOIDED)
 #: What a remedy that begins so is for, if not to lift its cause.
@@ -37,6 +39,7 @@ class Cause:
     node: str = ""
     value: int | None = None  #: score, when it is one
     because: tuple[Cause, ...] = ()
+    failed: str = ""  #: the resource whose failed operation this is
 
     def depth(self) -> int:
         """How many steps lead to the last cause."""
@@ -59,13 +62,15 @@ class Cause:
 class Answer:
     """One sentence about a resource, and why it is so."""
 
-    question: str  #: here, not-there, stopped, unmanaged, moves, waits, role, starts, changes, failures
+    question: str  #: here, not-there, stopped, unmanaged, moves, waits, role, starts, changes, failures, incident
     text: str
     causes: tuple[Cause, ...] = ()
     node: str = ""  #: where an instance of a clone runs and stays, or has no place
+    output: tuple[str, ...] = ()  #: lines that a failed agent or unit printed
 
     def as_json(self) -> dict[str, Any]:
-        return {"question": self.question, "text": self.text, "causes": [cause.as_json() for cause in self.causes]}
+        data = {"question": self.question, "text": self.text, "causes": [cause.as_json() for cause in self.causes]}
+        return {**data, "output": list(self.output)} if self.output else data
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -98,7 +103,9 @@ class Explanation:
         """
         found = [f"{' '.join(self.unseen)} may be serving: this is only how it looks from here."] if self.unseen else []
         for answer in self.answers:
-            found.append(answer.text + (":" if answer.causes else "."))
+            # An incident ends in quoted output, to which punctuation would seem to belong.
+            found.append(answer.text + ("" if answer.question == INCIDENT else ":" if answer.causes else "."))
+            found += [f"    | {line}" for line in answer.output]
             for cause in answer.causes:
                 _write(cause, "  ", found, called)
         return found
@@ -111,9 +118,16 @@ def _write(cause: Cause, indent: str, found: list[str], called: Callable[[str], 
         found.append(f"{indent}    first: {advised(cause.first, called)}")
     if cause.remedy:
         purpose = next((words for start, words in _PURPOSES.items() if cause.remedy.startswith(start)), "to lift it")
-        found.append(f"{indent}    {purpose}: {called(cause.remedy)}")
+        found.append(f"{indent}    {'next' if cause.kind == 'next' else purpose}: {called(cause.remedy)}")
     for deeper in cause.because:
         _write(deeper, indent + "    ", found, called)
+
+
+def walk(causes: Iterable[Cause]) -> Iterator[Cause]:
+    """Yield the causes and all deeper ones."""
+    for cause in causes:
+        yield cause
+        yield from walk(cause.because)
 
 
 def follows(cause: Cause) -> bool:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from hashell.grammar.agents import package_of
 from hashell.model.agentcodes import outcome_words
+from hashell.model.operation.evidence import read_reason
 from hashell.model.query.agents import read_agent
 from hashell.model.values import integer
 from hashell.stack.pengine.kinds import INF
@@ -37,7 +38,7 @@ def failure_causes(case: Case, rsc: Resource, entry: Entry, node: Node | None) -
     said = node.name if node is not None else ""
     if entry.kind == Kind.THRESHOLD and where is not None:
         return [_threshold(case, rsc, where, cleanup)]
-    operation = case.elements.get(entry.id) if entry.id else _failed_operation(case, rsc, where)
+    operation = _find_operation(case, entry.id, where) if entry.id else _failed_operation(case, rsc, where)
     what = _describe(operation, where)
     id = (operation.get("id") or "") if operation is not None else entry.id
     if entry.kind == Kind.FAILED_STOP:
@@ -56,7 +57,23 @@ def failure_causes(case: Case, rsc: Resource, entry: Entry, node: Node | None) -
         text = what
     else:
         text = f"{what}, so it is not tried there again"
-    return [Cause(kind=entry.kind, id=id, node=said, text=text, remedy=cleanup, first=_repair(operation, where, rsc))]
+    return [
+        Cause(
+            kind=entry.kind,
+            id=id,
+            node=said,
+            text=text,
+            remedy=cleanup,
+            first=_repair(operation, where, rsc),
+            failed=name,
+        )
+    ]
+
+
+def _find_operation(case: Case, id: str, node: Node | None) -> _Element | None:
+    """Return the failed operation with this id. Other nodes record their own results under the same id."""
+    failed = (op for op in case.ws.failed if op.get("id") == id and (node is None or op.get("uname") == node.name))
+    return next(failed, case.elements.get(id))
 
 
 def repeated_failures(case: Case, rsc: Resource, node: Node | None = None) -> list[Answer]:
@@ -89,7 +106,7 @@ def _threshold(case: Case, rsc: Resource, node: Node, cleanup: str) -> Cause:
         times = "once" if count == 1 else f"{count} times"
         text = f"{name} failed {times} on {node.name}, migration-threshold={limit} is reached"
     remedy = cleanup if name == name_of(rsc) else f"resource cleanup {name} {node.name}"
-    return Cause(kind=Kind.THRESHOLD, id=id, node=node.name, text=text, remedy=remedy, first=first)
+    return Cause(kind=Kind.THRESHOLD, id=id, node=node.name, text=text, remedy=remedy, first=first, failed=name)
 
 
 def _repair(operation: _Element | None, node: Node | None, rsc: Resource) -> str:
@@ -106,8 +123,8 @@ def _repair(operation: _Element | None, node: Node | None, rsc: Resource) -> str
         "5": f"install what is missing{at}, or correct its parameters: `configure edit {name}`",
         "6": f"correct the parameters of {name}: `configure edit {name}`",
     }
-    reason = operation.get("exit-reason") if operation.get("operation") in ("start", "promote") else ""
-    return lasting.get(operation.get("rc-code") or "", f"see to its reason{at}, else it fails again" if reason else "")
+    reason = read_reason(operation) if operation.get("operation") in ("start", "promote") else ""
+    return lasting.get(operation.get("rc-code") or "", f"fix the cause{at}" if reason else "")
 
 
 def _failed_operation(case: Case, rsc: Resource, node: Node | None) -> _Element | None:
@@ -126,7 +143,7 @@ def _describe(operation: _Element | None, node: Node | None) -> str:
         return f"an operation failed{where}"
     task = operation.get("operation") or "operation"
     result = outcome_words(integer(operation.get("rc-code"), -1), integer(operation.get("op-status")))
-    reason = operation.get("exit-reason") or unsaid_reason(operation)
+    reason = operation.get("exit-reason") or read_reason(operation) or unsaid_reason(operation)
     return f"its {task}{where} failed: {result}" + (f" ({reason})" if reason else "")
 
 

@@ -9,7 +9,7 @@ from hashell.lightclass import replace
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
 from hashell.model.ids import base_name
-from hashell.status.history.losses import JOINT, Event, Loss, fencing_seconds, losses
+from hashell.status.history.losses import JOINT, Loss, Stage, fencing_seconds, losses
 from hashell.status.history.names import Names
 from hashell.status.history.records import read_input
 from hashell.status.simulation.effects import listed
@@ -53,7 +53,8 @@ def story_and_loss(event: FencingEvent, records: Records | None) -> tuple[list[s
     lines, is_done = near.lines(), event.state == "success"
     if decided is not None:
         cib, when, reason, gone, promoted = decided
-        if event.by_cluster:  # else it is what the fencing itself led to
+        # After a user's request or a known failure, the scheduler may have seen only the effect of the fencing.
+        if event.by_cluster and not (is_done and event.reason):
             said.append(f"before that, this had been seen: {reason}")
         before = (loss for loss in losses(lines, Names.of(cib)) if loss.when <= moment + _LATER)
         loss = next((loss for loss in before if event.target in loss.nodes), None)
@@ -75,8 +76,8 @@ def _was_back(loss: Loss, node: str, before: float, decided: float) -> bool:
     """Whether a loss had been dealt with by then: the node had come again, after it was known to be down, or long
     before this fencing was `decided`."""
     own = [step for step in loss.steps if node in step.about.split(JOINT) and loss.when + step.after < before]
-    was_down = any(step.event in (Event.FENCED, Event.CONFIRMED) for step in own)
-    return any(step.event is Event.BACK and (was_down or loss.when + step.after + _JOINING < decided) for step in own)
+    was_down = any(step.event in (Stage.FENCED, Stage.CONFIRMED) for step in own)
+    return any(step.event is Stage.BACK and (was_down or loss.when + step.after + _JOINING < decided) for step in own)
 
 
 def _asked(event: FencingEvent) -> str:

@@ -7,11 +7,13 @@ from typing import TYPE_CHECKING
 
 from hashell.lightclass import replace
 from hashell.model.nodekinds import remote_nodes
-from hashell.status.board.build import connecting
+from hashell.status.board.build import build_board, connecting
+from hashell.status.board.fenced import find_causes
 from hashell.status.nodehealth import health_of, takes_nothing
 from hashell.status.why.answer import Answer, Cause, Explanation
 from hashell.status.why.explain import Decided, explain_resource
 from hashell.status.why.fenced import headline, story_and_loss
+from hashell.status.why.incidents import explain_fencing
 from hashell.status.why.nodes import node_causes
 
 if TYPE_CHECKING:
@@ -50,7 +52,11 @@ def explain_node(
     last = max((e for e in fencing if e.target == name and e.action != "on"), key=lambda e: e.when, default=None)
     if last is not None and last.state == "success" and node.unclean:
         last = None  # that of an earlier loss: who reads of it would take the node for off
-    answers = [] if last is None else [_fenced(last, records, remote=node.is_pacemaker_remote())]
+    answers = []
+    if last is not None and (failures := find_causes(cib, last, fencing)):
+        answers += explain_fencing(failures, last, build_board(cib))
+    if last is not None:
+        answers.append(_fenced(last, records, remote=node.is_pacemaker_remote(), with_reason=not answers))
     host, since = connecting(case.ws, node)
     if host:
         seconds = f" for {int(case.ws.now.epoch()) - since} s" if since else ""
@@ -90,9 +96,9 @@ def _services(case: Decided, node: Node) -> list[str]:
     return [leaf.display_id() for leaf in leaves if node in leaf.active_nodes]
 
 
-def _fenced(event: FencingEvent, records: Records | None, *, remote: bool) -> Answer:
+def _fenced(event: FencingEvent, records: Records | None, *, remote: bool, with_reason: bool) -> Answer:
     """With the way to what it meant for the services, which is known of members only, and of such that were lost."""
-    said = headline(event) + (f" ({event.reason})" if event.reason else "")
+    said = headline(event) + (f" ({event.reason})" if event.reason and with_reason else "")
     story, may_be_lost = story_and_loss(event, records)
     if may_be_lost and not remote:
         said += f"; `history failover {event.target}` tells which services were down, and for how long"

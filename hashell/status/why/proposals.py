@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 
 from hashell.model.advice import commands_in
-from hashell.status.why.answer import Cause, Explanation
+from hashell.status.why.answer import Cause, Explanation, walk
 
 #: Answers that tell of something that may not be as it should.
 _AMISS = ("stopped", "unmanaged", "waits", "failures", "changes")
@@ -31,14 +31,8 @@ def proposals(explanation: Explanation, places: Mapping[str, bool]) -> list[str]
 
 def by_hand(explanation: Explanation) -> list[str]:
     """What somebody has to do on the machines before any of these commands helps, such as to install something."""
-    causes = [cause for each in explanation.answers for cause in _within(each.causes)]
+    causes = [cause for each in explanation.answers for cause in walk(each.causes)]
     return list(dict.fromkeys(cause.first for cause in causes if cause.first and not commands_in(cause.first)))
-
-
-def _within(causes: Iterable[Cause]) -> Iterator[Cause]:
-    for cause in causes:
-        yield cause
-        yield from _within(cause.because)
 
 
 def _together(commands: Iterable[str]) -> list[str]:

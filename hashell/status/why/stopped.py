@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from hashell.lightclass import replace
 from hashell.model.values import is_true
 from hashell.stack.pengine.kinds import MultiplyActive, Role, Variant, parse_role
 from hashell.stack.pengine.ledger import Kind
-from hashell.status.why.answer import Cause, shortest_first
+from hashell.status.why.answer import Cause, shortest_first, walk
 from hashell.status.why.bans import DEEPEST, hindrances, ticket_cause
 from hashell.status.why.failures import failure_causes, name_of
 from hashell.status.why.nodes import maintenance
@@ -40,9 +41,7 @@ def unmanaged_causes(case: Case, rsc: Resource) -> list[Cause]:
             hands = "so the cluster touches it no more until you have looked after it"
             if "stop" in cause.text and not case.ws.fencing_enabled:
                 hands = "and without fencing nobody can be sure that it is down"
-            found.append(
-                Cause(kind=cause.kind, id=cause.id, node=cause.node, text=f"{cause.text}, {hands}", remedy=cause.remedy)
-            )
+            found.append(replace(cause, text=f"{cause.text}, {hands}", first=""))
     for entry in case.facts(rsc, Kind.TICKET_FREEZE):
         found.append(ticket_cause(case, rsc, entry.id))
     for entry in case.facts(rsc, Kind.NODE_MAINTENANCE):
@@ -160,7 +159,8 @@ def _everywhere(by_node: list[tuple[str, list[Cause]]]) -> list[Cause]:
     firsts: list[Cause] = []
     for _, causes in by_node:
         firsts += causes[:1]
-    return shortest_first(firsts)
+    # Dependent resources quote only the first cause, and a failure is more likely to be news than a constraint.
+    return sorted(shortest_first(firsts), key=lambda cause: not any(each.failed for each in walk([cause])))
 
 
 def _collective(case: Case, rsc: Resource, depth: int) -> list[Cause]:

@@ -23,6 +23,7 @@ from hashell.status.simulation.forgiven import members
 from hashell.status.times import host_moment
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.fenced import headline, story_of
+from hashell.status.why.incidents import lead_with_failures
 from hashell.status.why.proposals import by_hand, proposals
 
 if TYPE_CHECKING:
@@ -77,7 +78,7 @@ def resource_story(
     assert shot.cib is not None
     try:
         explanation = explain_resource(shot.cib, name, node)
-        story.add("Why", [*_arrival(shot, name), *explanation.lines(called)])
+        story.add("Why", [*_arrival(shot, name), *lead_with_failures(explanation, shot.cib, shot.board).lines(called)])
         story.help_with(*proposals(explanation, shot.board.places(name)))
         story.by_hand = by_hand(explanation)
     except HashellError as error:

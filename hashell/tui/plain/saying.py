@@ -6,10 +6,11 @@ from collections.abc import Iterator, Sequence
 
 from hashell.grammar.sentences.links import sentences_in
 from hashell.model.dates import stamp
+from hashell.model.events import Event
 from hashell.status.board.problem import Problem
 from hashell.status.board.starting import coming
 from hashell.status.board.views import Board, ResourceView
-from hashell.status.live.events import Event, matter_of
+from hashell.status.live.events import matter_of
 from hashell.tui.header import marks_of
 from hashell.tui.tabs import COLUMNS, rows_of
 from hashell.tui.view import ClusterView

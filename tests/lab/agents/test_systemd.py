@@ -82,7 +82,9 @@ def test_the_unit_runs_under_the_cluster(host: Host) -> None:
 
 def test_failures_say_what_systemd_said(host: Host) -> None:
     text = host.run("crm_mon", "-1").stdout
-    assert re.search(r"broken start on node1 returned 'Error occurred' \(failed: exit-code; see: journalctl", text)
+    assert re.search(
+        r"broken start on node1 returned 'Error occurred' \(failed: exit-code 1 in ExecStart=/bin/false", text
+    )
     assert re.search(r"endless start on node1 could not be executed \(Timed out: systemd did not finish", text)
     assert re.search(r"absent start on node1 could not be executed \(Not installed: systemd unit absent", text)
 
@@ -108,6 +110,32 @@ def test_the_bus_may_be_restarted(host: Host) -> None:
     wait_for("three more monitors", lambda: int(host.run("date", "+%s").stdout) > int(epoch) + 6)
     assert _active(host, "nginx")
     assert host.run("crm_mon", "-1").stdout.partition("Failed Resource Actions")[2] == before
+
+
+@pytest.mark.parametrize(
+    ("fault", "repair", "cause"),
+    [
+        ("echo 'servre_tokens off;' >/etc/nginx/conf.d/x.conf", "rm /etc/nginx/conf.d/x.conf", "servre_tokens"),
+        ("mv /usr/sbin/nginx /root", "mv /root/nginx /usr/sbin", "No such file"),
+        ("systemd-run -u squatter --socket-property=ListenStream=80 true", "systemctl stop squatter.socket", "in use"),
+    ],
+    ids=["typo", "missing-binary", "port-taken"],
+)
+def test_the_cause_of_a_failed_start_is_named(host: Host, fault: str, repair: str, cause: str) -> None:
+    host.run("hashell", "-w", "resource", "stop", "web", check=True)
+    host.run("sh", "-c", fault, check=True)
+    try:
+        host.run("hashell", "-w", "resource", "start", "web")
+        why = host.run("hashell", "why", "web").stdout
+        print(why)
+        assert cause in why.splitlines()[0] and "=/usr/sbin/nginx" in why and "exit-code 0" not in why
+        assert cause in host.run("hashell", "status").stdout
+        assert cause in host.run("journalctl", "HASHELL_EVENT=operation.failed", "HASHELL_RESOURCE=web", "-n1").stdout
+        history = host.run("hashell", "history", "events", "all").stdout
+        assert sum(cause in line and "web FAILED" in line for line in history.splitlines()) == 1
+    finally:
+        host.run("sh", "-c", repair, check=True)
+        host.run("hashell", "-w", "resource", "cleanup", "web")
 
 
 def test_stop_stops_and_cleans_up(host: Host) -> None:

@@ -230,7 +230,7 @@ def _turn(op: etree._Element) -> tuple[bool, int, str]:
 
 def _seen_record(op: etree._Element) -> str:
     target = (op.get("transition-magic") or "").split(":")[-2:-1]
-    named = {k: v for k, v in op.items() if k not in _TIMES}
+    named = {k: v for k, v in op.items() if k not in _TIMES and not k.startswith("hashell-output")}
     if str(op.get("id")).endswith("_last_failure_0") or op.get("operation") == "stop":
         # Only ours always says more than one digest of these, and both schedulers do the same with them.
         named = {k: v for k, v in named.items() if not k.startswith(_DIGESTS)}

@@ -9,6 +9,7 @@ import pytest
 from lxml import etree
 
 from hashell.client.fencing import FencingEvent
+from hashell.model.events import EventId
 from hashell.status.board.build import build_board
 from hashell.status.board.failures import _blamed
 from hashell.status.board.notices import count_of, in_one_list, notices_of, signed
@@ -16,7 +17,7 @@ from hashell.status.board.problem import Problem
 from hashell.status.board.problems import problems_of
 from hashell.status.board.snapshot import snapshot_of
 from hashell.status.board.views import Board
-from hashell.status.live.events import Event, dated, events_between
+from hashell.status.live.events import dated, events_between
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.ofnode import explain_node
 from hashell.status.why.story import resource_story
@@ -304,7 +305,9 @@ def test_a_notice_dates_from_what_was_seen_and_a_problem_not_from_another_troubl
     (notice,) = notices_of(board)
     events = [
         *events_between(before, board, NOW - 40),
-        Event(NOW - 10, "fencing", "maintenance-3", "fencing (on) of maintenance-3 succeeded, asked for by somebody"),
+        EventId.FENCING_SUCCEEDED.create(
+            "fencing (on) of maintenance-3 succeeded, asked for by somebody", when=NOW - 10, node="maintenance-3"
+        ),
     ]
     (first,) = dated([notice], events)
     assert first.since == NOW - 40
@@ -329,7 +332,11 @@ def test_when_something_was_stopped_is_not_known_once_a_node_has_forgotten_that(
 
 def test_what_begins_on_purpose_dates_from_no_failure_of_before() -> None:
     (notice,) = notices_of(seen(with_meta(cluster(), "www", "maintenance", "true")))
-    events = [Event(NOW - 80, "resource", "www", "www: Started on node1 → FAILED on node1", True)]
+    events = [
+        EventId.RESOURCE_CHANGED.create(
+            "www: Started on node1 → FAILED on node1", when=NOW - 80, bad=True, resource="www"
+        )
+    ]
     assert [dated([notice], events, now=now)[0].since for now in (0, int(NOW))] == [0, NOW]
 
 
@@ -390,7 +397,7 @@ def fenced(when: float, reason: str = "") -> FencingEvent:
 def test_a_node_that_was_fenced_is_told_until_it_is_back_and_some_minutes_more() -> None:
     why = "stop of web failed on node3 (Error occurred)"
     (notice,) = notices_of(snapshot_of(cluster(), (fenced(NOW - 60, why),), when=NOW).board)
-    assert notice.what == f"node3 was fenced, and is back: {why}" and notice.since == NOW - 60
+    assert notice.what == f"{why}; node3 was fenced, and is back" and notice.since == NOW - 60
     assert notice.by == "the cluster"  # whoever changed the configuration at that time
     assert not notices_of(snapshot_of(cluster(), (fenced(NOW - 3600, why),), when=NOW).board)
     away = cluster(lost=3)
@@ -398,7 +405,7 @@ def test_a_node_that_was_fenced_is_told_until_it_is_back_and_some_minutes_more()
     assert not [p for p in problems_of(snapshot_of(away, (fenced(NOW - 3600),), when=NOW).board) if "fenced" in p.what]
     history.getparent().remove(history)
     (told,) = [p for p in problems_of(snapshot_of(away, (fenced(NOW - 3600, why),), when=NOW).board) if p.node]
-    assert told.what == f"node3 was fenced, and is offline: {why}" and "`cluster start node3` brings it" in told.text
+    assert told.what == f"{why}; node3 was fenced, and is offline" and "`cluster start node3` brings it" in told.text
 
 
 def test_a_constraint_of_a_move_is_a_problem_only_once_the_move_is_over() -> None:

@@ -10,9 +10,10 @@ from pathlib import Path
 
 import pytest
 
+from hashell.model.dates import stamp
 from hashell.status.history.happened import happenings
 from hashell.status.history.logtext import Clock, LogLine, read_lines
-from hashell.status.history.losses import Event, Loss, losses
+from hashell.status.history.losses import Loss, Stage, losses
 from hashell.status.history.names import Names
 from hashell.status.history.timeline import drawn
 
@@ -93,22 +94,22 @@ def test_corosync_and_pacemaker_are_understood() -> None:
     loss = only(lines(THEIRS))
     steps = [(round(step.after, 2), step.who, step.event, step.about) for step in loss.steps]
     assert steps == [
-        (0.0, "ring", Event.LAST, "node3"),
-        (1.65, "ring", Event.MISSED, "node3"),
-        (3.63, "ring", Event.FORMED, "node3"),
-        (3.63, "ring", Event.TOLD, ""),
-        (3.72, "node1", Event.DECIDED, ""),
-        (3.76, "node1", Event.CONDEMNED, "node3"),
-        (3.86, "node1", Event.FENCED, "node3"),
-        (3.93, "node1", Event.STARTED, "d1"),
-        (4.21, "node1", Event.FAILED, "d2"),
+        (0.0, "ring", Stage.LAST, "node3"),
+        (1.65, "ring", Stage.MISSED, "node3"),
+        (3.63, "ring", Stage.FORMED, "node3"),
+        (3.63, "ring", Stage.TOLD, ""),
+        (3.72, "node1", Stage.DECIDED, ""),
+        (3.76, "node1", Stage.CONDEMNED, "node3"),
+        (3.86, "node1", Stage.FENCED, "node3"),
+        (3.93, "node1", Stage.STARTED, "d1"),
+        (4.21, "node1", Stage.FAILED, "d2"),
     ]
 
 
 def test_clocks_that_differ_are_put_right_by_the_moment_of_the_new_ring() -> None:
     wrong = [replace(line, when=line.when + 7.5 * (line.node == "node3")) for line in lines(OURS)]
     loss = only(sorted(wrong, key=lambda line: line.when))
-    assert [(step.event, round(step.after, 2)) for step in loss.taken_over()] == [(Event.STARTED, 0.48)]
+    assert [(step.event, round(step.after, 2)) for step in loss.taken_over()] == [(Stage.STARTED, 0.48)]
 
 
 def test_a_node_that_says_goodbye_is_not_lost() -> None:
@@ -147,9 +148,9 @@ def test_a_node_that_is_lost_twice_has_its_first_silence_and_its_return() -> Non
 2026-12-23 17:45:24,401 node1 membership[9] NOTICE: Failed to receive the leave message. failed: 2
 2026-12-23 17:45:24,420 node1 membership[9] NOTICE: Lost nodes are silent, their leases are over: 2
 """
-    wanted = (Event.SILENT, Event.ORDERED, Event.BACK)
+    wanted = (Stage.SILENT, Stage.ORDERED, Stage.BACK)
     events = [step.event for step in only(lines(OURS + twice)).steps if step.event in wanted]
-    assert events == [*wanted, Event.SILENT, Event.BACK]
+    assert events == [*wanted, Stage.SILENT, Stage.BACK]
     assert only(lines(OURS + twice)).unheard == ("node2",) and not only(lines(OURS)).unheard
 
 
@@ -206,7 +207,7 @@ def test_the_loss_of_a_voter_is_no_part_of_a_later_outage() -> None:
 def test_an_outage_that_goes_on_for_want_of_quorum_is_not_told_as_over() -> None:
     loss = only(lines(OURS))
     assert "quorum" not in drawn(loss, "text")
-    later = replace(loss.steps[-1], after=20.0, event=Event.NO_QUORUM)
+    later = replace(loss.steps[-1], after=20.0, event=Stage.NO_QUORUM)
     assert "quorum was lost after 20.00 s" in drawn(replace(loss, steps=(*loss.steps, later)), "text").splitlines()[1]
 
 
@@ -480,5 +481,7 @@ def test_a_node_that_is_back_takes_over_from_the_next_one() -> None:
 
 
 def test_events_have_each_loss_at_its_time_and_not_the_view_of_who_was_cut_off() -> None:
-    told = [str(one)[17:] for one in happenings(lines(BACK_IN_TIME), NAMES) if one.kind != "service"]
+    told = [
+        f"{stamp(one.when)} {one.text}"[17:] for one in happenings(lines(BACK_IN_TIME), NAMES) if one.kind != "resource"
+    ]
     assert told == ["15 node2 was lost", "15 node2 is cut off, and has no quorum", "22 node3 was lost"]

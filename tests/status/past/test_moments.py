@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from hashell.model.events import EventId
 from hashell.status.history.logtext import LogLine
 from hashell.status.history.names import Names
-from hashell.status.live.events import Event
 from hashell.status.past.moments import Kind, Moment, about, age, from_logs, one_line
 
 
@@ -25,11 +25,16 @@ def test_logs_come_down_to_what_happened_and_stay_at_hand() -> None:
 
 
 def test_what_the_logs_tell_the_monitor_does_not_tell_again() -> None:
-    read = [Moment(20.0, Kind.FENCING, "node3 was fenced by node2"), Moment(25.0, Kind.SERVICE, "web started on node1")]
+    read = [
+        Moment(20.0, Kind.FENCING, "node3 was fenced by node2", subject="node3"),
+        Moment(25.0, Kind.SERVICE, "web started on node1"),
+    ]
     seen = [
-        Event(19.0, "fencing", "node3", "fencing (reboot) of node3 succeeded, asked for by node1", False),
-        Event(25.0, "resource", "web", "web: Stopped → Started on node1"),
-        Event(40.0, "cluster", "", "configuration changed to version 0.9.0"),
+        EventId.FENCING_SUCCEEDED.create(
+            "fencing (reboot) of node3 succeeded, asked for by node1", when=19.0, node="node3"
+        ),
+        EventId.RESOURCE_CHANGED.create("web: Stopped → Started on node1", when=25.0, resource="web"),
+        EventId.CONFIGURATION_CHANGED.create("configuration changed to version 0.9.0", when=40.0),
     ]
     line = one_line(read, seen, until=30.0)
     assert [(one.when, one.kind) for one in line] == [(40.0, Kind.CHANGE), (25.0, Kind.SERVICE), (19.0, Kind.FENCING)]
@@ -38,8 +43,8 @@ def test_what_the_logs_tell_the_monitor_does_not_tell_again() -> None:
 
 def test_of_one_second_the_last_comes_first_as_everywhere() -> None:
     seen = [
-        Event(50.0, "node", "node3", "node3: online → UNCLEAN", True),
-        Event(50.0, "fencing", "node3", "fencing (reboot) of node3 succeeded"),
+        EventId.NODE_CHANGED.create("node3: online → UNCLEAN", when=50.0, bad=True, node="node3"),
+        EventId.FENCING_SUCCEEDED.create("fencing (reboot) of node3 succeeded", when=50.0, node="node3"),
     ]
     assert [one.text for one in one_line([], seen, 0.0)] == [event.text for event in reversed(seen)]
 

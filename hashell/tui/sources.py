@@ -17,8 +17,10 @@ from hashell.client.diagnostics import Refused
 from hashell.client.fencing import FencingEvent
 from hashell.client.hosts import own_cluster, this_machine
 from hashell.client.source import FileSource, LiveSource, Source, embedded_dir, embedded_nodes, find_source, is_drawing
+from hashell.client.waits import read_waits
 from hashell.lightclass import dataclass, replace
 from hashell.model.diagnostics import HashellError
+from hashell.model.waits import Wait
 from hashell.settings import NodeSettings
 from hashell.status.board.advice import with_warnings
 from hashell.status.board.drawn import as_file
@@ -56,6 +58,7 @@ class ClusterShots:
         self._fencing: tuple[FencingEvent, ...] = ()
         self._ring: RingView | None = None
         self._lease: LeaseView | None = None
+        self._waits: tuple[Wait, ...] = ()
         self._asked = 0.0
         self._offline: set[str] = set()
         self._reader, self._pace = Reader(), Pace(source)
@@ -72,9 +75,19 @@ class ClusterShots:
         self._callback = callback
         self._cluster.on_change(callback)
         if not self._watching:
-            self._watching = [asyncio.ensure_future(each) for each in (self._controllers.run(), self._watch_ring())]
+            self._watching = [
+                asyncio.ensure_future(each)
+                for each in (self._controllers.run(), self._watch_waits(), self._watch_ring())
+            ]
             if not self._source.settings.embedded and not os.geteuid():  # only root can inspect the hosts
                 self._watching.append(asyncio.ensure_future(self._health.run()))
+
+    async def _watch_waits(self) -> None:
+        while True:
+            before, self._waits = self._waits, await read_waits(self._source)
+            if before != self._waits:
+                self._callback()
+            await asyncio.sleep(RING_SECONDS)
 
     async def _watch_ring(self) -> None:
         while True:
@@ -126,7 +139,8 @@ class ClusterShots:
 
     def _read(self, cib: etree._Element) -> Snapshot:
         shot = self._reader.read(cib, self._fencing, self._ring, lease=self._lease)
-        return replace(shot, board=self._pace.told(self._controllers.told(self._health.add_to(shot.board)), shot.when))
+        board = self._health.add_to(replace(shot.board, waits=self._waits))
+        return replace(shot, board=self._pace.told(self._controllers.told(board), shot.when))
 
 
 def _in_short(ring: RingView | None, lease: LeaseView | None) -> object:

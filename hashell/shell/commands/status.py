@@ -10,6 +10,7 @@ from hashell.client.diagnostics import Warned, failed
 from hashell.lightclass import replace
 from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import HashellError, Severity
+from hashell.model.waits import Wait
 from hashell.shell.diagnostics import WrongArguments
 from hashell.shell.session import Session
 
@@ -125,6 +126,7 @@ def why(session: Session, words: list[str]) -> None:
     from hashell.status.ring.advice import IN_VAIN
     from hashell.status.ring.services import shut_out_of, voters_of
     from hashell.status.why import explain, written
+    from hashell.status.why.controller_waits import add_waits
     from hashell.status.why.ofnode import explain_node, explain_voter, is_node
 
     names, form = words, session.options.form
@@ -135,10 +137,11 @@ def why(session: Session, words: list[str]) -> None:
         session.tell(Warned(message=IN_VAIN.format(name), hint="no start helps: `corosync status` shows the link"))
     if not session.is_file:
         _warn_of_absences(session, names)
+    waits = () if session.is_file else _read_waits(session)
     if len(names) == 1 and is_node(cib, names[0]):
         records = None if session.is_file else replay_of(session.cluster().source).records
         explanation = explain_node(cib, names[0], session.board().fencing, records=records)
-        session.out("\n".join(written(explanation, form)))
+        session.out("\n".join(written(add_waits(explanation, cib, waits), form)))
         return
     if len(names) == 1 and not cib.xpath("configuration/resources//*[@id=$name]", name=names[0]):
         voters = session.run(voters_of(session.cluster().source))
@@ -146,5 +149,11 @@ def why(session: Session, words: list[str]) -> None:
             session.out("\n".join(written(explain_voter(names[0], here=voters[names[0]]), form)))
             return
     fencing = () if session.is_file else session.run(ask_fencing_history(session.cluster()))
-    for line in explain(cib, *names, form=form, lease=ring_lease(session), fencing=fencing):
+    for line in explain(cib, *names, form=form, lease=ring_lease(session), fencing=fencing, waits=waits):
         session.out(line)
+
+
+def _read_waits(session: Session) -> tuple[Wait, ...]:
+    from hashell.client.waits import read_waits
+
+    return session.run(read_waits(session.cluster().source))

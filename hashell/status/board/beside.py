@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
     from hashell.client.cluster import Cluster
+    from hashell.model.waits import Wait
     from hashell.status.ring.lease import LeaseView
     from hashell.status.ring.nodelists import NodeLists
     from hashell.status.ring.view import RingView
@@ -30,6 +31,7 @@ class Beside:
     shut_out: tuple[str, ...] = ()  #: nodes that try to join the ring in vain
     silent: str | None = None  #: as `Cluster.silent_controller` names it
     membership: Membership = field(default_factory=Membership)
+    waits: tuple[Wait, ...] = ()  #: as the DC publishes them
 
 
 def of_ring(fencing: Sequence[FencingEvent], ring: RingView | None, lease: LeaseView | None) -> Beside:
@@ -48,6 +50,10 @@ async def ask_beside(cluster: Cluster) -> tuple[Beside, _Element]:
     if beside.silent == "" and cib.find("status/node_state[@join='member']") is not None:
         # The DC may have been elected since it was asked.
         beside = replace(beside, silent=await cluster.silent_controller(AGAIN_SECONDS))
+    if cluster.live and beside.silent is None:
+        from hashell.client.waits import read_waits
+
+        beside = replace(beside, waits=await read_waits(cluster.source))
     return beside, cib
 
 

@@ -215,6 +215,7 @@ def with_beside(board: Board, cib: etree._Element, beside: Beside, now: float) -
         board,
         fencing=fencing,
         fenced=explaining(fencing, board.nodes, cib, now),
+        waits=beside.waits,
         voters=tuple(beside.voters.items()),
         shut_out=beside.shut_out,
         membership=beside.membership,

@@ -13,6 +13,7 @@ from hashell.model.advice import commands_in
 from hashell.status.board.problem import Problem, some
 from hashell.status.board.problems import MAINTENANCE, STANDBY, nobody_to_fence
 from hashell.status.board.views import Board
+from hashell.status.board.waits import wait_notices
 
 #: More things that were stopped are told of together.
 _SINGLE = 4
@@ -27,6 +28,7 @@ def notices_of(board: Board) -> list[Problem]:
     if board.partial:
         return []
     found = [
+        *wait_notices(board.waits),
         *_tickets(board),
         *_stopped(board),
         *_demoted(board),

@@ -14,6 +14,7 @@ from hashell.status.board.migrating import begun, other_kinds
 from hashell.status.board.problem import Problem, some
 from hashell.status.board.unfenced import RING, no_fencing, to_be_fenced, told_with_nodes, without_device
 from hashell.status.board.views import Board, NodeView, ResourceView
+from hashell.status.board.waits import wait_problems
 from hashell.status.ring.advice import IN_VAIN
 
 #: So many names are given at once; of more there is the number.
@@ -44,6 +45,7 @@ def problems_of(board: Board) -> list[Problem]:
     broken = list(_broken(board))
     found = [*_doubled(board), *_causes(board), *_down(board), *_silent(board), *_unusable(board)]
     found += [problem for problem in broken if not problem.node]
+    found += wait_problems(board.waits)
     found += without_device(board)
     found += [problem for problem in broken if problem.node]
     # What is wrong with a guest is wrong with its resource; whoever is at its turn brings a node back.

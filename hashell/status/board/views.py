@@ -19,6 +19,7 @@ from hashell.status.ring.absence import Membership
 
 if TYPE_CHECKING:
     from hashell.client.fencereach import Lack
+    from hashell.model.waits import Wait
     from hashell.status.board.problem import Problem
     from hashell.status.ring.lease import LeaseView
     from hashell.status.ring.nodelists import NodeLists
@@ -261,6 +262,7 @@ class Board:
     lease: LeaseView | None = None  #: of the node that is asked, if it is mute or has none though leases are wanted
     kept: str = ""  #: the older feature set that nodes of ours keep to
     warnings: tuple[tuple[str, str, str], ...] = ()  #: objects whose configuration may fail them, why, and what helps
+    waits: tuple[Wait, ...] = ()  #: as the DC publishes them
     foreign_dc: bool = False  #: a node of Pacemaker's leads nodes of ours
 
     @property

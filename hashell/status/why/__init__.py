@@ -13,9 +13,11 @@ from typing import TYPE_CHECKING
 from hashell.client.fencing import FencingEvent
 from hashell.lightclass import replace
 from hashell.model.operation.history import is_failure
+from hashell.model.waits import Wait
 from hashell.status.board.beside import Beside
 from hashell.status.board.build import build_board
 from hashell.status.why.answer import INCIDENT, Explanation
+from hashell.status.why.controller_waits import add_waits
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.incidents import lead_with_failures
 from hashell.status.why.takeover import takeover_answers
@@ -34,6 +36,7 @@ def explain(
     now: DateTime | None = None,
     lease: LeaseView | None = None,
     fencing: Sequence[FencingEvent] = (),
+    waits: Sequence[Wait] = (),
 ) -> list[str]:
     """Lines about RESOURCE [NODE]; words may also be one RESOURCE@NODE. form: text, json or xml.
 
@@ -45,6 +48,7 @@ def explain(
     if not node:
         name, _, node = name.partition("@")
     explanation = explain_resource(cib, name, node, now, lease.silent if lease is not None else ())
+    explanation = add_waits(explanation, cib, waits)
     if fencing or any(map(is_failure, cib.iter("lrm_rsc_op"))):
         board = build_board(cib, Beside(fencing), now.epoch() if now else None)
         explanation = lead_with_failures(explanation, cib, board)

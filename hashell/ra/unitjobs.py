@@ -235,12 +235,25 @@ class UnitJobs:
                 return f"{unit} is masked"
         if result == "dependency":
             return f"{state}: a unit that {unit} needs could not be started"
+        if (state, result) == ("inactive", "done") and (conditions := await self._find_unmet_conditions(path)):
+            return f"{state}: systemd starts {unit} only if {' and '.join(conditions)}"
         with contextlib.suppress(BusError):
             outcome = str(await self._property(path, "Result", f"{_SERVICE}.Service"))
             if outcome not in ("", "success"):
                 code = int(await self._property(path, "ExecMainStatus", f"{_SERVICE}.Service"))
                 return f"{state}: {_end(outcome, code)}; see: journalctl -u {unit}"
         return state
+
+    async def _find_unmet_conditions(self, path: str) -> list[str]:
+        """Return the conditions that may have skipped a start: all of them, if a reload has erased their results."""
+        with contextlib.suppress(BusError):
+            if not await self._property(path, "ConditionResult"):
+                results = {
+                    f"{name}={'|' * triggers}{'!' * negated}{value}": result
+                    for name, triggers, negated, value, result in await self._property(path, "Conditions")
+                }
+                return [condition for condition, result in results.items() if result < 0] or list(results)
+        return []
 
     # -- what Pacemaker puts beside a unit it controls -----------------------------------------------------------------
 

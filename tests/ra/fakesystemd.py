@@ -20,7 +20,7 @@ from dbus_next.signature import Variant
 
 SERVICE = "org.freedesktop.systemd1"
 MANAGER = f"{SERVICE}.Manager"
-KNOWN = ("good", "bad", "slow", "stuck", "masked", "refused", "immortal", "sshd")
+KNOWN = ("good", "bad", "slow", "stuck", "masked", "refused", "immortal", "sshd", "skipped")
 
 
 class FakeSystemd:
@@ -54,7 +54,11 @@ class FakeSystemd:
             return Message.new_method_return(message, "v", [Variant("a(sasbttttuii)", [command])])
         if name in ("Requires", "Requisite", "BindsTo"):
             return Message.new_method_return(message, "v", [Variant("as", ["killed.service"] * (unit == "sshd"))])
+        if name == "Conditions":
+            condition = ["ConditionPathExists", False, False, "/opt/app", 0]
+            return Message.new_method_return(message, "v", [Variant("a(sbbsi)", [condition])])
         values = {
+            "ConditionResult": unit != "skipped",
             "ActiveState": self.states.get(unit, "inactive"),
             "LoadState": "masked" if unit == "masked" else "loaded" if unit in KNOWN else "not-found",
             "Result": "signal" if unit == "killed" else "exit-code" if self.states.get(unit) == "failed" else "success",
@@ -113,7 +117,9 @@ class FakeSystemd:
             return Message.new_error(message, "org.freedesktop.DBus.Error.AccessDenied", "Permission denied")
         if unit not in KNOWN:
             return Message.new_error(message, f"{SERVICE}.NoSuchUnit", "Unit not found.")
-        return self.job(message, unit, {"bad": "failed", "slow": "activating"}.get(unit, "active"))
+        return self.job(
+            message, unit, {"bad": "failed", "slow": "activating", "skipped": "inactive"}.get(unit, "active")
+        )
 
     do_restartunit = do_startunit
     do_reloadunit = do_startunit

@@ -138,9 +138,10 @@ async def test_a_failure_has_the_failed_command_and_the_journal(machine: Machine
 
 
 @needs_bus
-async def test_a_failed_dependency_is_named(agents: SystemdClass):
+async def test_a_failed_dependency_or_condition_is_named(agents: SystemdClass):
     result = await agents.run(AgentJob(AgentId("systemd", "", "sshd"), "sshd", "monitor", 60, interval=10))
     assert result.rc == 7 and "requires killed.service" in result.reason
+    assert "ConditionPathExists=/opt/app" in (await agents.run(job("skipped", "start"))).reason
 
 
 @needs_bus

@@ -74,9 +74,11 @@ def _explain_failures(failures: Sequence[FailureView], board: Board) -> Iterator
             yield answer
             continue
         chain = [f"the last failure was on {stamp(newest.when)}"] if newest.when else []
-        chain += [f"{n.name} has to be fenced" for n in board.nodes if n.name in nodes and n.state == "UNCLEAN"]
+        unclean = [node.name for node in board.nodes if node.name in nodes and node.state == "UNCLEAN"]
+        chain += [f"{node} has to be fenced" for node in unclean]
+        remedy = f"why {unclean[0]}" if unclean else f"resource cleanup {name}"
         log = f" (see {newest.log} on {newest.node})" if newest.log and newest.log not in reason else ""
-        step = Cause(kind="next", text=f"fix the cause{log}", remedy=f"resource cleanup {name}")
+        step = Cause(kind="next", text=f"fix the cause{log}", remedy=remedy)
         yield replace(answer, causes=(*_to_causes(*chain, _locate(name, board)), step))
 
 

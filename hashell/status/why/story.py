@@ -13,6 +13,7 @@ from hashell.lightclass import dataclass, field
 from hashell.model.agentcodes import outcome_words
 from hashell.model.dates import stamp
 from hashell.model.diagnostics import HashellError
+from hashell.model.excerpts import find_further_lines
 from hashell.model.operation.timeouts import Timeouts
 from hashell.model.secrets import without_secrets
 from hashell.model.values import integer_of
@@ -23,7 +24,6 @@ from hashell.status.simulation.forgiven import members
 from hashell.status.times import host_moment
 from hashell.status.why.explain import explain_resource
 from hashell.status.why.fenced import headline, story_of
-from hashell.status.why.incidents import lead_with_failures
 from hashell.status.why.proposals import by_hand, proposals
 
 if TYPE_CHECKING:
@@ -78,7 +78,7 @@ def resource_story(
     assert shot.cib is not None
     try:
         explanation = explain_resource(shot.cib, name, node)
-        story.add("Why", [*_arrival(shot, name), *lead_with_failures(explanation, shot.cib, shot.board).lines(called)])
+        story.add("Why", [*_arrival(shot, name), *explanation.lines(called)])
         story.help_with(*proposals(explanation, shot.board.places(name)))
         story.by_hand = by_hand(explanation)
     except HashellError as error:
@@ -94,6 +94,10 @@ def resource_story(
         ]
         + [f"its log there: {log}" for log in dict.fromkeys(f.log for f in failures) if log],
     )
+    for failure in failures:
+        story.add(
+            f"Output of {failure.operation} on {failure.node}", find_further_lines(failure.reason, failure.output)
+        )
     story.add("Last operations", _operations(shot.cib, shot.when, name, node))
     if any(f.parameter for f in failures):
         story.commands.insert(0, f"configure edit {name}")

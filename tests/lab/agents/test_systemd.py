@@ -47,6 +47,8 @@ def host(lab: None) -> Iterator[Host]:
         host.write(f"/etc/systemd/system/{name}.service", text)
     host.write("/etc/init.d/thing2", SCRIPT)
     host.run("chmod", "755", "/etc/init.d/thing2", check=True)
+    host.run("systemctl", "log-target", "journal", check=True)  # as on a real host
+    host.run("systemctl", "log-level", "info", check=True)
     host.run("systemctl", "daemon-reload", check=True)
     wait_for("the node online", lambda: "Online: [ node1 ]" in host.run("crm_mon", "-1").stdout, 180)
     host.write("/root/config.crm", CONFIG)
@@ -116,7 +118,7 @@ def test_the_bus_may_be_restarted(host: Host) -> None:
     ("fault", "repair", "cause"),
     [
         ("echo 'servre_tokens off;' >/etc/nginx/conf.d/x.conf", "rm /etc/nginx/conf.d/x.conf", "servre_tokens"),
-        ("mv /usr/sbin/nginx /root", "mv /root/nginx /usr/sbin", "No such file"),
+        ("mv /usr/sbin/nginx /root", "mv /root/nginx /usr/sbin", "Executable=/usr/sbin/nginx"),
         ("systemd-run -u squatter --socket-property=ListenStream=80 true", "systemctl stop squatter.socket", "in use"),
     ],
     ids=["typo", "missing-binary", "port-taken"],
@@ -127,7 +129,6 @@ def test_the_cause_of_a_failed_start_is_named(host: Host, fault: str, repair: st
     try:
         host.run("hashell", "-w", "resource", "start", "web")
         why = host.run("hashell", "why", "web").stdout
-        print(why)
         assert cause in why.splitlines()[0] and "=/usr/sbin/nginx" in why and "exit-code 0" not in why
         assert cause in host.run("hashell", "status").stdout
         assert cause in host.run("journalctl", "HASHELL_EVENT=operation.failed", "HASHELL_RESOURCE=web", "-n1").stdout

@@ -68,7 +68,7 @@ def test_what_has_to_be_installed_first_is_named_before_the_commands() -> None:
 def test_an_agent_that_calls_a_stopped_service_an_error_is_told_what_to_answer() -> None:
     shot = snapshot_of(probed(status=0, rc=1))
     assert shot.board.failures[0].reason.endswith("for what is stopped that has to be 7")
-    assert "has to be 7" in resource_story(shot, "web").sections[0][1][0]
+    assert "has to be 7" in resource_story(shot, "web").sections[0][1][1]
 
 
 def probed(status: int, rc: int) -> etree._Element:

@@ -235,8 +235,9 @@ class UnitJobs:
                 return f"{unit} is masked"
         if result == "dependency":
             return f"{state}: a unit that {unit} needs could not be started"
-        if (state, result) == ("inactive", "done") and (conditions := await self._find_unmet_conditions(path)):
-            return f"{state}: systemd starts {unit} only if {' and '.join(conditions)}"
+        # A skipped start leaves the state and the result of an earlier failure in place.
+        if result == "done" and (conditions := await self._find_unmet_conditions(path)):
+            return f"skipped: systemd starts {unit} only if {' and '.join(conditions)}"
         with contextlib.suppress(BusError):
             outcome = str(await self._property(path, "Result", f"{_SERVICE}.Service"))
             if outcome not in ("", "success"):

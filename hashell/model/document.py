@@ -59,6 +59,7 @@ class Rc(IntEnum):
     DIFF_FAILED = -206
     DIFF_RESYNC = -207
     CIB_MODIFIED = -208
+    CIB_SAVE = -210
     SCHEMA_UNCHANGED = -211
     CIB_CORRUPT = -212
     UNKNOWN_FORMAT = -217
@@ -83,6 +84,7 @@ _RC_TEXT = {
     -206: "Application of update diff failed",
     -207: "Application of update diff failed, requesting full refresh",
     -208: "Could not parse on-disk configuration",
+    -210: "Could not save new configuration to disk",
     -211: "Schema is already the latest available",
     -212: "On-disk configuration is corrupt",
     -217: "Unknown output format",

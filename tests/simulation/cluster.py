@@ -8,7 +8,7 @@ from __future__ import annotations
 import itertools
 import random
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import NoReturn
 
 from lxml import etree
@@ -30,10 +30,13 @@ from tests.simulation.agreement import MARK
 from tests.simulation.copies import Copies
 from tests.simulation.daemons.membership import RingProcess
 from tests.simulation.daemons.peers import PeerLink
+from tests.simulation.daemons.process import Client
 from tests.simulation.judge import Judge, Violation
+from tests.simulation.ledger import Ledger
 from tests.simulation.network import RingNetwork, converged
 from tests.simulation.node import Node
 from tests.simulation.power import Power
+from tests.simulation.remotes import RemoteMachines
 
 SLOW = 0.3
 #: One cluster of so many passes its token on as often as the product. In the others an idle ring does not hurry for
@@ -41,6 +44,14 @@ SLOW = 0.3
 _TRUE_PACE = 10
 _IDLE_HOLD, _IDLE_MERGE = 1.0, 1.0
 _HOLDS = 9  #: in a token timeout: whoever passes a token on tries again after an eighth of it
+
+
+@dataclass(frozen=True)
+class Layout:
+    """The numbers of nodes and of voters, which run only Totem and never fail. Two nodes alone use `two_node`."""
+
+    nodes: int
+    voters: int = 0
 
 
 class Configurations:
@@ -91,13 +102,21 @@ class Cluster:
     """The world of its nodes. With `verbose` all that daemons log is noted."""
 
     def __init__(
-        self, seed: int, size: int, *, covered: frozenset[str] = frozenset(), drift: float = 0.0, verbose: bool = False
+        self,
+        seed: int,
+        size: int,
+        *,
+        covered: frozenset[str] = frozenset(),
+        drift: float = 0.0,
+        verbose: bool = False,
+        voters: int = 0,
     ) -> None:
         self.seed, self.verbose = seed, verbose
         self.token_ms = 1000 if seed % 3 else 300  #: what corosync.conf says now
         self._true_pace = not seed % _TRUE_PACE
         members = tuple(range(1, size + 1))
-        self.net = ClusterNetwork(seed, members, self._config, on_effect=self._ring_effect)
+        self.voters = tuple(range(size + 1, size + voters + 1))
+        self.net = ClusterNetwork(seed, members + self.voters, self._config, on_effect=self._ring_effect)
         self.net.check = False
         self.random: random.Random = self.net.random
         self._numbers = itertools.count(1)
@@ -109,6 +128,8 @@ class Cluster:
         self.power = Power(self)
         self.judge = Judge(self, covered)
         self.configurations = Configurations()
+        self.ledger = Ledger(self)
+        self.remotes = RemoteMachines(self)
         self.copies = Copies()
         self.heard: list[tuple[str, list[int]]] = []  #: by life of a CIB manager, what it heard in which order
         self.log: list[str] = []
@@ -116,18 +137,24 @@ class Cluster:
         self.changes = 0  #: by users, each with its number
         self.kept = 0  #: the last change of the CIB that must not be lost any more
         self.net.after = self._after_packet
+        for voter in self.voters:
+            self.net.start(voter)
 
     def _config(self, node_id: int) -> RingConfig:
         """What corosync.conf says: a flat token, as in new clusters, and a token that soon rests when all is quiet."""
-        count = len(self.nodes)
-        totem = TotemConfig.derive(node_id, tuple(self.nodes), self.token_ms, 0)
+        count = len(self.net.members)
+        totem = TotemConfig.derive(node_id, self.net.members, self.token_ms, 0)
         totem = replace(totem, seqno_unchanged_const=2)
         if not self._true_pace:
             hold = min(totem.hold, totem.token / _HOLDS)
             totem = replace(totem, hold=hold, brisk_hold=_IDLE_HOLD, merge=_IDLE_MERGE)
-        return RingConfig(totem, VoteConfig(node_id, expected=count, node_count=count))
+        return RingConfig(totem, VoteConfig(node_id, expected=count, node_count=count, two_node=count == 2))
 
     # -- the world -------------------------------------------------------------------------------------------
+
+    @property
+    def now(self) -> float:
+        return self.net.now
 
     def number(self) -> int:
         """One that nobody has."""
@@ -140,7 +167,7 @@ class Cluster:
         """How long a message takes between two processes of a node."""
         return 0.0002 + self.random.random() * 0.002
 
-    def operation_time(self, action: str, *, recurring: bool = False) -> float:
+    def operation_time(self, action: str = "monitor", *, recurring: bool = False) -> float:
         """How long an agent takes: mostly a moment, sometimes seconds."""
         if (action == "monitor" and not recurring) or self.random.random() >= self.slow:
             return self.random.uniform(0.02, 0.1)
@@ -155,7 +182,7 @@ class Cluster:
     # -- the ring --------------------------------------------------------------------------------------------
 
     def _ring_daemon(self, node_id: int) -> RingProcess | None:
-        found = self.nodes[node_id].processes.get(RingProcess.name)
+        found = self.nodes[node_id].processes.get(RingProcess.name) if node_id in self.nodes else None
         return found if isinstance(found, RingProcess) else None
 
     def _after_packet(self, node_id: int) -> None:
@@ -163,7 +190,7 @@ class Cluster:
             daemon.after_packet()
 
     def _ring_effect(self, node_id: int, effect: Effect) -> None:
-        if isinstance(effect, LogLine):
+        if isinstance(effect, LogLine) or node_id in self.voters:
             return
         if daemon := self._ring_daemon(node_id):
             daemon.effect(effect)
@@ -173,7 +200,7 @@ class Cluster:
         if not isinstance(effect, DeliverCpg | CpgConfchg | QuorumChanged):
             return
         if isinstance(effect, QuorumChanged) and effect.quorate:
-            self.judge.membership(self.nodes[node_id], effect.members)
+            self.judge.membership(self.nodes[node_id], tuple(n for n in effect.members if n in self.nodes))
         for process in self.nodes[node_id].processes.values():
             link: PeerLink | None = getattr(process, "link", None)
             if link is None:
@@ -205,12 +232,17 @@ class Cluster:
 
     def ask_cib(self, node_id: int, command: etree._Element) -> User:
         """A user sends this to the CIB manager of one node."""
-        manager, user = self.nodes[node_id].processes.get("cib"), User()
-        if manager is not None and manager.ready:
-            manager.clients["user"] = user
-            manager.core.client_opened("user")
-            manager.hear("user", lambda: manager.perform(manager.core.client_request("user", 0, command, 0.0)))
+        user = User()
+        self.send_to_cib(node_id, command, user)
         return user
+
+    def send_to_cib(self, node_id: int, command: etree._Element, user: Client) -> None:
+        """Send a request over a connection of its own: replies may come in any order."""
+        manager, name = self.nodes[node_id].processes.get("cib"), f"user-{self.number()}"
+        if manager is not None and manager.ready:
+            manager.clients[name] = user
+            manager.core.client_opened(name)
+            manager.hear("user", lambda: manager.perform(manager.core.client_request(name, 0, command, 0.0)))
 
     def fence(self, victim: Node, through: Node) -> None:
         """A user has a node fenced."""
@@ -229,6 +261,7 @@ class Cluster:
         self.changes += 1
         self.note(f"change {self.changes} of the CIB through n{node_id}")
         self.set_option(node_id, MARK, str(self.changes))
+        self.ledger.commit(self.nodes[node_id])
 
     def set_option(self, through: int, name: str, value: str) -> None:
         pair = f'<nvpair id="options-{name}" name="{name}" value="{value}"/>'
@@ -290,7 +323,7 @@ class Cluster:
 
     def settled(self, members: list[int]) -> bool:
         """One DC in S_IDLE among `members`, the others under it, all joined, equal CIBs."""
-        if not members or not converged(self.net, members):
+        if not members or not converged(self.net, [*members, *self.voters]):
             return False
         cores = self.controllers(members)
         states = [core.ctx.state for core in cores]
@@ -330,4 +363,4 @@ class Cluster:
         return "; ".join(lines)
 
 
-__all__ = ["Cluster", "Violation"]
+__all__ = ["Cluster", "Layout", "Violation"]

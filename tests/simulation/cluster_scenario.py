@@ -12,7 +12,7 @@ from hashell.model.document import CallOption, empty_cib
 from hashell.model.request.apply import CibRequest, Surroundings, perform
 from hashell.model.xmltext import parse
 from tests.simulation.agreement import disagreement, mark
-from tests.simulation.cluster import Cluster, Violation
+from tests.simulation.cluster import Cluster, Layout, Violation
 from tests.simulation.sites import COLD, DATABASE, WARM, Site, pairs
 from tests.simulation.stories import Stories
 from tests.simulation.trouble import Trouble
@@ -63,17 +63,24 @@ class ClusterScenario:
     told: ClassVar[float] = 0.7  #: how many rounds begin with a story
 
     def __init__(
-        self, seed: int, rounds: int = 4, *, drift: float | None = None, verbose: bool = False, site: Site | None = None
+        self,
+        seed: int,
+        rounds: int = 4,
+        *,
+        drift: float | None = None,
+        verbose: bool = False,
+        site: Site | None = None,
+        layout: Layout | None = None,
     ) -> None:
         self.rounds, self.site = rounds, site or site_of(seed)
         self._last, seed = seed, origin(seed)
         # Mostly the smallest: what a cluster costs grows faster than what happens in it.
-        size = 3 + (0, 0, 1, 0, 2)[seed % 5]
+        layout = layout or Layout(3 + (0, 0, 1, 0, 2)[seed % 5])
         self._alone = "freeze" if seed % 5 == 3 else "stop"
-        covered = self.site.covered if self._alone == "stop" else frozenset()
+        covered = self.site.covered if self._alone == "stop" and layout.nodes > 2 else frozenset()
         if drift is None:
             drift = DRIFT if seed % 2 else 0.0
-        self.cluster = Cluster(seed, size, covered=covered, drift=drift, verbose=verbose)
+        self.cluster = Cluster(seed, layout.nodes, voters=layout.voters, covered=covered, drift=drift, verbose=verbose)
         self.net, self.random = self.cluster.net, self.cluster.random
         self.cluster.judge.copied = frozenset(self.site.cloned)
         self.trouble = Trouble(self.cluster, self.site.single + self.site.cloned)
@@ -115,11 +122,11 @@ class ClusterScenario:
             request = CibRequest("cib_modify", section, CallOption.CAN_CREATE, parse(text))
             document = perform(document, request, Surroundings()).document
         for node in self.cluster.nodes.values():
-            node.machine.disk = document
+            node.machine.disk.document = document
         self.peace()
 
     def configuration(self) -> tuple[tuple[str, str], ...]:
-        return configuration(self.net.members, self._alone, self.site)
+        return configuration(tuple(self.cluster.nodes), self._alone, self.site)
 
     def peace(self) -> None:
         """The trouble is over: soon all nodes are members and all services run, and it stays so."""
@@ -145,19 +152,20 @@ class ClusterScenario:
         kept, self.cluster.kept = self.cluster.kept, mark(self.cluster)
         if self.cluster.kept < kept:
             self.cluster.violated(f"change {kept} of the CIB is lost, it has {self.cluster.kept}")
+        self.cluster.ledger.check(self.cluster.nodes[1])
         self.cluster.judge.calm()
 
     def amiss(self) -> str:
         """What is not yet as it has to be; '' for nothing."""
         if frozen := [node.name for node in self.cluster.nodes.values() if self.net.now < node.thaws_at]:
             return f"a daemon of {frozen} is frozen"
-        if not self.cluster.settled(list(self.net.members)):
+        if not self.cluster.settled(list(self.cluster.nodes)):
             return self.cluster.report()
         if spared := self.cluster.in_standby():  # a frozen manager may have heard of it only now
             return f"{[node.name for node in spared]} are in standby"
         if idle := [name for name in self.site.single if not self.cluster.holders(name)]:
             return f"nobody runs {idle}"
-        if few := [name for name in self.site.cloned if len(self.cluster.holders(name)) < len(self.net.members)]:
+        if few := [name for name in self.site.cloned if len(self.cluster.holders(name)) < len(self.cluster.nodes)]:
             return f"not all nodes run {few}"
         return disagreement(self.cluster, self.site.single + self.site.cloned)
 

@@ -5,12 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING
 
-from lxml import etree
-
 from hashell.model.agentcodes import ExecStatus, OcfCode
 from hashell.model.operation import OperationResult
 from hashell.ra.address.guard import ORDERED_AT
 from hashell.ra.agent import AgentJob
+from tests.simulation.disk import Disk
 from tests.simulation.replica import Replica
 from tests.simulation.sites import REPLICATED
 from tests.simulation.speech import Filter
@@ -27,7 +26,7 @@ class Machine:
 
     def __init__(self, node: Node) -> None:
         self._node, self._world = node, node.world
-        self.disk: etree._Element | None = None
+        self.disk = Disk()
         self.watchdogs: Mapping[str, int | None] = {}  #: what fencers have told, as it is kept on the disk
         self.clock_shift = 0.0  #: by how much the time of day was set forward, seconds
         self.active: dict[str, None] = {}

@@ -39,6 +39,9 @@ class Power:
             by.after(job.timeout, lambda: done(FenceResult(1, ExecStatus.TIMEOUT, "no answer of the device")))
         elif chance < self.hanging + self.failing:
             by.after(0.3 + self.delay, lambda: done(FenceResult(1, ExecStatus.ERROR, "the device refuses")))
+        elif remote := world.remotes.machines.get(job.params["plug"]):
+            world.remotes.boot(remote)
+            by.after(0.3, lambda: done(_DONE))
         else:
             victim = next(n for n in world.nodes.values() if n.name == job.params["plug"])
             world.at(

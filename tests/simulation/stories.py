@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator
 
 from tests.simulation.agreement import attributes_differ
 from tests.simulation.cluster import Cluster
+from tests.simulation.durability import DurabilityScenarios
 from tests.simulation.interference import Interference
 from tests.simulation.sites import REPLICATED
 from tests.simulation.switchovers import Switchovers
@@ -18,7 +19,7 @@ from tests.simulation.switchovers import Switchovers
 _SOON = 15.0  #: seconds within which all services of one lost node run elsewhere, if agents are quick
 
 
-class Stories(Interference, Switchovers):
+class Stories(Interference, Switchovers, DurabilityScenarios):
     """`tell()` has one happen, chosen by the seed."""
 
     def __init__(self, cluster: Cluster, resources: tuple[str, ...], address: str) -> None:
@@ -62,6 +63,13 @@ class Stories(Interference, Switchovers):
             (1, self.fencing_by_a_user),
             (1, self.return_before_the_next_try),
             (3, self.loss_behind_a_slow_action),
+            (1, self.revocation_during_isolation),
+            (1, self.isolation_after_reboot),
+            (1, self.edits_without_quorum),
+            (1, self.power_cut_with_slow_disks),
+            (1, self.power_cut_with_full_disks),
+            (1, self.edits_on_node_that_missed_a_write),
+            (3, self.commits_across_changing_partitions),
         )
         if REPLICATED in cluster.judge.copied:
             self._kinds += ((12, self.blow_at_a_change_of_role), (6, self.forgotten_primary))

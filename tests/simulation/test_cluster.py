@@ -294,7 +294,8 @@ def test_a_node_in_the_ring_without_its_controller_runs_its_services_unless_it_w
         third.kill("crmd")  # with a join the CIB learns who is in the ring
         net.run(2.0)
         assert any(action.removes_node for action in decided())
-        assert not any(action.resource_id == name for action in decided()), "it is restarted after the fencing"
+        tasks = {action.task for action in decided() if action.resource_id == name}
+        assert tasks <= {"monitor"}, "it is restarted after the fencing"
     else:
         other.machine.active[name] = None
         other.boot()

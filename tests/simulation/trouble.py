@@ -51,6 +51,7 @@ class Trouble:
         self._cluster.slow = SLOW
         for node in self._cluster.nodes.values():
             node.machine.broken.clear()
+            node.machine.disk.repair()
             ring = node.processes.get("membership")
             if ring is not None and ring.ready:
                 ring.refuse("")  # type: ignore[attr-defined]

@@ -4,7 +4,8 @@ Rules of the house (docs/reference/daemons.md 2):
 
 - A modifying request is broadcast as it is and applied by every node, the sender too, when it comes back in the
   group's total order. So all copies stay equal down to attribute order, and no diff ever travels between nodes.
-- The node a client spoke to answers it from its own processing of the broadcast.
+- The node a client spoke to answers it from its own processing of the broadcast. The reply to a change of the
+  configuration or of a ticket waits until the change is safe (`commits.py`).
 - The primary (set by the local controller) asks all for their digest five seconds after the last change and sends
   its whole CIB to a node that differs. It does not order the writes: the group does.
 - `self.document` belongs to the core, which changes its status section in place: take a `snapshot()` to keep it.
@@ -17,10 +18,12 @@ Input methods, all returning effects in the order in which they are to be carrie
     client_closed(client_id, now)
     peer_message(sender, element, now)      from the group in total order, our own messages included
     peers(names, now, fallen)               active members of the group, ourselves among them; who left the ring
+    quorum(reachable, configured, is_quorate=...)   the quorum service's view
+    disk_written(serial, error)             a WriteDisk has ended
     timer(name, now)                        a SetTimer of ours has run out
     shutdown(now)                           leave in order; ends with Exit
 
-Effects besides those that every core may ask for: NotifyClients, WriteDisk.
+Effects besides those that every core may ask for: KeepDiscarded, NotifyClients, WriteDisk.
 """
 
 from __future__ import annotations
@@ -53,20 +56,24 @@ from hashell.model.schema import upgrade_target
 from hashell.model.selffencing import waiting_ms
 from hashell.model.values import integer
 from hashell.model.version import CibVersion, counter
-from hashell.stack.cib import counted, singly
+from hashell.stack.cib import changes, counted, receipts, singly, term
 from hashell.stack.cib.clients import LocalClient, followers
-from hashell.stack.cib.effects import NotifyClients, WriteDisk
+from hashell.stack.cib.commits import SETTLE_TIMER, TICK_TIMER, Commits, HeldChange
+from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
 from hashell.stack.cib.meetings import Meetings
 from hashell.stack.cib.renewals import Renewals
 from hashell.stack.cib.transfers import Transfers
 from hashell.stack.effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
-from hashell.stack.wire.cib import messages
+from hashell.stack.wire.cib import messages, storagereport
+from hashell.stack.wire.crmd.names import CONTROLLER_NAMES
 
 DIGEST_TIMER, EXIT_TIMER = "digest", "exit"
 _DIGEST_SECONDS = 5.0
 _EXIT_SECONDS = 10.0
 _PATCH_DIGEST_SECONDS = 60.0
 _IGNORED_DIFFS = 5
+#: Clients that write during a failover, which must not depend on a disk. Agents call crm_attribute when they promote.
+_FAILOVER_CLIENTS = (*CONTROLLER_NAMES, "crm_attribute")
 _NOTIFY_TYPES = ("cib_post_notify", "cib_pre_notify", "cib_update_confirmation", "cib_diff_notify", messages.LEFT)
 
 
@@ -84,6 +91,7 @@ class CibCore:
 
     `clock_text(now)` gives the form of `cib-last-written`, `groups(user)` the UNIX groups of a user, and `unguarded()`
     says why the cluster must not be told through this node that its nodes fence themselves, '' if it may.
+    `is_provisional` is the flag of the last WriteDisk; `list_discarded()` returns the files of KeepDiscarded.
     """
 
     def __init__(
@@ -96,6 +104,8 @@ class CibCore:
         groups: Callable[[str], tuple[str, ...]] = _no_groups,
         carry_out: Callable[[etree._Element, CibRequest, Surroundings], CibOutcome] = carry_out,
         unguarded: Callable[[], str] = str,
+        is_provisional: bool = False,
+        list_discarded: Callable[[], Sequence[str]] = tuple,
     ) -> None:
         self.node = node
         self.document = document
@@ -106,6 +116,12 @@ class CibCore:
         self.meetings = Meetings()
         self._renewals = Renewals()
         self._transfers = Transfers(node)
+        self._commits = Commits(node, self._release)
+        self._issuer = receipts.ReceiptIssuer()
+        self._is_provisional = is_provisional
+        self._list_discarded = list_discarded
+        self._knows_terms = {node}  #: members that raise terms themselves
+        self._user_admin_epoch = 0
         self.stopping = False
         self._clock_text = clock_text
         self._groups = groups
@@ -165,6 +181,7 @@ class CibCore:
         if not kind.local and (kind.modifies or (host and not self._is_us(host))):
             element.set("cib_delegated_from", self.node)
             counted.bring_section(self.document, element)
+            term.update_saved_term(element, CibVersion.of(self.document), self._user_admin_epoch)
             return [SendPeer(element, host)]
         return self._process_local(client, kind, element, now)
 
@@ -215,6 +232,8 @@ class CibCore:
 
         All that stay have got the same changes before this: who decides by this version decides as the others do.
         """
+        may_lead_alone = self._may_lead_alone()
+        self._knows_terms &= {self.node, *names}
         self.members = list(names)
         self._transfers.keep_of(() if fallen else names)  # who has left the ring may be back already
         if self.stopping and len(self.members) < 2:
@@ -227,7 +246,19 @@ class CibCore:
         curious = tuple(name for name, client in self.clients.items() if client.notify.get(messages.LEFT))
         if fallen and curious:
             effects.append(NotifyClients(curious, messages.left(fallen, version)))
-        return effects
+        return effects + self._commits.set_members(names, version.admin_epoch, now, may_lead_alone=may_lead_alone)
+
+    def _may_lead_alone(self) -> bool:
+        """Whether this copy should outrank those of departing members even if no majority remains.
+
+        Only tickets need that: a restarted node has lost them. A legacy node could never catch up with the term.
+        """
+        has_tickets = self.document.find("status/tickets/*") is not None
+        return has_tickets and not self.meetings.behind and self._knows_terms.issuperset(self.members)
+
+    def quorum(self, reachable: int, configured: int, *, is_quorate: bool) -> list[Effect]:
+        """Take over the numbers of nodes in the Totem membership and in corosync.conf, both without voters."""
+        return self._commits.set_quorum(reachable, configured, is_quorate=is_quorate)
 
     def peer_message(self, sender: str, element: etree._Element, now: float) -> list[Effect]:
         """A message of the group, decided in the order of section 2.3; the element becomes ours."""
@@ -242,9 +273,12 @@ class CibCore:
             return self._process_peer(sender, kind, element, answered or element.get("cib_delegated_from"), now)
         if op == "noop" and element.get(messages.COPY_NUMBER) is not None:
             return self._transfers.announced(sender, element, self.document, self.meetings.behind)
+        if op == "ping" and "cib_clientid" not in element.attrib and (label := receipts.read_label(element)):
+            return self._receipt_message(sender, label, element)
         if op == "ping" and for_us:
             return self._ping_reply(sender, element)
         if op == "ping" and element.get("cib_ping_id") == messages.GREETING:
+            self._knows_terms |= {sender} if element.get(messages.KNOWS_TERMS) else set()
             return self._compare(sender, element, CibVersion.of(element), self.meetings.ours(sender))
         if op == "cib_upgrade":
             return self._upgrade_message(sender, kind, element, for_us, now)
@@ -314,6 +348,11 @@ class CibCore:
         op = element.get("cib_op", "")
         if self.status and op != "cib_schemas":
             return self.status, None, []
+        if op == "cib_query" and element.get("cib_section") == storagereport.XPATH:
+            report = storagereport.StorageReport(
+                self.node, self._issuer.error, tuple(self._list_discarded()), self._commits.partition.is_quorate
+            )
+            return Rc.OK, report.to_xml(), []
         if op == "cib_query":
             outcome = perform_query(self.document, CibRequest.of(element), Surroundings(groups=self._groups))
             return outcome.rc, outcome.output, []
@@ -334,7 +373,7 @@ class CibCore:
         self.primary = primary
         self._ping_valid = False
         word = "now" if primary else "no more"
-        return [LogLine("info", f"{self.node} is {word} the primary CIB manager")]
+        return [LogLine("info", f"{self.node} is {word} the primary CIB manager"), *self._outrank_departed()]
 
     def _modify(self, element: etree._Element, ours: bool, now: float) -> list[Effect]:
         request = self._transfers.heard(element, Surroundings(self._clock_text(now), groups=self._groups))
@@ -345,11 +384,14 @@ class CibCore:
             return self._answer(element, Rc.DIFF_RESYNC, None) if ours else []
         if request.op == "cib_apply_diff" and self.meetings.behind:  # those who know more would refuse what fits ours
             return [*self._request_resync(), *(self._answer(element, Rc.DIFF_RESYNC, None) if ours else [])]
+        if term.is_for_other_copy(element, self.document):
+            return []
         # A clock that was set back must not keep digests away until it has come round again.
         stale = self._patch_digest_at is None or not 0 <= now - self._patch_digest_at < _PATCH_DIGEST_SECONDS
         with_digest, behind = stale and request.section != "status", self.meetings.behind
         around = Surroundings(self._clock_text(now), self.primary, with_digest, self._groups, behind)
         self._ping_valid = False
+        before = CibVersion.of(self.document)
         outcome = self._carry_out(self.document, request, around)
         effects: list[Effect] = []
         if outcome.patch is not None and outcome.patch.get("digest") is not None:
@@ -360,7 +402,7 @@ class CibCore:
                 effects.append(LogLine("info", f"the CIB of {request.source} takes the place of ours: {versions}"))
             if request.is_update and request.brings_whole:
                 self.meetings.taken(CibVersion.of(outcome.document), CibVersion.of(self.document))
-            effects += self._activate(request, outcome)
+            effects += self._activate(element, request, outcome)
         elif outcome.rc:
             text = f"{request.op} of {element.get('cib_clientname', 'a peer')} at {request.source} failed"
             level, why = ("warning", outcome.reason) if outcome.reason else ("info", rc_text(outcome.rc))
@@ -376,23 +418,32 @@ class CibCore:
             effects += self._request_resync()
         if request.source == self.node:
             effects += self._renewals.lifted(element.get(messages.LIFTED_FOR, ""), outcome.rc, self.document)
+        if outcome.rc == Rc.OLD_DATA:
+            effects += self._correct_stale_sender(request)
         if ours:
-            effects += self._answer(element, outcome.rc, outcome.output)
+            effects += self._answer_change(element, request, outcome, before)
         return effects
 
-    def _activate(self, request: CibRequest, outcome: CibOutcome) -> list[Effect]:
+    def _activate(self, element: etree._Element, request: CibRequest, outcome: CibOutcome) -> list[Effect]:
         kind = operation_kind(request.op)
         if _renews(request):
             self._diffs_to_ignore = 0
             self.status = 0
         # Also when nothing changes here: 2.1.5 counts some changes that are none, and its copy is ahead then.
         compare = SetTimer(DIGEST_TIMER, _DIGEST_SECONDS)
-        if outcome.patch is None:
-            return [compare]
-        self.document, self._digest_of = outcome.document, None
-        if outcome.config_changed or (kind is not None and kind.writes):
-            return [WriteDisk(self.document), compare]
-        return [compare]
+        previous, was_provisional = self.document, self._is_provisional
+        if outcome.patch is not None:
+            self.document, self._digest_of = outcome.document, None
+        before, after = CibVersion.of(previous), CibVersion.of(self.document)
+        effects = self._follow_term(element, before, after)
+        if request.is_update and request.brings_whole:
+            effects += self._finish_merge(previous, is_replaced=outcome.config_changed)
+        elif outcome.config_changed and element.get("cib_clientname") not in CONTROLLER_NAMES:
+            self._is_provisional |= not self._commits.partition.has_majority
+        writes = outcome.patch is not None and (outcome.config_changed or (kind is not None and kind.writes))
+        if writes or before[:2] != after[:2] or was_provisional != self._is_provisional:
+            effects.append(self._write())
+        return [*effects, compare]
 
     def _notify(self, element: etree._Element, rc: int, patch: etree._Element) -> list[Effect]:
         """Tell the change to who may read all of it; others learn that there is one, and ask for what they may read."""
@@ -414,6 +465,83 @@ class CibCore:
         sync = bool(options & CallOption.SYNC_CALL)
         request_id = client.waiting.pop(request.get("cib_callid", ""), 0) if sync else 0
         return [ReplyClient(client_id, request_id, answer, sync)]
+
+    # -- durability ------------------------------------------------------------------------------------------
+
+    def disk_written(self, serial: int, error: str = "") -> list[Effect]:
+        """Take the result of the WriteDisk with this serial number, which stands for all earlier ones."""
+        return self._issuer.finish_write(serial, error)
+
+    def _write(self) -> WriteDisk:
+        return WriteDisk(self.document, self._issuer.start_write(), self._is_provisional)
+
+    def _answer_change(
+        self, element: etree._Element, request: CibRequest, outcome: CibOutcome, before: CibVersion
+    ) -> list[Effect]:
+        """Reply to a local client, or hold the reply if a user has changed the configuration or a ticket."""
+        reply = messages.reply(element, outcome.rc, outcome.output)
+        is_exempt = request.is_update or element.get("cib_host") or element.get("cib_clientname") in _FAILOVER_CLIENTS
+        if outcome.patch is not None and not (is_exempt or outcome.rc or request.options & CallOption.DRYRUN):
+            version = CibVersion.of(self.document)
+            needs_disk = outcome.config_changed or version[:2] != before[:2]
+            if needs_disk or changes.touches_tickets(outcome.patch):
+                return self._commits.hold(HeldChange(reply, outcome.patch, version.admin_epoch, needs_disk))
+        return self._to_client(element, reply)
+
+    def _release(self, change: HeldChange) -> list[Effect]:
+        effects: list[Effect] = []
+        if caveat := change.reply.get(messages.CAVEAT):
+            effects.append(LogLine("warning", f"a change of the CIB is in effect but may be lost: {caveat}"))
+        if change.needs_disk and not self._is_provisional and not self._commits.partition.has_majority:
+            self._is_provisional = True  # it was applied before this node noticed that it was cut off
+            effects.append(self._write())
+        return effects + self._deliver(change.reply)
+
+    def _receipt_message(self, sender: str, label: str, element: etree._Element) -> list[Effect]:
+        requester = element.get("cib_isreplyto")
+        if requester is None:
+            return [self._issuer.issue(sender, label, self.document, self._commits.partition.base_term)]
+        return self._commits.receive(sender, label, receipts.read_receipt(element)) if self._is_us(requester) else []
+
+    def _outrank_departed(self) -> list[Effect]:
+        return self._commits.outrank_departed(self.document) if self.primary and not self.stopping else []
+
+    def _follow_term(self, element: etree._Element, before: CibVersion, after: CibVersion) -> list[Effect]:
+        """Record whether an increment, a merge or a user has changed `admin_epoch`."""
+        if after.admin_epoch == before.admin_epoch:
+            return []
+        if term.is_increment(element):
+            self.meetings.taken(after, before)  # otherwise a late greeting would set the version back
+            return [LogLine("info", f"the CIB's term (admin_epoch) is now {after.admin_epoch}")]
+        self._commits.partition.base_term = after.admin_epoch
+        if element.get("cib_update") != "true":
+            self._user_admin_epoch = after.admin_epoch
+        return []
+
+    def _finish_merge(self, previous: etree._Element, *, is_replaced: bool) -> list[Effect]:
+        """Keep the previous configuration if it had changes of its own, and check the held changes."""
+        effects: list[Effect] = [KeepDiscarded(previous)] if is_replaced and self._is_provisional else []
+        if is_replaced or self._commits.partition.has_majority:
+            self._is_provisional = False
+        if previous is not self.document and receipts.compute_fingerprint(previous) != receipts.compute_fingerprint(
+            self.document
+        ):
+            effects += self._commits.recheck(self.document)
+        return effects
+
+    def _correct_stale_sender(self, request: CibRequest) -> list[Effect]:
+        """Send the local CIB to a peer that spreads one of an earlier term: a DC may be about to act on that."""
+        sender = request.source
+        if (
+            request.data is None
+            or not (request.is_update and request.brings_whole)
+            or not sender
+            or self._is_us(sender)
+        ):
+            return []
+        if CibVersion.of(request.data).admin_epoch >= CibVersion.of(self.document).admin_epoch:
+            return []
+        return [self._transfers.begin(messages.resync_request(sender), sender, sender)]
 
     # -- consistency -----------------------------------------------------------------------------------------
 
@@ -483,6 +611,11 @@ class CibCore:
         """A timer ran out."""
         if name == EXIT_TIMER and self.stopping:
             return [LogLine("warning", "no peer answered the exit notification"), Exit(ExitCode.OK)]
+        if name == TICK_TIMER:
+            return self._commits.tick()
+        if name == SETTLE_TIMER:
+            self._commits.settle()
+            return self._outrank_departed()
         if name != DIGEST_TIMER or not self.primary or self.status:
             return []
         self._ping_number += 1

@@ -19,7 +19,7 @@ from hashell.model.xmltext import compact
 from hashell.settings import NodeSettings
 from hashell.stack.cib import xpathtrial
 from hashell.stack.cib.core import CibCore
-from hashell.stack.cib.effects import NotifyClients, WriteDisk
+from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
 from hashell.stack.cib.savequeue import DiskWriter, report
 from hashell.stack.cib.storage import CibStorage, Folder
 from hashell.stack.effects import ReplyClient
@@ -51,11 +51,17 @@ class CibDaemon(Daemon[CibCore]):
         super().__init__(settings, stop, "cib")
         storage = CibStorage(Folder(settings.cib_dir, _owner(settings)), str(settings.cib_dir))
         self._loaded = storage.load(HIGHEST_SCHEMA if settings.embedded else schema_of_tools(_SCHEMAS))
-        self._writer = DiskWriter(storage)
-        self.join("cib")
+        self._writer = DiskWriter(storage, on_result=self._disk_written)
+        self._list_discarded = storage.list_discarded
+        self._reachable = 0
+        self.join("cib", on_quorum=self._quorum_changed, peers_follow_quorum=False)
         self.own(self._writer)
         self.serve(*SERVICES, gate=Gate("cib", self._permit))
-        self.actions |= {NotifyClients: self._notify, WriteDisk: lambda effect: self._writer.write(effect.document)}
+        self.actions |= {
+            NotifyClients: self._notify,
+            WriteDisk: self._write,
+            KeepDiscarded: lambda effect: self._writer.keep_discarded(effect.document),
+        }
 
     def make_core(self) -> CibCore:
         loaded = self._loaded
@@ -66,6 +72,8 @@ class CibDaemon(Daemon[CibCore]):
             clock_text=time.ctime,
             groups=unix_groups,
             unguarded=lambda: "" if self.settings.embedded else guard.obstacle(self.settings),
+            is_provisional=loaded.is_provisional,
+            list_discarded=self._list_discarded,
         )
 
     async def start(self) -> None:
@@ -134,6 +142,20 @@ class CibDaemon(Daemon[CibCore]):
     def peers(self, members: list[Peer], joined: list[Peer], left: list[Peer]) -> None:
         fallen = [peer.nodeid for peer in left if peer.nodeid in self.link.fallen]
         self.perform(self.core.peers([peer.name for peer in members], self.now(), fallen))
+        self._report_quorum()  # the node list may have changed
+
+    def _quorum_changed(self, _quorate: bool, _ring_id: int, members: list[int]) -> None:
+        self._reachable = len(members)
+        self._report_quorum()
+
+    def _report_quorum(self) -> None:
+        self.perform(self.core.quorum(self._reachable, len(self.link.nodes), is_quorate=self.link.quorate))
+
+    def _write(self, effect: WriteDisk) -> None:
+        self._writer.write(effect.document, effect.serial, is_provisional=effect.is_provisional)
+
+    def _disk_written(self, serial: int, error: str) -> None:
+        self.perform(self.core.disk_written(serial, error))
 
     def _notify(self, effect: NotifyClients) -> None:
         text = compact(effect.element)

@@ -19,6 +19,18 @@ class NotifyClients(Effect):
 
 @dataclass(frozen=True, slots=True)
 class WriteDisk(Effect):
-    """Write the configuration of this CIB; of several that wait, only the newest matters."""
+    """Write the configuration of this CIB; of several that wait, only the newest matters.
+
+    The result goes to `CibCore.disk_written` with `serial`.
+    """
+
+    document: etree._Element
+    serial: int = 0
+    is_provisional: bool = False  #: it has changes that no majority of the nodes has seen
+
+
+@dataclass(frozen=True, slots=True)
+class KeepDiscarded(Effect):
+    """Save a configuration that lost a merge, before the next WriteDisk replaces it."""
 
     document: etree._Element

@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import logging
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 from lxml import etree
 
@@ -28,10 +28,18 @@ class DiskWriter:
     """Writes the newest document handed to it, one write at a time, away from the event loop.
 
     What could not be written, on a full disk for instance, is tried again every `retry` seconds until it is: a change
-    that was acknowledged must not wait for the next one.
+    that is in effect must not wait for the next one. `on_result(serial, error)` is called after each attempt.
     """
 
-    def __init__(self, storage: CibStorage, retry: float = RETRY_SECONDS) -> None:
+    def __init__(
+        self,
+        storage: CibStorage,
+        retry: float = RETRY_SECONDS,
+        on_result: Callable[[int, str], None] = lambda serial, error: None,
+    ) -> None:
+        self._on_result = on_result
+        self._serial, self._is_provisional = 0, False
+        self._discarded: list[etree._Element] = []
         self._storage = storage
         self._retry = retry
         self._waiting: etree._Element | None = None
@@ -39,8 +47,12 @@ class DiskWriter:
         self._wake = asyncio.Event()
         self._finishing = self._failing = False
 
-    def write(self, document: etree._Element) -> None:
-        self._waiting = document
+    def keep_discarded(self, document: etree._Element) -> None:
+        """Have the next write save this configuration first."""
+        self._discarded.append(copy_tree(document))
+
+    def write(self, document: etree._Element, serial: int = 0, *, is_provisional: bool = False) -> None:
+        self._waiting, self._serial, self._is_provisional = document, serial, is_provisional
         self._wake.set()
         if self._task is None or self._task.done():
             self._task = asyncio.get_running_loop().create_task(self._work())
@@ -50,7 +62,14 @@ class DiskWriter:
         while self._waiting is not None:
             document, self._waiting = copy_tree(self._waiting), None
             self._wake.clear()
-            notes = await asyncio.to_thread(self._storage.save, document, time.ctime())
+            serial, discarded = self._serial, tuple(self._discarded)
+            notes = await asyncio.to_thread(
+                self._storage.store, document, time.ctime(), discarded, is_provisional=self._is_provisional
+            )
+            error = next((note.reason or "write failed" for note in notes if isinstance(note, CibNotWritten)), "")
+            if not error:
+                del self._discarded[: len(discarded)]
+            self._on_result(serial, error)
             if self._written(notes, CibVersion.of(document)) or self._finishing:
                 continue
             if self._waiting is None:

@@ -33,6 +33,11 @@ from hashell.model.xmltext import parse, pretty
 
 SERIES = 100
 _LIVE, _SIGNATURE, _SEQUENCE = "cib.xml", "cib.xml.sig", "cib.last"
+#: Exists while cib.xml has changes that no majority of the nodes has seen.
+_PROVISIONAL = "cib.provisional"
+#: Not "cib-": such files are loaded as backups.
+_DISCARDED = "discarded-"
+_DISCARDED_FILE = re.compile(_DISCARDED + r"[0-9.]+-[0-9a-f]+\.xml")
 _LAST_KNOWN = re.compile(rb"[0-9]{1,9}")
 _BACKUP_NUMBER = re.compile(r"[0-9]{1,2}")
 _HEX = frozenset("0123456789abcdef")
@@ -85,6 +90,13 @@ class CibNotWritten(CibFileDiagnostic):
     exit_code: ClassVar[ExitCode] = ExitCode.CANTCREAT
     says = "the configuration could not be written to {file}: {reason}"
     helps = "make room or mend the permissions; it is tried again every few seconds"
+
+
+class CibDiscarded(CibFileDiagnostic):
+    code: ClassVar[str] = "H330"
+    severity: ClassVar[Severity] = Severity.WARNING
+    says = "another partition's configuration replaced changes made on this node; the previous one is in {file}"
+    helps = "compare it with the running configuration, repeat the changes that are still needed, and remove the file"
 
 
 class FileLayer(Protocol):
@@ -163,6 +175,7 @@ class Loaded:
     document: etree._Element
     status: int = 0
     notes: list[Diagnostic] = field(default_factory=list)
+    is_provisional: bool = False
 
 
 class Untouched:
@@ -222,7 +235,7 @@ class CibStorage:
         wrong = [p for p in problems(document) if p.severity is Severity.ERROR]
         if wrong:
             notes.append(CibNotValid(file=self._path(source), reason=wrong[0].text()))
-        return Loaded(document, Rc.SCHEMA_VALIDATION if wrong else 0, notes)
+        return Loaded(document, Rc.SCHEMA_VALIDATION if wrong else 0, notes, _PROVISIONAL in self._names())
 
     def _live(self, notes: list[Diagnostic]) -> tuple[etree._Element | None, str]:
         try:
@@ -351,6 +364,38 @@ class CibStorage:
         except OSError as error:
             notes.append(CibNotWritten(file=self._path(_LIVE), reason=error.strerror or str(error)))
         return notes
+
+    def store(
+        self, document: etree._Element, now_text: str, discarded: Iterable[etree._Element], *, is_provisional: bool
+    ) -> list[Diagnostic]:
+        """Save the document, the configurations that it replaced in a merge, and its provisional flag.
+
+        The order ensures that a power loss never leaves provisional changes both unmarked and unsaved.
+        """
+        try:
+            kept = [self._keep_discarded(each) for each in discarded]
+            if is_provisional and _PROVISIONAL not in self._names():
+                self._files.write_new(_PROVISIONAL, b"", 0o600)
+                self._files.sync()
+            notes = self.save(document, now_text)
+            if not is_provisional and not any(isinstance(note, CibNotWritten) for note in notes):
+                self._files.remove(_PROVISIONAL)
+        except OSError as error:
+            return [CibNotWritten(file=self._path(_LIVE), reason=error.strerror or str(error))]
+        return [*kept, *notes]
+
+    def _keep_discarded(self, document: etree._Element) -> Diagnostic:
+        stored = _stored_form(document, "")
+        etree.SubElement(stored, "status")
+        name = f"{_DISCARDED}{CibVersion.of(stored)}-{digest_v2(stored)[:8]}.xml"
+        self._files.write_new("cib.tmp.discarded", pretty(stored).encode(), 0o600)
+        self._files.rename("cib.tmp.discarded", name)
+        self._files.sync()
+        return CibDiscarded(file=self._path(name))
+
+    def list_discarded(self) -> list[str]:
+        """Return the paths of the configurations that lost a merge."""
+        return [self._path(name) for name in self._names() if _DISCARDED_FILE.fullmatch(name)]
 
     def _check_live(self, notes: list[Diagnostic]) -> None:
         """A live pair that someone else changed is kept under another name before it is replaced."""

@@ -9,7 +9,8 @@ from lxml import etree
 from hashell.model.document import copy_tree, empty_cib
 from hashell.model.version import CibVersion
 from hashell.stack.cib.core import CibCore
-from hashell.stack.cib.effects import NotifyClients, WriteDisk
+from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
+from hashell.stack.cib.savequeue import RETRY_SECONDS
 from hashell.stack.effects import Effect, ReplyClient
 from hashell.stack.wire.peers.cache import GroupChange
 from tests.simulation.daemons.peers import PeerLink
@@ -25,20 +26,43 @@ class CibManager(Process):
     def start(self) -> None:
         disk = self.node.machine.disk
         copies = self.world.copies
-        document = copies.common(_without_status(disk) if disk is not None else empty_cib())
-        self.core = CibCore(self.node.name, document, clock_text=lambda _now: _WRITTEN, carry_out=copies.carry_out)
+        document = copies.common(_without_status(disk.document) if disk.document is not None else empty_cib())
+        self.core = CibCore(
+            self.node.name,
+            document,
+            clock_text=lambda _now: _WRITTEN,
+            carry_out=copies.carry_out,
+            is_provisional=disk.is_provisional,
+        )
+        self._queued: WriteDisk | None = None
+        self._is_writing = False
+        self._discarded: list[etree._Element] = []
         self.version = CibVersion.of(self.core.document)
         self.link = PeerLink(
-            self, lambda sender, element: self.perform(self.core.peer_message(sender, element, self.now())), self._peers
+            self,
+            lambda sender, element: self.perform(self.core.peer_message(sender, element, self.now())),
+            self._peers,
+            self._quorum,
+            peers_follow_quorum=False,
         )
         self.actions |= {NotifyClients: self._notify, ReplyClient: self._reply, WriteDisk: self._write}
         self.world.heard.append((f"{self.node.name}#{self.number}", self.link.heard))
+        self.actions[KeepDiscarded] = lambda asked: self._discarded.append(asked.document)
+        self.link.follow_quorum()
         self.link.join()
         self.ready = True
 
     def _peers(self, change: GroupChange) -> None:
         fallen = [peer.nodeid for peer in change.left if peer.nodeid in self.link.fallen]
         self.perform(self.core.peers([peer.name for peer in change.members], self.now(), fallen))
+
+    def _quorum(self, quorate: bool, _ring: int, members: tuple[int, ...]) -> None:
+        self.perform(self.core.quorum(len(members), len(self.world.nodes), is_quorate=quorate))
+
+    def end(self, code: int) -> None:
+        if self.ready and not code and self._queued is not None:  # a clean exit waits for the disk
+            self._store(self._queued)
+        super().end(code)
 
     def opened(self, client: Connection) -> None:
         self.perform(self.core.client_opened(client.id))
@@ -68,7 +92,32 @@ class CibManager(Process):
             self.clients[client_id].answer(element)
 
     def _write(self, asked: WriteDisk) -> None:
-        self.node.machine.disk = asked.document  # nobody changes it in place
+        self._queued = asked
+        self._start_write()
+
+    def _start_write(self) -> None:
+        if (asked := self._queued) is not None and not self._is_writing:
+            self._is_writing = True
+            self.node.after(self.node.machine.disk.seconds, lambda: self.take(lambda: self._finish_write(asked)))
+
+    def _finish_write(self, asked: WriteDisk) -> None:
+        self._is_writing = False
+        error = self._store(asked)
+        if self._queued is not asked:
+            self._start_write()
+        elif error:
+            self.node.after(RETRY_SECONDS, lambda: self.take(self._start_write))
+        else:
+            self._queued = None
+        self.perform(self.core.disk_written(asked.serial, error))
+
+    def _store(self, asked: WriteDisk) -> str:
+        disk = self.node.machine.disk
+        if not disk.error:
+            disk.document, disk.is_provisional = asked.document, asked.is_provisional  # never changed in place
+            disk.discarded += self._discarded
+            self._discarded.clear()
+        return disk.error
 
 
 def _without_status(document: etree._Element) -> etree._Element:

@@ -22,6 +22,7 @@ from hashell.stack.wire.lrmd import messages as lrmd_messages
 from tests.simulation.daemons.connections import Attributes, FencerLink, LeaseLink, SchedulerLink
 from tests.simulation.daemons.peers import PeerLink
 from tests.simulation.daemons.process import Connection, Process, connect, nothing
+from tests.simulation.daemons.remote import RemoteLink
 
 if TYPE_CHECKING:
     from tests.simulation.node import Node
@@ -45,6 +46,7 @@ class ControllerProcess(Process):
         scheduler, unhurried = SchedulerLink(self), SchedulerLink(self, unhurried=True)
         self.fencer = FencerLink(self)
         self.leases = LeaseLink(self)
+        self.remotes = RemoteLink(self)
         self.actions |= {
             AskCib: self._ask_cib,
             fx.InvokeScheduler: lambda asked: (unhurried if asked.unhurried else scheduler).invoke(asked),

@@ -32,7 +32,9 @@ class PeerLink:
         on_quorum: Callable[[bool, int, tuple[int, ...]], None] | None = None,
         *,
         auto_reap: bool = True,
+        peers_follow_quorum: bool = True,
     ) -> None:
+        self._peers_follow_quorum = peers_follow_quorum
         node = process.node
         self._process, self._world, self._node = process, process.world, node
         self._on_message, self._on_peers, self._on_quorum = on_message, on_peers, on_quorum
@@ -113,5 +115,7 @@ class PeerLink:
             self._process.hear("ring", partial(self._quorum, self._on_quorum, effect))
 
     def _quorum(self, tell: Callable[[bool, int, tuple[int, ...]], None], effect: QuorumChanged) -> None:
-        self.peers.quorum_view(effect.ring[1], list(effect.members), self._node.monotonic)
-        tell(effect.quorate, effect.ring[1], effect.members)
+        members = tuple(n for n in effect.members if n in self._world.nodes)  # without voters
+        if self._peers_follow_quorum:
+            self.peers.quorum_view(effect.ring[1], list(members), self._node.monotonic)
+        tell(effect.quorate, effect.ring[1], members)

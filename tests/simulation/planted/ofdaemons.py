@@ -17,7 +17,7 @@ FAULTS = (
         "older-cib-wins", _CIB, "CibCore._ping_reply", "version > CibVersion", "version < CibVersion", "differing_copy"
     ),
     Fault("difference-not-noticed", _CIB, "CibCore.timer", "not self.primary or self.status", "True", "differing_copy"),
-    Fault("cib-not-saved", _CIB, "CibCore._activate", "[WriteDisk(self.document), compare]", "[compare]", "blackout"),
+    Fault("cib-not-saved", _CIB, "CibCore._activate", "effects.append(self._write())", "pass", "blackout"),
     Fault(
         "changes-not-told",
         _CIB,

@@ -9,7 +9,8 @@ from lxml import etree
 
 from hashell.model.document import CallOption, empty_cib
 from hashell.model.xmltext import compact, parse
-from hashell.stack.cib.core import CibCore, NotifyClients, WriteDisk
+from hashell.stack.cib.core import CibCore
+from hashell.stack.cib.effects import KeepDiscarded, NotifyClients, WriteDisk
 from hashell.stack.effects import AckClient, CancelTimer, Effect, Exit, LogLine, ReplyClient, SendPeer, SetTimer
 
 SYNC = int(CallOption.SYNC_CALL)
@@ -25,6 +26,10 @@ class Node:
         self.notes: list[tuple[tuple[str, ...], etree._Element]] = []
         self.order: list[str] = []
         self.written: list[etree._Element] = []
+        self.discarded: list[etree._Element] = []
+        self.disk_error = ""
+        self.is_disk_stalled = False
+        self.unfinished: WriteDisk | None = None
         self.log: list[str] = []
         self.exit: int | None = None
 
@@ -42,6 +47,9 @@ class Node:
                     self.notes.append((effect.client_ids, effect.element))
                 case WriteDisk():
                     self.written.append(effect.document)
+                    self.unfinished = effect
+                case KeepDiscarded():
+                    self.discarded.append(effect.document)
                 case SetTimer():
                     self.timers[effect.name] = self.network.now + effect.seconds
                 case CancelTimer():
@@ -51,6 +59,9 @@ class Node:
                 case Exit():
                     self.exit = effect.code
         self.core.check_invariants()
+        if self.unfinished is not None and not self.is_disk_stalled:
+            write, self.unfinished = self.unfinished, None
+            self.run(self.core.disk_written(write.serial, self.disk_error))
 
     def client(self, name: str = "c", **options) -> str:
         ident = f"{name}@{self.name}"
@@ -125,6 +136,9 @@ class Network:
             self.nodes[name].run(self.nodes[name].core.timer(timer, self.now))
             self.settle()
         self.now = end
+
+    def sent_besides_pings(self) -> list[tuple[str, str, str | None]]:
+        return [message for message in self.sent if parse(message[1]).get("cib_op") != "ping"]
 
     def digests(self) -> set[str]:
         return {node.core.digest() for node in self.nodes.values()}

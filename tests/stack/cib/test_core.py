@@ -10,6 +10,7 @@ from hashell.model.document import CallOption, Rc, empty_cib
 from hashell.model.patchset import apply
 from hashell.model.version import CibVersion
 from hashell.model.xmltext import compact, parse
+from hashell.stack.cib.effects import NotifyClients
 from tests.stack.cib.network import SYNC, Network
 
 DUMMY = '<primitive id="{}" class="ocf" provider="pacemaker" type="Dummy"/>'
@@ -30,7 +31,7 @@ def test_a_change_reaches_all_and_is_answered_where_it_was_asked(net):
     assert net["n1"].call(client, "cib_create", A, cib_section="resources") == (0, None)
     assert len(net.digests()) == 1 and version(net["n3"]) == "0.1.0"
     assert not net["n2"].replies and len(net["n3"].written) == 1
-    (message,) = net.sent
+    (message,) = net.sent_besides_pings()
     assert message[1] == (
         '<cib_command t="cib" cib_op="cib_create" cib_section="resources" cib_callid="7" cib_callopt="4096" '
         'cib_clientid="cibadmin@n1" cib_clientname="cibadmin" acl_target="root" cib_user="root" src="n1" '
@@ -88,7 +89,7 @@ def test_the_diff_is_told_before_the_answer_to_those_who_want_it(net):
     assert node.acks == [(client, 5, 0), (other, 6, 2)]
     node.order.clear()
     node.call(other, "cib_create", A, cib_section="resources")
-    assert node.order == ["SendPeer", "WriteDisk", "SetTimer", "NotifyClients", "ReplyClient"]
+    assert [each for each in node.order if "Client" in each] == ["NotifyClients", "ReplyClient"]
     ((clients, element),) = node.notes
     assert clients == (client,)
     assert dict(element.attrib) == {
@@ -160,10 +161,10 @@ def test_who_asks_is_told_at_which_version_a_node_left_the_ring(net):
     net["n1"].call(curious, "cib_create", A, cib_section="resources")
     asked = '<cib-callback cib_op="cib_notify" cib_notify_type="cib_left_notify" cib_notify_activate="1"/>'
     core.client_request(curious, 1, parse(asked), 0.0)
-    (told,) = core.peers(["n1", "n2"], 0.0, [3])
+    told, _timer = core.peers(["n1", "n2"], 0.0, [3])
     assert told.client_ids == (curious,)
     assert (told.element.get("nodes"), told.element.get("version")) == ("3", version(net["n1"]))
-    assert core.peers(["n1"], 0.0) == [], "only its CIB manager has gone"
+    assert not any(isinstance(each, NotifyClients) for each in core.peers(["n1"], 0.0)), "only its CIB manager has gone"
 
 
 @pytest.mark.parametrize("options", [CallOption.DRYRUN, CallOption.INHIBIT_NOTIFY])

@@ -147,7 +147,7 @@ async def test_answers_come_to_who_did_not_wait_for_them(stack):
     client.send("cib_bump")
     client.send("cib_delete_alt", on_reply=replies.append)
     await until(lambda: len(replies) == 2)
-    assert [r.rc for r in replies] == [0, Rc.EINVAL]
+    assert {r.rc for r in replies} == {0, Rc.EINVAL}
     assert CibVersion.of(await client.query()).epoch == 2
     await client.close()
 
@@ -250,7 +250,7 @@ class FullDisk:
         self.failures = failures
         self.saved: list[str | None] = []
 
-    def save(self, document: etree._Element, _now: str) -> list[Diagnostic]:
+    def store(self, document: etree._Element, *_rest: object, is_provisional: bool) -> list[Diagnostic]:
         if self.failures:
             self.failures -= 1
             return [CibNotWritten(file="cib.xml", reason="No space left on device")]

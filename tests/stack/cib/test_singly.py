@@ -27,7 +27,7 @@ def net() -> Network:
 def test_they_are_sent_one_by_one_and_answered_once(net: Network) -> None:
     client = net["n1"].client()
     assert net["n1"].call(client, "cib_commit_transact", BOTH) == (0, None)
-    assert [text.count("cib_transaction") for _sender, text, _to in net.sent] == [0, 0]
+    assert [text.count("cib_transaction") for _sender, text, _to in net.sent_besides_pings()] == [0, 0]
     found = net["n3"].core.document.xpath("configuration/crm_config//nvpair/@id")
     assert found == ["a", "b"] and len(net.digests()) == 1
 

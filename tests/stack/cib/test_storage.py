@@ -307,3 +307,17 @@ def test_looking_at_the_files_changes_nothing(tmp_path):
     said = CibStorage(Untouched(tmp_path), str(tmp_path)).load().notes
     assert [note.code for note in said] == ["H310", "H311"]
     assert {path.name: path.read_bytes() for path in tmp_path.iterdir()} == before
+
+
+def test_discarded_configuration_is_kept_but_never_loaded(tmp_path):
+    storage = CibStorage(Folder(tmp_path), str(tmp_path))
+    loser, winner = empty_cib(admin_epoch=1), empty_cib(admin_epoch=3)
+    storage.store(loser, "", [], is_provisional=True)
+    assert storage.load().is_provisional
+    storage.store(winner, "", [loser], is_provisional=False)
+    assert not storage.load().is_provisional
+    (kept,) = storage.list_discarded()
+    assert 'admin_epoch="1"' in (tmp_path / kept).read_text()
+    for path in tmp_path.glob("cib*"):
+        path.unlink()
+    assert storage.load().document.get("admin_epoch") == "0"

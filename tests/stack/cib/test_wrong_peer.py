@@ -19,6 +19,8 @@ from tests.stack.cib.test_daemon import DUMMY, Stack, connected, stack, until
 
 __all__ = ["stack"]
 GROUP = b"cib\0"
+#: The scripted peer sends no receipts, and the replies to this client do not wait for any.
+CLIENT = "crm_attribute"
 
 
 @pytest.fixture
@@ -45,7 +47,7 @@ def newer(cib: etree._Element) -> etree._Element:
 
 
 async def test_a_copy_with_a_wrong_digest_is_refused(stack, told) -> None:
-    client = await connected(stack)
+    client = await connected(stack, CLIENT)
     await client.create("resources", parse(DUMMY.format("kept")))
     cib = await client.query()
     wrong = messages.sync_copy(etree.Element("sync-me"), "fallback", newer(cib))
@@ -63,7 +65,7 @@ async def test_a_copy_with_a_wrong_digest_is_refused(stack, told) -> None:
 
 async def test_the_same_copy_with_its_digest_is_taken(stack, told) -> None:
     """That the one above is refused for its digest, and for nothing else."""
-    client = await connected(stack)
+    client = await connected(stack, CLIENT)
     cib = await client.query()
     say(stack, messages.sync_copy(etree.Element("sync-me"), "fallback", newer(cib)))
     await client.create("resources", parse(DUMMY.format("after")))
@@ -73,7 +75,7 @@ async def test_the_same_copy_with_its_digest_is_taken(stack, told) -> None:
 
 
 async def test_a_patch_with_a_wrong_digest_is_refused(stack, told) -> None:
-    client = await connected(stack)
+    client = await connected(stack, CLIENT)
     cib = await client.query()
     made = f'<change operation="create" path="/cib/configuration/resources" position="0">{DUMMY.format("x")}</change>'
     sides = f"<version><source {counters(cib, 0)}/><target {counters(cib, 1)}/></version>"
@@ -93,7 +95,7 @@ def counters(cib: etree._Element, more: int) -> str:
 
 
 async def test_messages_of_a_peer_that_make_no_sense(stack, told) -> None:
-    client = await connected(stack)
+    client = await connected(stack, CLIENT)
     cib = digest_v2(await client.query())
     for text in (
         "<cib_command t='cib' cib_op='frobnicate'/>",

@@ -16,7 +16,7 @@ from hashell.model.document import CallOption, Rc, rc_text, taken_out
 from hashell.model.values import integer
 from hashell.model.version import CibVersion
 from hashell.settings import NodeSettings
-from hashell.stack.wire.cib.messages import command, output_of, registration, subscription, transaction
+from hashell.stack.wire.cib.messages import CAVEAT, command, output_of, registration, subscription, transaction
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.client import PacemakerClient
 
@@ -29,9 +29,9 @@ log = logging.getLogger(__name__)
 class CibError(Exception):
     """The CIB manager refused a call. `rc` is its negative code, `output` what came with it."""
 
-    def __init__(self, op: str, rc: int, output: etree._Element | None = None) -> None:
-        super().__init__(f"{op}: {rc_text(rc)} ({rc})")
-        self.op, self.rc, self.output = op, rc, output
+    def __init__(self, op: str, rc: int, output: etree._Element | None = None, caveat: str = "") -> None:
+        super().__init__(f"{op}: {rc_text(rc)} ({rc})" + (f"; the change is in effect ({caveat})" if caveat else ""))
+        self.op, self.rc, self.output, self.caveat = op, rc, output, caveat
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +40,7 @@ class CibReply:
 
     rc: int
     output: etree._Element | None = None
+    caveat: str = ""  #: why the change, which is in effect, may still be lost
 
 
 #: Called with the answer to a call that was sent without waiting.
@@ -52,6 +53,7 @@ class CibClient:
     `on_diff(notification)` is called for each `cib_diff_notify` after the local copy `cib` follows it, and with None
     after the copy had to be read anew; `on_lost()` once when the manager goes away. Calls that are waited for raise
     CibError for a code other than 0, IpcError when the connection is gone, TimeoutError after CALL_TIMEOUT.
+    `on_caveat(reply)` takes the replies for changes that are in effect but may be lost; these then do not raise.
     """
 
     def __init__(
@@ -62,8 +64,10 @@ class CibClient:
         rw: bool = True,
         on_diff: Callable[[etree._Element | None], None] | None = None,
         on_lost: Callable[[], None] | None = None,
+        on_caveat: OnReply | None = None,
     ) -> None:
         self.name = name
+        self._on_caveat = on_caveat
         self.client_id = ""
         self.cib: etree._Element | None = None  #: the local copy while subscribed; read it, do not change it
         self._on_diff, self._on_lost = on_diff, on_lost
@@ -141,8 +145,10 @@ class CibClient:
             self._waiting.pop(call_id, None)
         if reply.rc == Rc.ENOTCONN:
             raise IpcError(errno.ENOTCONN, "the CIB manager went away")
-        if reply.rc:
-            raise CibError(op, reply.rc, reply.output)
+        if reply.caveat and self._on_caveat is not None:
+            self._on_caveat(reply)
+        elif reply.rc:
+            raise CibError(op, reply.rc, reply.output, reply.caveat)
         return reply.output
 
     def send(
@@ -221,7 +227,7 @@ class CibClient:
         output = output_of(element)
         on_reply = self._waiting.pop(integer(element.get("cib_callid")), None)
         if on_reply is not None:
-            on_reply(CibReply(integer(element.get("cib_rc"), Rc.EPROTO), output))
+            on_reply(CibReply(integer(element.get("cib_rc"), Rc.EPROTO), output, element.get(CAVEAT, "")))
 
     def _notified(self, element: etree._Element) -> None:
         patch = element.find("cib_update_result/diff")

@@ -21,6 +21,10 @@ LIFTED_FOR = "cib_lifted_for"
 COPY_NUMBER, COPY_FOR = "cib_copy", "cib_copy_for"
 #: The attribute of a copy whose sender knows of a newer CIB.
 COPY_OLD = "cib_copy_old"
+#: The attribute of a reply that gives the reason why an applied change may still be lost.
+CAVEAT = "cib_caveat"
+#: The attribute of a greeting whose sender raises terms.
+KNOWS_TERMS = "cib_terms"
 #: What a sync copy takes over from the request, in this order.
 _COPIED = (
     "t",
@@ -215,7 +219,9 @@ def ping(number: int) -> etree._Element:
 
 def greeting(version: CibVersion) -> etree._Element:
     """To a peer that we have just met: what version our CIB has. Who does not know greetings answers as to a ping."""
-    return with_version(ping(int(GREETING)), version)
+    element = with_version(ping(int(GREETING)), version)
+    element.set(KNOWS_TERMS, "true")
+    return element
 
 
 def ping_response(number: str | None, digest: str, cib: etree._Element) -> etree._Element:

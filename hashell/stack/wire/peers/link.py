@@ -42,7 +42,7 @@ class ClusterLink:
     and with nobody joined or left, that a member's name has become known; `on_quorum(quorate, ring_id, member ids)`
     the ring; `on_lost()` is called once when the membership daemon goes away or the group has us no more. The
     controller switches `auto_reap` off (section 1.5). `before_joining` is carried out when our name is known and
-    before the group hears of us.
+    before the group hears of us. Without `peers_follow_quorum`, only the group changes the peer cache.
     """
 
     def __init__(
@@ -55,6 +55,7 @@ class ClusterLink:
         on_quorum: Callable[[bool, int, list[int]], None] | None = None,
         on_lost: Callable[[], None] | None = None,
         auto_reap: bool = True,
+        peers_follow_quorum: bool = True,
         before_joining: Callable[[], Awaitable[None]] | None = None,
     ) -> None:
         self.group = group
@@ -68,6 +69,7 @@ class ClusterLink:
         self._voters: frozenset[int] = frozenset()  #: nodes that only vote are none for a resource manager
         self._settings = settings
         self._auto_reap, self._before_joining = auto_reap, before_joining
+        self._peers_follow_quorum = peers_follow_quorum
         self._cache: PeerCache | None = None
         self._on_message, self._on_peers = on_message, on_peers
         self._on_quorum, self._on_lost = on_quorum, on_lost
@@ -294,6 +296,7 @@ class ClusterLink:
             return
         self.quorate, self.ring_id = bool(event.quorate), event.ring_seq
         members = [nodeid for nodeid in event.nodes if nodeid not in self._voters]
-        self.peers.quorum_view(event.ring_seq, members, asyncio.get_running_loop().time())
+        if self._peers_follow_quorum:
+            self.peers.quorum_view(event.ring_seq, members, asyncio.get_running_loop().time())
         if self._on_quorum:
             self._on_quorum(self.quorate, event.ring_seq, members)

@@ -6,6 +6,7 @@ import pytest
 
 from hashell.stack.crmd.membership import attribute_wait
 from hashell.stack.crmd.membership.attribute_wait import UnwrittenAttributes
+from tests.simulation.cluster_scenario import configuration
 from tests.simulation.test_switchovers import Stage
 
 
@@ -13,7 +14,9 @@ def back_with_the_newest_cib(stage: Stage, mute: float) -> None:
     """n2 was cut off, and has forgotten the others' attributes. No attribute manager runs for `mute` seconds then."""
     stage.cluster.configure(1, "constraints", '<rsc_location id="best" score="0"/>')
     stage.net.run(1.0)
-    stage.net.partition((1, 3))
+    stage.cluster.configure(1, *configuration(stage.net.members, "freeze")[0])
+    stage.net.run(1.0)
+    stage.net.partition()  # without a majority no term is raised, so the copy with most updates wins
     stage.net.run(4.0)
     for _ in range(60):
         stage.cluster.set_attribute(stage.n2, stage.n2)

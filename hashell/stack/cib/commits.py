@@ -1,0 +1,217 @@
+"""Holds back the reply to a change until no merge or power loss can undo it, and raises the term for that. Pure.
+
+The change itself is applied and announced at once, so the cluster acts on it whatever the disks do.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+
+from lxml import etree
+
+from hashell.model.document import Rc
+from hashell.stack.cib import changes, receipts, term
+from hashell.stack.cib.partition import Partition, Tally, Verdict
+from hashell.stack.effects import Effect, SendPeer, SetTimer
+from hashell.stack.wire.cib import messages
+
+TICK_TIMER, SETTLE_TIMER = "commit-tick", "commit-settle"
+_TICK_SECONDS = 0.5
+#: Also keeps the disk writes for a new term out of the first second of a failover.
+_SETTLE_SECONDS = 1.0
+#: Waiting this long for the slowest member usually saves raising the term.
+_GRACE_SECONDS = 2.0
+#: Longer than the default `dc-deadtime`, after which differing copies are merged; shorter than cibadmin's timeout.
+COMMIT_SECONDS = 25.0
+TICKET_SECONDS = 5.0
+
+
+@dataclass(frozen=True, slots=True)
+class HeldChange:
+    """A client's change that has been applied here, with the reply that it gets on success."""
+
+    reply: etree._Element
+    patch: etree._Element
+    term: int
+    needs_disk: bool  #: false for tickets, which are never stored
+
+
+@dataclass(slots=True)
+class _Poll:
+    """A request for receipts: for a change, or without one for the term after a node has left."""
+
+    change: HeldChange | None
+    age: float = 0.0
+    answers: dict[str, receipts.Receipt] = field(default_factory=dict)
+
+
+class Commits:
+    """The unacknowledged changes of one node's clients. `release(change)` returns the effects that send its reply."""
+
+    def __init__(self, node: str, release: Callable[[HeldChange], list[Effect]]) -> None:
+        self.partition = Partition()
+        self._node, self._release = node, release
+        self._polls: dict[str, _Poll] = {}
+        self._run = ""  #: distinguishes this process's labels from those of its predecessor
+        self._count = 0
+        self._is_ticking = False
+        self._is_term_due = False
+        self._may_lead_alone = False
+
+    # -- membership ------------------------------------------------------------------------------------------
+
+    def set_members(self, names: Sequence[str], current_term: int, now: float, *, may_lead_alone: bool) -> list[Effect]:
+        """Start over in a new group: receipts from the previous one prove nothing about it.
+
+        `may_lead_alone`: a departure may raise the term even if no majority of the nodes remains.
+        """
+        partition = self.partition
+        self._run = self._run or f"{now:.3f}"
+        if set(partition.members) - set(names):
+            self._is_term_due, partition.ran_alone = True, False
+            self._may_lead_alone = may_lead_alone and partition.has_majority and partition.is_quorate
+        partition.members, partition.base_term = tuple(names), current_term
+        return self._unsettle()
+
+    def set_quorum(self, reachable: int, configured: int, *, is_quorate: bool) -> list[Effect]:
+        """Take over the quorum service's view."""
+        partition = self.partition
+        if (reachable, configured, is_quorate) == (partition.reachable, partition.configured, partition.is_quorate):
+            return []
+        partition.reachable, partition.configured, partition.is_quorate = reachable, configured, is_quorate
+        if not is_quorate:
+            partition.ran_alone = self._may_lead_alone = False
+        return self._unsettle()
+
+    def _unsettle(self) -> list[Effect]:
+        self.partition.is_settled = False
+        self._polls = {label: poll for label, poll in self._polls.items() if poll.change is not None}
+        return [SetTimer(SETTLE_TIMER, _SETTLE_SECONDS), *self._repeat_all()]
+
+    def settle(self) -> None:
+        """Note that the membership has been stable since SETTLE_TIMER was set."""
+        partition = self.partition
+        partition.is_settled = True
+        if partition.is_quorate and not partition.has_majority and partition.reachable == len(partition.members):
+            partition.ran_alone = True
+        if partition.is_complete:
+            self._is_term_due = False
+
+    def outrank_departed(self, cib: etree._Element) -> list[Effect]:
+        """Begin to raise the term if a node has left. Only the primary does so."""
+        partition = self.partition
+        is_allowed = partition.has_authority and (partition.has_majority or self._may_lead_alone)
+        is_running = any(poll.change is None for poll in self._polls.values())
+        # Reinstalled nodes can form a majority. Their empty CIB must not replace the only real one.
+        is_empty = cib.find("configuration/resources/*") is None and cib.find("status/tickets/*") is None
+        if self._is_term_due and partition.is_settled and is_allowed and not is_running and not is_empty:
+            return self._ask(_Poll(None))
+        return []
+
+    # -- changes ---------------------------------------------------------------------------------------------
+
+    def hold(self, change: HeldChange) -> list[Effect]:
+        """Ask the members for receipts, and release the reply when they allow it."""
+        return self._ask(_Poll(change))
+
+    def recheck(self, cib: etree._Element) -> list[Effect]:
+        """Fail the held changes that a peer's CIB, which has replaced the local one, does not have."""
+        effects: list[Effect] = []
+        for label, poll in list(self._polls.items()):
+            if poll.change is not None and not changes.is_in_effect(poll.change.patch, cib):
+                effects += self._finish(label, Rc.OLD_DATA, "")
+        return effects + self._repeat_all()
+
+    def receive(self, sender: str, label: str, receipt: receipts.Receipt) -> list[Effect]:
+        """Count a member's receipt."""
+        if label not in self._polls or sender not in self.partition.members:
+            return []
+        self._polls[label].answers[sender] = receipt
+        return self._decide(label)
+
+    def tick(self) -> list[Effect]:
+        """Expire overdue changes, and ask again where copies differed."""
+        effects: list[Effect] = []
+        for label, poll in list(self._polls.items()):
+            poll.age += _TICK_SECONDS
+            is_ticket = poll.change is not None and not poll.change.needs_disk
+            if poll.age >= (TICKET_SECONDS if is_ticket else COMMIT_SECONDS):
+                effects += self._finish(label, Rc.ETIMEDOUT, self._describe_missing(poll))
+                continue
+            effects += self._decide(label)
+            if label in self._polls and len({(each.version, each.fingerprint) for each in poll.answers.values()}) > 1:
+                effects += self._repeat_if_idle(label)
+        self._is_ticking = bool(self._polls)
+        return [*effects, SetTimer(TICK_TIMER, _TICK_SECONDS)] if self._is_ticking else effects
+
+    def _repeat_if_idle(self, label: str) -> list[Effect]:
+        own = self._polls[label].answers.get(self._node)
+        return self._ask(self._polls.pop(label)) if own is not None and (own.is_stored or own.error) else []
+
+    def _repeat_all(self) -> list[Effect]:
+        return [effect for label in list(self._polls) for effect in self._ask(self._polls.pop(label))]
+
+    def _ask(self, poll: _Poll) -> list[Effect]:
+        self._count += 1
+        label = f"{self._run}-{self._count}"
+        self._polls[label] = _Poll(poll.change, poll.age)
+        effects: list[Effect] = [SendPeer(receipts.build_request(label), None)]
+        if not self._is_ticking:
+            self._is_ticking = True
+            effects.append(SetTimer(TICK_TIMER, _TICK_SECONDS))
+        return effects
+
+    def _decide(self, label: str) -> list[Effect]:
+        poll = self._polls[label]
+        if (own := poll.answers.get(self._node)) is None:
+            return []
+        tally, waits_for_all = Tally(self.partition, own, poll.answers), poll.age < _GRACE_SECONDS
+        if poll.change is not None:
+            verdict = tally.judge_change(
+                poll.change.term, needs_disk=poll.change.needs_disk, waits_for_all=waits_for_all
+            )
+        elif waits_for_all and len(poll.answers) < len(self.partition.members):
+            verdict = Verdict.WAIT
+        else:
+            verdict = tally.judge_departure()
+        match verdict:
+            case Verdict.RAISE_TERM:
+                # Legacy nodes ignore the fingerprint, and equal copies must all apply the request or all refuse it.
+                increment = term.build_increment(own.version, "" if tally.legacy else own.fingerprint)
+                return [SendPeer(increment, None), *self._ask(self._polls.pop(label))]
+            case Verdict.COMMITTED:
+                return self._finish(label, Rc.OK, "")
+            case Verdict.PROVISIONAL if self.partition.is_quorate:
+                return self._finish(label, Rc.OK, "the CIB manager is not running on a majority of the nodes")
+            case Verdict.PROVISIONAL:
+                return self._finish(label, Rc.OK, "this partition has no quorum")
+            case Verdict.NOT_STORED:
+                return self._finish(label, Rc.CIB_SAVE, self._describe_missing(poll))
+        return []
+
+    def _finish(self, label: str, rc: int, caveat: str) -> list[Effect]:
+        change = self._polls.pop(label).change
+        if change is None:
+            self._is_term_due = rc != Rc.OK
+            return [SetTimer(SETTLE_TIMER, _SETTLE_SECONDS)] if self._is_term_due else []
+        if change.needs_disk or rc == Rc.OLD_DATA:  # a disk must not make a site's failover fail
+            change.reply.set("cib_rc", str(int(rc)))
+        if caveat:
+            change.reply.set(messages.CAVEAT, caveat)
+        return self._release(change)
+
+    def _describe_missing(self, poll: _Poll) -> str:
+        own = poll.answers.get(self._node)
+        problems = ((name, _describe_problem(poll.answers.get(name), own)) for name in sorted(self.partition.members))
+        return "; ".join(f"{name}: {text}" for name, text in problems if text) or "the nodes are still joining"
+
+
+def _describe_problem(receipt: receipts.Receipt | None, own: receipts.Receipt | None) -> str:
+    if receipt is None:
+        return "no answer"
+    if receipt.is_legacy or receipt.error:
+        return receipt.error
+    if own is not None and receipt.fingerprint != own.fingerprint:
+        return "has a different CIB"
+    return "" if receipt.is_stored else "still writing"

@@ -1,0 +1,110 @@
+"""Receipts: what each CIB manager holds, in memory and on disk, at one point of the group's message order. Pure.
+
+The request is a ping, so Pacemaker and older hashell releases answer it too, with their version only.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from dataclasses import dataclass, replace
+
+from lxml import etree
+
+from hashell.model.version import CibVersion, counter
+from hashell.stack.effects import Effect, SendPeer
+from hashell.stack.wire.cib import messages
+
+_PREFIX = "receipt-"
+TAG = "receipt"
+#: Limits the memory used while a write hangs. The oldest requests have timed out by then.
+_MAX_OWED = 1000
+
+
+@dataclass(frozen=True, slots=True)
+class Receipt:
+    """The state of one node's copy of the CIB."""
+
+    version: CibVersion
+    fingerprint: str = ""
+    base_term: int = 0  #: see `Partition.base_term`
+    is_stored: bool = False
+    error: str = ""  #: why the copy could not be stored
+
+    @property
+    def is_legacy(self) -> bool:
+        """Whether the node is one that reports neither its content nor its disk."""
+        return not self.fingerprint
+
+
+def compute_fingerprint(cib: etree._Element) -> str:
+    """Return a digest of the term, the epoch, the configuration and the tickets."""
+    digest = hashlib.sha256(str(CibVersion.of(cib)[:2]).encode())
+    for part in (*cib.iterfind("configuration"), *cib.iterfind("status/tickets/*")):
+        digest.update(etree.tostring(part, method="c14n"))
+    return digest.hexdigest()
+
+
+def build_request(label: str) -> etree._Element:
+    """Return the broadcast that asks every member for a receipt."""
+    request = messages.ping(0)
+    request.set("cib_ping_id", _PREFIX + label)
+    return request
+
+
+def read_label(message: etree._Element) -> str:
+    """Return the label of a receipt or of a request for one, or "" for any other message."""
+    response = message.find("cib_calldata/ping_response")
+    ping_id = (message if response is None else response).get("cib_ping_id", "")
+    return ping_id.removeprefix(_PREFIX) if ping_id.startswith(_PREFIX) else ""
+
+
+def read_receipt(message: etree._Element) -> Receipt:
+    """Parse a peer's answer to `build_request`."""
+    if message.tag != TAG:
+        return Receipt(CibVersion.of(next(message.iter("cib"), message)))
+    return Receipt(
+        CibVersion.of(message),
+        message.get("fingerprint", ""),
+        counter(message, "base-term"),
+        message.get("stored") == "true",
+        message.get("error", ""),
+    )
+
+
+def _send(requester: str, label: str, receipt: Receipt) -> Effect:
+    message = etree.Element(TAG, t="cib", cib_op="ping", cib_ping_id=_PREFIX + label, cib_isreplyto=requester)
+    message.set("fingerprint", receipt.fingerprint)
+    message.set("base-term", str(receipt.base_term))
+    message.set("stored", "true" if receipt.is_stored else "false")
+    message.set("error", receipt.error)
+    return SendPeer(messages.with_version(message, receipt.version), requester)
+
+
+class ReceiptIssuer:
+    """Follows this node's disk writes. Answers each request at once, and again when a pending write ends."""
+
+    def __init__(self) -> None:
+        self.error = ""  #: why the last write failed
+        self._started = self._finished = 0
+        self._owed: list[tuple[int, str, str, Receipt]] = []
+
+    def start_write(self) -> int:
+        """Return the serial number of a new write."""
+        self._started += 1
+        return self._started
+
+    def finish_write(self, serial: int, error: str) -> list[Effect]:
+        """Send the receipts that waited for this write or an earlier one."""
+        self._finished, self.error = serial, error
+        due = [entry for entry in self._owed if entry[0] <= serial]
+        del self._owed[: len(due)]
+        return [_send(to, label, replace(receipt, is_stored=not error, error=error)) for _, to, label, receipt in due]
+
+    def issue(self, requester: str, label: str, cib: etree._Element, base_term: int) -> Effect:
+        """Answer a request with the present state of `cib`."""
+        receipt = Receipt(CibVersion.of(cib), compute_fingerprint(cib), base_term)
+        if self._finished == self._started:
+            return _send(requester, label, replace(receipt, is_stored=not self.error, error=self.error))
+        self._owed.append((self._started, requester, label, receipt))
+        del self._owed[:-_MAX_OWED]
+        return _send(requester, label, receipt)

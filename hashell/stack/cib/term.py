@@ -1,0 +1,62 @@
+"""The term: `admin_epoch`, raised by a quorate partition so that its CIB outranks those of absent nodes. Pure.
+
+Every release of Pacemaker and hashell ranks copies by `admin_epoch` first. See docs/internals/commits.md.
+"""
+
+from __future__ import annotations
+
+from lxml import etree
+
+from hashell.model.document import CallOption
+from hashell.model.request.apply import CibRequest
+from hashell.model.version import CibVersion
+from hashell.stack.cib.receipts import compute_fingerprint
+from hashell.stack.wire.cib import messages
+
+#: A term is raised by one, and only once a majority has stored it. An absent node can therefore be one term ahead of
+#: a majority, through an increment that reached no other node, but never two.
+LEAD = 2
+_MEANT_FOR = "cib_term_for"
+
+
+def build_increment(version: CibVersion, fingerprint: str) -> etree._Element:
+    """Return a request that raises the term of the copies with this version and, if given, this fingerprint.
+
+    It is conditional because a node with a stale copy may join before it is delivered.
+    """
+    request = messages.command(
+        "cib_modify",
+        section=f"/cib[@admin_epoch={version.admin_epoch} and @epoch={version.epoch}]",
+        data=etree.Element("cib", admin_epoch=str(version.admin_epoch + 1)),
+        options=CallOption.XPATH | CallOption.DISCARD_REPLY,
+    )
+    request.set(_MEANT_FOR, fingerprint)
+    return request
+
+
+def is_increment(message: etree._Element) -> bool:
+    """Whether a CIB manager made the message with `build_increment`."""
+    return _MEANT_FOR in message.attrib and "cib_clientid" not in message.attrib
+
+
+def is_for_other_copy(message: etree._Element, cib: etree._Element) -> bool:
+    """Whether the message is an increment that `cib` must not receive."""
+    return is_increment(message) and message.get(_MEANT_FOR) not in ("", compute_fingerprint(cib))
+
+
+def update_saved_term(message: etree._Element, current: CibVersion, floor: int) -> None:
+    """Give a saved CIB in a client's request the current term, unless its epoch is outdated too.
+
+    `floor` is the last `admin_epoch` that a user set. A CIB below it stays as it is, to be refused.
+    """
+    request = CibRequest.of(message)
+    root = request.data
+    if root is not None and request.op == "cib_apply_diff" and root.find("version") is None:
+        root = root.find("change[@path='/cib']/change-result/cib")
+    elif request.op not in ("cib_replace", "cib_modify") or request.digest:
+        return
+    if root is None or root.tag != "cib" or not {"admin_epoch", "epoch"} <= set(root.attrib):
+        return
+    saved = CibVersion.of(root)
+    if floor <= saved.admin_epoch < current.admin_epoch and saved.epoch >= current.epoch:
+        root.set("admin_epoch", str(current.admin_epoch))

@@ -1,0 +1,74 @@
+"""The record of users' writes, and the invariant that one acknowledged with quorum is never lost."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from lxml import etree
+
+from hashell.model.document import CallOption
+from hashell.stack.wire.cib import messages
+
+if TYPE_CHECKING:
+    from tests.simulation.cluster import Cluster
+    from tests.simulation.node import Node
+
+
+@dataclass
+class Write:
+    """One write, and the client that waits for its reply. `xpath` matches in a CIB that has it."""
+
+    node: Node
+    xpath: str
+    rc: int | None = None
+    is_acknowledged: bool = False  #: it succeeded with quorum and without a warning
+
+    def answer(self, element: etree._Element) -> None:
+        self.rc = int(element.get("cib_rc", "0"))
+        is_quorate = self.node.ring_is_up and self.node.world.net.node(self.node.id).quorate
+        self.is_acknowledged = not self.rc and is_quorate and element.get(messages.CAVEAT) is None
+
+    def server_gone(self) -> None:
+        """Leave the write unacknowledged."""
+
+
+class Ledger:
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._commits: list[Write] = []
+        self._tickets: dict[str, Write] = {}
+
+    def commit(self, node: Node) -> Write:
+        """Add a cluster property that no other write touches."""
+        name = f"commit-{len(self._commits)}"
+        self._commits.append(Write(node, f"configuration/crm_config/*/nvpair[@id='{name}']"))
+        text = (
+            f'<cluster_property_set id="options"><nvpair id="{name}" name="{name}" value="1"/></cluster_property_set>'
+        )
+        return self._send(self._commits[-1], "crm_config", text)
+
+    def set_ticket(self, node: Node, ticket: str, *, granted: bool) -> Write:
+        """Grant or revoke a ticket."""
+        value = str(granted).lower()
+        self._tickets[ticket] = Write(node, f"status/tickets/ticket_state[@id='{ticket}'][@granted='{value}']")
+        text = f'<status><tickets><ticket_state id="{ticket}" granted="{value}"/></tickets></status>'
+        return self._send(self._tickets[ticket], "status", text)
+
+    def forget_tickets(self) -> None:
+        """Stop expecting the tickets, which are not stored, before faults that may restart a majority."""
+        self._tickets.clear()
+
+    def _send(self, write: Write, section: str, text: str) -> Write:
+        self._cluster.note(f"write {write.xpath} through {write.node.name}")
+        data = etree.fromstring(text)
+        request = messages.command("cib_modify", section=section, data=data, options=CallOption.CAN_CREATE)
+        self._cluster.send_to_cib(write.node.id, request, write)
+        return write
+
+    def check(self, node: Node) -> None:
+        """Raise Violation if the CIB of this node lacks an acknowledged write."""
+        cib = node.processes["cib"].core.document
+        for write in (*self._commits, *self._tickets.values()):
+            if write.is_acknowledged and cib.find(write.xpath) is None:
+                self._cluster.violated(f"the acknowledged write {write.xpath} is lost on {node.name}")

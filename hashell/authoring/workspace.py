@@ -422,6 +422,7 @@ class Workspace:
         cluster = self._connection.cluster()  # one that does not run is no place for a change
         self._approve(force, known)
         self._warn_of_unsafe_timing(cluster)
+        self._connection.approve_change()
 
         def send() -> None:
             if replace:
@@ -429,16 +430,19 @@ class Workspace:
             else:
                 self._commit(shown)
 
-        if cluster.live and has_secrets(self.config.root):
-            from hashell.client.secrets.commit import SecretDelivery
+        with self._connection.deferring_caveats(to_outer=True):  # a change that is in effect keeps its secrets
+            if cluster.live and has_secrets(self.config.root):
+                from hashell.client.secrets.commit import SecretDelivery
 
-            old, new, forced = self.present(), self.outcome(replace=replace), force or self._choices.forced
-            SecretDelivery(self._connection, old, new, self._dialogue.tell, force=forced).commit(self.config.root, send)
-        else:
-            send()
-        self._refused = b""
-        if not last:
-            self.reload()
+                old, new, forced = self.present(), self.outcome(replace=replace), force or self._choices.forced
+                SecretDelivery(self._connection, old, new, self._dialogue.tell, force=forced).commit(
+                    self.config.root, send
+                )
+            else:
+                send()
+            self._refused = b""
+            if not last:
+                self.reload()
         return True
 
     @property
@@ -467,7 +471,7 @@ class Workspace:
             if meanwhile and isinstance(error.diagnostics[0], Conflict):
                 self._tell_overlap(base, mine, meanwhile[-1])
             raise
-        if meanwhile:
+        if meanwhile and not same(base.find("configuration"), meanwhile[-1].find("configuration")):  # or a new term
             self._note("somebody else changed other parts of the configuration meanwhile; both are kept")
 
     def _tell_overlap(self, base: Element, mine: Element, current: Element) -> None:

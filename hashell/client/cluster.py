@@ -12,16 +12,22 @@ from lxml import etree
 
 from hashell.client.diagnostics import Conflict
 from hashell.client.source import Source
-from hashell.model.diagnostics import HashellError
+from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 
 if TYPE_CHECKING:
     from hashell.client.fencetest import FenceTest
     from hashell.client.fencing import FencingEvent
     from hashell.client.undo.record import Record
     from hashell.grammar.cib import Cib
+    from hashell.stack.wire.cib.storagereport import StorageReport
 
 #: How often a change is begun anew because somebody else changed the configuration meanwhile.
 _CHANGE_TRIES = 20
+
+
+def _raise_if_error(diagnostic: Diagnostic) -> None:
+    if diagnostic.severity is Severity.ERROR:
+        raise HashellError(diagnostic)
 
 
 class Cluster(ABC):
@@ -39,6 +45,10 @@ class Cluster(ABC):
         self.change_count = 0  #: requests through this connection that changed the configuration or state
         self._record: Record | None = None
         self._is_recording = True
+        #: Takes the diagnostics for changes that are in effect but may be lost. By default errors are raised; a caller
+        #: that must not stop between two changes collects them instead.
+        self.on_caveat: Callable[[Diagnostic], None] = _raise_if_error
+        self._caveats: list[Diagnostic] = []
         #: By node and resource, the operation that failed last while this connection was followed, and when in epoch
         #: seconds. What was cleaned up is forgotten, and what went with its node's history is kept.
         self.failures: dict[tuple[str, str], tuple[float, etree._Element]] = {}
@@ -83,6 +93,20 @@ class Cluster(ABC):
         self._count_commit(old, new)
         if self._is_recording:
             self.record.note(old, new, self.purpose, self.takes_back, failing(old, new, then))
+        self._report_caveats()
+
+    def _report_caveats(self) -> None:
+        caveats, self._caveats = self._caveats, []
+        for caveat in caveats:
+            self.on_caveat(caveat)
+
+    async def lacks_quorum(self) -> bool:
+        """Return whether a change would now be made in a partition without quorum."""
+        return False
+
+    async def storage_reports(self) -> list[StorageReport]:
+        """Return a report from each online node that gives one in time. Pacemaker and older releases give none."""
+        return []
 
     def _count_commit(self, old: etree._Element, new: etree._Element) -> None:
         from hashell.model.threeway import same
@@ -135,6 +159,7 @@ class Cluster(ABC):
         await self._replace(new)
         self._count_commit(old, new)
         self.record.note(old, new, self.purpose, self.takes_back)
+        self._report_caveats()
 
     @abstractmethod
     async def _replace(self, new: etree._Element) -> None:

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Callable, Coroutine, Iterator, Mapping
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from hashell.client.diagnostics import Warned
-from hashell.model.diagnostics import Diagnostic, HashellError
+from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 
 if TYPE_CHECKING:
     from lxml import etree
@@ -37,6 +38,10 @@ class Connection:
         self._place = place
         self.purpose = ""  #: the command that makes the next changes, in short and without values
         self.opened: Cluster | None = None
+        self._caveats: list[Diagnostic] | None = None
+        #: Called before the first change over each connection; it raises HashellError to prevent the change.
+        self.before_change: Callable[[], None] = lambda: None
+        self._is_approved = False
         self._tell = tell
         self._loop: LoopThread | None = None
         self._change_count = 0
@@ -83,7 +88,47 @@ class Connection:
 
                 self.opened = self.run(open_cluster(place))
         self.opened.purpose = self.purpose
+        self.opened.on_caveat = self._take_caveat
         return self.opened
+
+    @contextmanager
+    def deferring_caveats(self, *, to_outer: bool = False) -> Iterator[None]:
+        """Report changes that are in effect but may be lost only when the block ends, so that it runs all its steps.
+
+        to_outer: leave the report to an enclosing block, if there is one.
+        """
+        if to_outer and self._caveats is not None:
+            yield
+            return
+        collected: list[Diagnostic] = []
+        outer, self._caveats = self._caveats, collected
+        try:
+            yield
+        except BaseException:
+            for caveat in collected:
+                self._tell(caveat)
+            raise
+        finally:
+            self._caveats = outer
+        self._report(collected)
+
+    def _take_caveat(self, caveat: Diagnostic) -> None:
+        if self._caveats is None:
+            self._report([caveat])
+        elif caveat not in self._caveats:
+            self._caveats.append(caveat)
+
+    def _report(self, caveats: list[Diagnostic]) -> None:
+        if errors := [caveat for caveat in caveats if caveat.severity is Severity.ERROR]:
+            raise HashellError(*errors)
+        for caveat in caveats:
+            self._tell(caveat)
+
+    def approve_change(self) -> None:
+        """Call `before_change` unless it has already approved a change over this connection."""
+        if not self._is_approved:
+            self.before_change()
+            self._is_approved = True
 
     def cib(self) -> Cib:
         """The CIB as it is now."""
@@ -95,6 +140,7 @@ class Connection:
         self, edit: Callable[[Cib], object], *, read: etree._Element | None = None
     ) -> tuple[etree._Element, Cib]:
         """Have `edit` change the CIB, as `Cluster.change` says: the CIB before, and the changed one."""
+        self.approve_change()
         return self.result_of(self.cluster().change(edit, read=read))
 
     def read_cib(self) -> etree._Element:
@@ -117,6 +163,7 @@ class Connection:
     def end(self) -> None:
         """End the connection; the next use opens another."""
         self._change_count = self.change_count
+        self._is_approved = False
         cluster, self.opened = self.opened, None
         if cluster is not None and cluster.live:
             try:

@@ -159,6 +159,7 @@ async def _take_back(place: LiveSource, change: Change) -> None:
             try:
                 cluster = await open_cluster(place)
                 cluster.purpose = "taken back, as nobody confirmed it"
+                cluster.on_caveat = lambda caveat: None  # the rollback is in effect, so it must not be repeated
                 try:
                     await cluster.change(edit)
                     return

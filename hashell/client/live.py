@@ -20,6 +20,7 @@ from hashell.client.cibcommands import CibCommand, cib_commands, partly_seen
 from hashell.client.cluster import Cluster
 from hashell.client.connectionhosts import host_of, is_remote
 from hashell.client.diagnostics import CibInvalid, Conflict, NoAnswer, NotAllowed, NotConnected, NotPermitted, Refused
+from hashell.client.durability import ChangeNotStored, ChangeProvisional, ChangeUnconfirmed
 from hashell.client.elsewhere import end_of_fencing
 from hashell.client.fencetest import FenceTest, ask_device
 from hashell.client.fencing import FencingEvent
@@ -27,6 +28,7 @@ from hashell.client.histories import HistoryPlace, cleaned_up, places_of, to_for
 from hashell.client.source import LiveSource, embedded_dir, embedded_nodes
 from hashell.client.underway import under_way
 from hashell.model import patchset
+from hashell.model.coverage.nodes import is_member
 from hashell.model.diagnostics import HashellError
 from hashell.model.document import CallOption, Rc, rc_text, shallow, taken_out
 from hashell.model.featureset import TRANSACTIONS, held_feature_set, knows, older_members
@@ -36,7 +38,8 @@ from hashell.model.xmltext import literal
 from hashell.settings import NodeSettings
 from hashell.stack.watchdog.guard import obstacle
 from hashell.stack.wire.attrd.client import AttrdClient
-from hashell.stack.wire.cib.client import CibClient, CibError
+from hashell.stack.wire.cib import storagereport
+from hashell.stack.wire.cib.client import CibClient, CibError, CibReply
 from hashell.stack.wire.cib.messages import command
 from hashell.stack.wire.crmd.client import CrmdClient, CrmdError
 from hashell.stack.wire.ipc.client import IpcError, StrangerError
@@ -55,6 +58,8 @@ _PRESENT = ("online", "standby", "maintenance", "pending")
 _NOTICED_SECONDS, _LOOK_SECONDS = 5.0, 0.5
 #: Seconds after which somebody who waits is told for what.
 _TELL_SECONDS = 5.0
+#: How long a node may take to report on its disk, in seconds.
+_REPORT_SECONDS = 2.0
 _CLIENT = "hashell"  #: as the fencers know us
 _OURS_AT_BOOT = Path("/etc/systemd/system/multi-user.target.wants/hashelld.service")
 
@@ -69,7 +74,9 @@ class LiveCluster(Cluster):
         self.settings: NodeSettings = source.settings
         self._callbacks: list[Callable[[], None]] = []
         self._lost: asyncio.Future[str] = asyncio.get_running_loop().create_future()
-        self._cib = CibClient(self.settings, "hashell", on_diff=self._changed, on_lost=self._gone)
+        self._cib = CibClient(
+            self.settings, "hashell", on_diff=self._changed, on_lost=self._gone, on_caveat=self._note_caveat
+        )
 
     @classmethod
     async def open(cls, source: LiveSource) -> LiveCluster:
@@ -138,6 +145,7 @@ class LiveCluster(Cluster):
                     await self._commit_by_object(old, new)
                     return
                 raise self._unguarded(error) or _refused("the change", error.rc) from None
+            await self._note_missing_quorum()
             return
         raise HashellError(Conflict(expected=str(expected), found="changing all the time"))
 
@@ -184,6 +192,7 @@ class LiveCluster(Cluster):
                 await self._cib.replace("configuration", configuration)
         except CibError as error:
             raise self._unguarded(error) or _refused("the new configuration", error.rc) from None
+        await self._note_missing_quorum()
 
     def _unguarded(self, error: CibError) -> HashellError | None:
         """What a change was refused for that has the cluster rely on watchdogs; None for any other refusal."""
@@ -203,6 +212,7 @@ class LiveCluster(Cluster):
                 await self._cib.modify("cib", etree.Element("cib", crm_feature_set=FEATURE_SET))
         except CibError as error:
             raise _refused("releasing the feature set", error.rc) from None
+        self._report_caveats()
 
     async def set_ticket(self, ticket: str, values: Mapping[str, str] | None) -> None:
         status = etree.Element("status")
@@ -218,6 +228,43 @@ class LiveCluster(Cluster):
         except CibError as error:
             raise _refused(f"ticket {ticket}", error.rc) from None
         self.change_count += 1
+        await self._note_missing_quorum()
+        self._report_caveats()
+
+    async def _note_missing_quorum(self) -> None:
+        """Add the warning that the CIB managers of Pacemaker and of older releases do not send."""
+        cib = self._cib.cib
+        if not self._caveats and cib is not None and cib.get("have-quorum") == "0" and await self.lacks_quorum():
+            self._caveats.append(ChangeProvisional(cause="this partition has no quorum"))
+
+    def _note_caveat(self, reply: CibReply) -> None:
+        if reply.rc == Rc.OK:
+            self._caveats.append(ChangeProvisional(cause=reply.caveat))
+        elif reply.rc == Rc.CIB_SAVE:
+            self._caveats.append(ChangeNotStored(cause=reply.caveat))
+        else:
+            self._caveats.append(ChangeUnconfirmed(cause=reply.caveat))
+
+    async def lacks_quorum(self) -> bool:
+        if report := await self._storage_report(None):
+            return not report.is_quorate
+        return (await self.cib()).get("have-quorum") == "0"
+
+    async def storage_reports(self) -> list[storagereport.StorageReport]:
+        cib = self._cib.cib if self._cib.cib is not None else await self._query()
+        states = filter(is_member, cib.iterfind("status/node_state[@join='member']"))
+        hosts = [state.get("uname") for state in states if state.get("remote_node") is None] or [None]
+        return [report for report in await asyncio.gather(*map(self._storage_report, hosts)) if report]
+
+    async def _storage_report(self, host: str | None) -> storagereport.StorageReport | None:
+        try:
+            async with asyncio.timeout(_REPORT_SECONDS):
+                found = await self._cib.call(
+                    "cib_query", section=storagereport.XPATH, options=CallOption.XPATH, host=host
+                )
+        except (CibError, IpcError, TimeoutError):
+            return None
+        return None if found is None or found.tag != storagereport.TAG else storagereport.StorageReport.from_xml(found)
 
     def on_change(self, callback: Callable[[], None]) -> None:
         self._callbacks.append(callback)

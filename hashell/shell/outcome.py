@@ -14,7 +14,8 @@ Work = Callable[[], ExitCode]
 def report_errors(session: Session, work: Work) -> ExitCode:
     """Run `work`, print any error, and return the exit code. An unexpected exception leaves a crash file."""
     try:
-        return work()
+        with session.connection.deferring_caveats():
+            return work()
     except HashellError as error:
         from hashell.shell.voters import knowing_voters
 

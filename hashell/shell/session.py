@@ -68,6 +68,7 @@ class Session:
         self.terminal = interactive  #: somebody at a terminal can be asked, and edit
         self.one_line = False  #: a single command was given as arguments: what lasts as long as the session is lost
         self.connection = Connection(self.environ, self._warn_if_asked)
+        self.connection.before_change = self._confirm_without_quorum
         self.root = root or root_level()
         self.stack: list[Level] = [self.root]
         self.left = False
@@ -244,6 +245,11 @@ class Session:
         from hashell.status.board.build import read_with_ring
 
         return self.connection.result_of(read_with_ring(self.cluster()))
+
+    def _confirm_without_quorum(self) -> None:
+        """Ask at a terminal before a change without quorum. Scripts go on, and get a warning afterwards."""
+        if self.terminal and not self.has_agreed and self.connection.result_of(self.cluster().lacks_quorum()):
+            self.confirm("There is no quorum, so the change may be discarded when other nodes rejoin. Make it anyway")
 
     def _warn_if_asked(self, warning: Diagnostic) -> None:
         """Nobody is warned of what the prompt reads by itself."""

@@ -198,11 +198,29 @@ async def _serving(cluster: EmbeddedCluster) -> None:
             await asyncio.sleep(_POLL_SECONDS)
 
 
+def _warn_of_unstored_changes(session: Session) -> None:
+    """Warn of nodes that hold their latest configuration only in memory. A hung daemon must not delay the stop."""
+    from hashell.client.connect import open_cluster
+    from hashell.client.durability import describe_storage_problems
+
+    async def warn() -> None:
+        async with asyncio.timeout(3.0):
+            cluster = await open_cluster(session.connection.place())
+            try:
+                session.tell(*describe_storage_problems(each for each in await cluster.storage_reports() if each.error))
+            finally:
+                await cluster.close()
+
+    with contextlib.suppress(HashellError, TimeoutError):
+        session.run(warn())
+
+
 def _agreed(session: Session, cluster: EmbeddedCluster | None, names: list[str]) -> bool:
     """Whether somebody agrees to what is lost when these nodes stop; False when it cannot be known from here.
 
     Raises HashellError when nobody does.
     """
+    _warn_of_unstored_changes(session)
     every = ALL in names or (cluster is not None and not names)
     return every or agree_to_stop(session, names or [this_machine()])
 

@@ -95,6 +95,7 @@ def move(session: Session, words: Arguments) -> None:
         if not session.is_file and not target.stays:
             session.note(f"there is nothing to wait for, so the constraint stays until `resource clear {words[0]}`")
         return
+    session.connection.approve_change()
     _carry_out(session, words[0], Move(session.cluster(), words[0], work, target.node, current))
 
 

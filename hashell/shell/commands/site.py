@@ -41,6 +41,7 @@ def ticket(session: Session, words: list[str]) -> None:
             raise failed(
                 f"ticket {name} is granted", f"revoke it first: site ticket revoke {name}", reason="ticket-granted"
             )
+        session.connection.approve_change()
         session.run(session.cluster().set_ticket(name, None))
         session.note(f"ticket {name} deleted")
         return
@@ -57,6 +58,7 @@ def ticket(session: Session, words: list[str]) -> None:
             f"Nobody looks whether {name} is granted at another site too, where its resources would run "
             "as well. Grant it here"
         )
+    session.connection.approve_change()
     session.run(session.cluster().set_ticket(name, written_by(verb, time.time())))
     done = {"grant": "granted", "revoke": "revoked", "standby": "on standby", "activate": "active"}[verb]
     session.note(f"ticket {name} is {done}" + ("" if used else "; no rsc_ticket constraint uses it"))

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 
     from hashell.client.cluster import Cluster
     from hashell.model.waits import Wait
+    from hashell.stack.wire.cib.storagereport import StorageReport
     from hashell.status.ring.lease import LeaseView
     from hashell.status.ring.nodelists import NodeLists
     from hashell.status.ring.view import RingView
@@ -32,6 +33,7 @@ class Beside:
     silent: str | None = None  #: as `Cluster.silent_controller` names it
     membership: Membership = field(default_factory=Membership)
     waits: tuple[Wait, ...] = ()  #: as the DC publishes them
+    storage: Sequence[StorageReport] = ()
 
 
 def of_ring(fencing: Sequence[FencingEvent], ring: RingView | None, lease: LeaseView | None) -> Beside:
@@ -73,5 +75,5 @@ async def _at_once(cluster: Cluster) -> Beside:
     source = cluster.source
     asked = (history(), voters_of(source), lease_of(source), node_lists_of(source), shut_out_of(source))
     others = asyncio.gather(*asked, cluster.silent_controller(ANSWER_SECONDS))
-    parts, membership = await asyncio.gather(others, read_membership(source))
-    return Beside(*parts, membership=membership)
+    parts, membership, storage = await asyncio.gather(others, read_membership(source), cluster.storage_reports())
+    return Beside(*parts, membership=membership, storage=storage)

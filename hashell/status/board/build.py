@@ -220,6 +220,7 @@ def with_beside(board: Board, cib: etree._Element, beside: Beside, now: float) -
         shut_out=beside.shut_out,
         membership=beside.membership,
         lists=beside.lists,
+        storage=tuple(beside.storage),
         lease=_missed(cib, beside.lease),
         kept=held_feature_set(cib) if beside.lease is not None else "",
         foreign_dc=foreign and bool(board.dc) and beside.lease is not None,

@@ -12,6 +12,7 @@ from hashell.status.board.absences import explain_absences
 from hashell.status.board.cures import CLEANUP, alike, cure, often, times
 from hashell.status.board.migrating import begun, other_kinds
 from hashell.status.board.problem import Problem, some
+from hashell.status.board.storage import list_storage_problems
 from hashell.status.board.unfenced import RING, no_fencing, to_be_fenced, told_with_nodes, without_device
 from hashell.status.board.views import Board, NodeView, ResourceView
 from hashell.status.board.waits import wait_problems
@@ -58,6 +59,7 @@ def problems_of(board: Board) -> list[Problem]:
     ]
     found += [*half, *map(_ill, (node for node in board.nodes if node.ill and node.state == "online"))]
     found += _remembered(board)
+    found += list_storage_problems(board)
     found += [
         Problem(held.text(), f"resource clear {held.resource}", ": {} ends it", "constraint", held.id, grave=False)
         for held in board.held

@@ -20,6 +20,7 @@ from hashell.status.ring.absence import Membership
 if TYPE_CHECKING:
     from hashell.client.fencereach import Lack
     from hashell.model.waits import Wait
+    from hashell.stack.wire.cib.storagereport import StorageReport
     from hashell.status.board.problem import Problem
     from hashell.status.ring.lease import LeaseView
     from hashell.status.ring.nodelists import NodeLists
@@ -257,6 +258,7 @@ class Board:
     shut_out: tuple[str, ...] = ()  #: nodes that try to join the ring in vain
     membership: Membership = field(default_factory=Membership)
     risks: tuple[Problem, ...] = ()  #: missing replicas and, in the monitor, failed health checks
+    storage: tuple[StorageReport, ...] = ()
     lists: NodeLists | None = None  #: the nodes of corosync.conf and of the ring, as the node has them that is asked
     turns: tuple[Turn, ...] = ()  #: what a migration or an upgrade is at
     lease: LeaseView | None = None  #: of the node that is asked, if it is mute or has none though leases are wanted

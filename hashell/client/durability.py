@@ -1,0 +1,74 @@
+"""Diagnostics for changes that are in effect but may still be lost, and for nodes that cannot store the CIB."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
+
+from hashell.model.commandcodes import ExitCode
+from hashell.model.diagnostics import Diagnostic, Severity
+
+if TYPE_CHECKING:
+    from hashell.stack.wire.cib.storagereport import StorageReport
+
+
+class ChangeNotStored(Diagnostic):
+    """Too few nodes could write a change to disk. The cluster acts on it nevertheless."""
+
+    code = "H331"
+    exit_code = ExitCode.CANTCREAT
+    cause: str
+    says = "the change is in effect but could not be stored, so a cluster restart may undo it ({cause})"
+    helps = "free space in the CIB directory or repair the disk; the nodes then store the change by themselves"
+
+
+class ChangeUnconfirmed(Diagnostic):
+    """Too few nodes confirmed a change in time."""
+
+    code = "H332"
+    exit_code = ExitCode.TIMEOUT
+    cause: str
+    says = "the change is in effect on this node, but too few nodes confirmed it in time, so it may be lost ({cause})"
+    helps = "check those nodes with `cluster health`, then the configuration with `configure show`"
+
+
+class ChangeProvisional(Diagnostic):
+    """A change was made without the protection of a majority."""
+
+    code = "H333"
+    severity = Severity.WARNING
+    cause: str
+    says = "the change is in effect, but may be discarded when other nodes rejoin ({cause})"
+    helps = "check it again once all nodes are back"
+
+
+class NodeCannotStore(Diagnostic):
+    """A node's last attempt to write its CIB failed."""
+
+    code = "H334"
+    severity = Severity.WARNING
+    node: str
+    cause: str
+    says = "{node} cannot store the configuration ({cause}); it loses recent changes when it stops"
+    helps = "free space in its CIB directory or repair the disk; the write is retried every few seconds"
+
+
+class ConfigurationDiscarded(Diagnostic):
+    """A node has kept a configuration that lost a merge."""
+
+    code = "H335"
+    severity = Severity.WARNING
+    node: str
+    path: str
+    says = "changes made while {node} was cut off were discarded; its previous configuration is in {path}"
+    helps = "repeat the changes that are still needed, then remove that file on {node}"
+
+
+def describe_storage_problems(reports: Iterable[StorageReport]) -> list[Diagnostic]:
+    """Return a warning for each failing disk and each discarded configuration."""
+    problems: list[Diagnostic] = []
+    for report in reports:
+        if report.error:
+            problems.append(NodeCannotStore(node=report.node, cause=report.error))
+        problems += [ConfigurationDiscarded(node=report.node, path=path) for path in report.discarded]
+    return problems

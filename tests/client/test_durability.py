@@ -1,0 +1,89 @@
+"""What the shell reports for changes that are in effect but may be lost, against a real CIB manager."""
+
+from __future__ import annotations
+
+import asyncio
+import errno
+import os
+from collections.abc import AsyncIterator
+
+import pytest
+
+from hashell.client.durability import ChangeNotStored
+from hashell.client.live import LiveCluster
+from hashell.client.source import LiveSource
+from hashell.model.commandcodes import ExitCode
+from hashell.model.diagnostics import HashellError
+from hashell.model.xmltext import parse
+from hashell.shell.execute import guarded
+from hashell.shell.session import Session
+from hashell.stack.cib.storage import Folder
+from hashell.status.board.beside import Beside
+from hashell.status.board.build import build_board
+from hashell.status.board.problems import problems_of
+from tests.stack.cib.test_daemon import DUMMY, Stack, connected, stack  # noqa: F401
+
+
+@pytest.fixture
+async def cluster(stack: Stack) -> AsyncIterator[LiveCluster]:  # noqa: F811
+    """A connection to a node without quorum."""
+    await (await connected(stack)).close()
+    opened = await LiveCluster.open(LiveSource(stack.settings))
+    stack.ring.quorum(0, 12, (stack.ring.nodeid,))
+    while not await opened.lacks_quorum():
+        await asyncio.sleep(0.01)
+    yield opened
+    await opened.close()
+
+
+@pytest.fixture
+def full_disk(monkeypatch: pytest.MonkeyPatch) -> None:
+    def refuse(*_arguments: object) -> None:
+        raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+
+    monkeypatch.setattr(Folder, "write_new", refuse)
+
+
+def adding(name: str):
+    return lambda cib: cib.root.find("configuration/resources").append(parse(DUMMY.format(name)))
+
+
+async def run_two_steps(cluster: LiveCluster, *, terminal: bool = False) -> tuple[ExitCode, list[str]]:
+    """Run a command that makes two changes. Return its exit code and the resources afterwards."""
+    session = Session(interactive=terminal)
+    session.connection.place, session.connection.purpose = lambda: cluster.source, "test"
+
+    def work() -> ExitCode:
+        for name in "ab":
+            session.connection.change(adding(name))
+        return ExitCode.OK
+
+    code = await asyncio.to_thread(guarded, session, work)
+    session.close()
+    return code, (await cluster.newest()).xpath("//primitive/@id")
+
+
+async def test_script_without_quorum_gets_one_warning(cluster, capsys):
+    assert await run_two_steps(cluster) == (ExitCode.OK, ["a", "b"])
+    assert capsys.readouterr().err.count("no quorum") == 1
+
+
+@pytest.mark.parametrize(("answer", "resources"), [("y", ["a", "b"]), ("n", [])])
+async def test_terminal_without_quorum_is_asked_once(cluster, monkeypatch, answer, resources):
+    answers = [answer]
+    monkeypatch.setattr("builtins.input", lambda _question: answers.pop())
+    assert (await run_two_steps(cluster, terminal=True))[1] == resources and not answers
+
+
+@pytest.mark.usefixtures("full_disk")
+async def test_command_on_a_full_disk_runs_all_steps_and_then_fails(cluster):
+    assert await run_two_steps(cluster) == (ExitCode.CANTCREAT, ["a", "b"])
+    board = build_board(await cluster.cib(), Beside(storage=await cluster.storage_reports()))
+    assert any(os.strerror(errno.ENOSPC) in problem.what for problem in problems_of(board))
+
+
+@pytest.mark.usefixtures("full_disk")
+async def test_unstored_change_raises_but_counts_as_made(cluster):
+    with pytest.raises(HashellError) as raised:
+        await cluster.change(adding("a"))
+    assert isinstance(raised.value.diagnostics[0], ChangeNotStored) and cluster.change_count == 1

@@ -20,7 +20,7 @@ from hashell.model.version import FEATURE_SET, feature_set_compatible
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.attribute_wait import UnwrittenAttributes
 from hashell.stack.crmd.membership.peers import MAKE, MARK, MARKED, OURS, PeerTable
-from hashell.stack.crmd.membership.quorum_grace import Stragglers
+from hashell.stack.crmd.membership.quorum_grace import QuorumGrace
 from hashell.stack.crmd.membership.remote_nodes import RemoteNode, RemoteNodes
 from hashell.stack.crmd.options import Options
 from hashell.stack.effects import AskCib, CancelTimer, Effect, LogLine, SendEvent, SendPeer, SetTimer
@@ -50,7 +50,7 @@ CibCallback = Callable[[int, etree._Element | None], None]
 
 
 class Context:
-    """Shared state of one controller. `now` is the time of the running turn in seconds of a clock that nobody sets;
+    """Shared state of one controller. `now` is the time of the running turn in seconds of the monotonic clock;
     `epoch` the time of day, epoch seconds, for what others read. A difference of times of day means nothing.
     """
 
@@ -70,7 +70,7 @@ class Context:
         self.shutting_down = False
         self.have_quorum = False
         self.had_quorum = False
-        self.stragglers = Stragglers()
+        self.quorum_grace = QuorumGrace()
         self.ring_id = ""
         self.silent: frozenset[int] = frozenset()  #: the lost nodes that cannot speak at a floating address any more
         self.leases = False  #: this ring gives leases
@@ -90,7 +90,7 @@ class Context:
         self._token = 0
 
     def keep(self, told: str | None) -> None:
-        """The CIB, or the DC, names this feature set."""
+        """Adopt the feature set that the CIB or the DC specifies."""
         kept = kept_feature_set(told)
         if kept != self.kept:
             self.log("notice", f"the cluster keeps to feature set {kept}")
@@ -117,11 +117,11 @@ class Context:
 
     @property
     def counted_silent(self) -> frozenset[int]:
-        """The silent nodes whose silence a DC may count on: those who may follow it have to know what that means."""
+        """The lost nodes whose expired lease the DC may rely on: none unless all its peers support leases."""
         return self.silent if self.peers.all_take_orders() else frozenset()
 
     def is_silent(self, name: str) -> bool:
-        """Whether the DC may count on the silence of a node."""
+        """Return whether the DC may rely on the node's lease having expired."""
         peer = self.peers.get(name)
         return peer is not None and peer.node_id in self.counted_silent
 
@@ -137,14 +137,14 @@ class Context:
         return NodeIdentity(remote.name, remote.name) if remote is not None else None
 
     def once_heard(self, action: Callable[[], None]) -> None:
-        """Do it now; after a pause of this process only when the ring has told what happened meanwhile."""
+        """Run the action now or, after a pause of this process, once the membership is confirmed."""
         if self.held:
             self._put_off.append(action)
         else:
             action()
 
     def heard(self) -> None:
-        """The ring was heard: this process knows what the others know."""
+        """Mark the membership as confirmed, and run the deferred actions."""
         self.held = ""
         actions, self._put_off = self._put_off, []
         for action in actions:
@@ -186,14 +186,14 @@ class Context:
         return self._call_id
 
     def answered(self, call_id: int) -> CibCallback | None:
-        """A request needs no answer any more; its callback, if there is one to call."""
+        """Remove a pending CIB request and return its callback, if any."""
         self._deadlines.pop(call_id, None)
         if len(self.pending_cib) == 1 and call_id in self.pending_cib:
             self.emit(CancelTimer(CIB_TIMER))
         return self.pending_cib.pop(call_id, None)
 
-    def put_off_deadlines(self, seconds: float) -> None:
-        """We did not run for so long: answers may wait to be read."""
+    def extend_deadlines(self, seconds: float) -> None:
+        """Extend the deadlines of CIB requests by the length of a pause, as their replies may be unread."""
         for call in self._deadlines:
             self._deadlines[call] += seconds
 

@@ -36,9 +36,9 @@ from hashell.stack.crmd.election import Member
 from hashell.stack.crmd.executor.start_guard import REFUSAL_TIMER
 from hashell.stack.crmd.failover.late_planner import BELATED_TIMER
 from hashell.stack.crmd.failover.lease_recovery import HELD, MUTED
-from hashell.stack.crmd.failover.lease_recovery import TIMER as CLEARANCE_TIMER
+from hashell.stack.crmd.failover.lease_recovery import TIMER as LEASE_RECOVERY_TIMER
 from hashell.stack.crmd.failover.planner import QUIET_TIMER
-from hashell.stack.crmd.fencing.late_results import LateNews
+from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.fencing.requests import RECORD_TIMER
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.join.client import ANNOUNCE_TIMER
@@ -48,7 +48,7 @@ from hashell.stack.crmd.messages import HOLD_TIMER
 from hashell.stack.crmd.remote.connection import TIMER as REMOTE_TIMER
 from hashell.stack.crmd.remote.connection import Connection
 from hashell.stack.crmd.scheduler.invoke import RETRY_TIMER
-from hashell.stack.crmd.statemachine import WISH_TIMER, StateMachine
+from hashell.stack.crmd.statemachine import SHUTDOWN_REQUEST_TIMER, StateMachine
 from hashell.stack.crmd.transition.aborts import (
     brings_attributes,
     findings,
@@ -58,9 +58,9 @@ from hashell.stack.crmd.transition.aborts import (
     wipes_attributes,
 )
 from hashell.stack.crmd.transition.engine import ACTION_TIMER, RECHECK_TIMER
-from hashell.stack.crmd.transition.inherited import EARLIER_STOPS_TIMER
-from hashell.stack.crmd.transition.remote_batching import TIMER as NEWCOMERS_TIMER
-from hashell.stack.crmd.transition.slow_remotes import TIMER as LATECOMERS_TIMER
+from hashell.stack.crmd.transition.inherited import INHERITED_TIMER
+from hashell.stack.crmd.transition.remote_batching import TIMER as REMOTE_BATCH_TIMER
+from hashell.stack.crmd.transition.slow_remotes import TIMER as SLOW_REMOTES_TIMER
 from hashell.stack.crmd.transition.throttle import Mode, NodeLoad
 from hashell.stack.effects import Effect, Exit
 from hashell.stack.election.core import TIMER as ELECTION_TIMER
@@ -82,7 +82,7 @@ _TIMEOUTS = {
 
 
 class Controller(StateMachine):
-    """One node's controller as its daemon sees it. `now` of all inputs is seconds of a clock that nobody sets."""
+    """One node's controller as its daemon sees it. `now` of all inputs is seconds of the monotonic clock."""
 
     def start(self, now: float, registered: Mapping[str, AgentId] | None = None) -> list[Effect]:
         """CIB manager, cluster and executor are connected: begin. `registered`: the agents of the executor's resources,
@@ -136,7 +136,7 @@ class Controller(StateMachine):
     def _look_who_came(self, before: list[str]) -> None:
         came = set(self.ctx.peers.active_names()) - {*before, self.ctx.name}
         if 2 * len(came) > len(self.ctx.peers.all()):
-            self.clearance.returned()
+            self.lease_recovery.returned()
 
     def node_list(self, nodes: Sequence[Member], now: float) -> list[Effect]:
         """The node list of corosync.conf was changed."""
@@ -164,15 +164,15 @@ class Controller(StateMachine):
         self.standing.leases_told()
         self.belated.look()
         self.preparation.settle()
-        self.clearance.told(state == MUTED and self.ctx.have_quorum)
-        self.scheduling.own_changes_done()
+        self.lease_recovery.told(state == MUTED and self.ctx.have_quorum)
+        self.scheduling.resume_after_updates()
         return self._finish()
 
     def cib_reply(self, call_id: int, rc: int, output: etree._Element | None, now: float) -> list[Effect]:
         """The CIB manager answered; `rc` is 0 or a negative code."""
         self._turn(now)
         self._answered(self.ctx.answered(call_id), call_id, rc, output)
-        self.scheduling.own_changes_done()
+        self.scheduling.resume_after_updates()
         return self._finish()
 
     def _answered(self, callback: CibCallback | None, call_id: int, rc: int, output: etree._Element | None) -> None:
@@ -243,8 +243,8 @@ class Controller(StateMachine):
     def operation_result(self, done: Operation, now: float) -> list[Effect]:
         """The executor completed an operation (again, for recurring ones)."""
         self._turn(now)
-        self.clearance.result(done)
-        self.clearance.advance()
+        self.lease_recovery.result(done)
+        self.lease_recovery.advance()
         self.standing.finished(done)
         return self._finish()
 
@@ -253,7 +253,7 @@ class Controller(StateMachine):
         self._turn(now)
         self.lrm.refused(token, rc, reason)
         self.hosting.refused(token, rc, reason)
-        self.clearance.advance()
+        self.lease_recovery.advance()
         return self._finish()
 
     def operation_cancelled(self, token: int, rc: int, now: float) -> list[Effect]:
@@ -268,7 +268,7 @@ class Controller(StateMachine):
         self._turn(now)
         self.lrm.metadata(agent, text)
         self.hosting.metadata(agent, text)
-        self.clearance.advance()
+        self.lease_recovery.advance()
         return self._finish()
 
     def fencing_result(self, token: int, ok: bool, has_device: bool, now: float) -> list[Effect]:
@@ -278,12 +278,12 @@ class Controller(StateMachine):
         return self._finish()
 
     def fencing_notice(
-        self, target: str, action: str, origin: str, ok: bool, now: float, late: LateNews | None = None
+        self, target: str, action: str, origin: str, ok: bool, now: float, late: FencingTiming | None = None
     ) -> list[Effect]:
         """The fencer tells that `origin` had `target` fenced."""
         self._turn(now)
         if ok and action != "on":
-            late = late or LateNews()
+            late = late or FencingTiming()
             if late.is_outdated(self.ctx.peers.get(target) or self.ctx.remote(target), self.fencing.began):
                 self.ctx.log("info", f"{target} may have been back before its fencing was told: that does not count")
             else:
@@ -353,7 +353,7 @@ class Controller(StateMachine):
         if self.ctx.state not in (State.STA, State.STO, State.TER):
             level = "warning" if seconds >= _LONG_PAUSE else "debug"
             self.ctx.log(level, f"did not run for {seconds:.1f} s: nothing is begun until the ring was heard")
-            self.ctx.put_off_deadlines(seconds)
+            self.ctx.extend_deadlines(seconds)
             self.router.hold()
         return self._finish()
 
@@ -390,18 +390,18 @@ class Controller(StateMachine):
             AGAIN_TIMER: self.join.again,
             RECORD_TIMER: self.fencing.write_again,
             RETRY_TIMER: self.scheduling.retry,
-            CLEARANCE_TIMER: self.clearance.no_doubt,
-            REFUSAL_TIMER: self.lrm.groundless.answer,
+            LEASE_RECOVERY_TIMER: self.lease_recovery.no_doubt,
+            REFUSAL_TIMER: self.lrm.start_guard.answer,
             REJOIN_TIMER: self.rejoining.look,
-            WISH_TIMER: self._look_for_wish,
+            SHUTDOWN_REQUEST_TIMER: self._verify_shutdown_request,
             INHERITANCE_TIMER: lambda: self._request_shutdown(None) if self.router.inheritance.look() else None,
             BELATED_TIMER: self.belated.due,
             QUIET_TIMER: self.preparation.quiet,
             QUORUM_TIMER: lambda: self.te.restart("Quorum gained"),
-            EARLIER_STOPS_TIMER: lambda: self.te.restart("No result of an earlier stop"),
+            INHERITED_TIMER: lambda: self.te.restart("No result of an earlier stop"),
             RECHECK_TIMER: lambda: self.te.restart("Recheck while actions are held back"),
-            NEWCOMERS_TIMER: self.te.look_for_newcomers,
-            LATECOMERS_TIMER: self.te.look_for_latecomers,
+            REMOTE_BATCH_TIMER: self.te.check_remote_batch,
+            SLOW_REMOTES_TIMER: self.te.check_slow_remotes,
         }
 
     def _give_up_requests(self) -> None:
@@ -410,7 +410,7 @@ class Controller(StateMachine):
             self.ctx.log("warning", f"CIB request {overdue[0][0]} was not answered in time{more}")
         for call_id, callback in overdue:
             self._answered(callback, call_id, _TIMED_OUT, None)
-        self.scheduling.own_changes_done()
+        self.scheduling.resume_after_updates()
 
     def _expected_down(self, node_id: str) -> bool:
         peer = self.ctx.peers.by_id(node_id)

@@ -32,7 +32,7 @@ from hashell.stack.crmd.connections.remotes import News, RemoteConnections
 from hashell.stack.crmd.connections.scheduler import SchedulerConnection
 from hashell.stack.crmd.connections.worker import CLIENT_NAME
 from hashell.stack.crmd.core import Controller
-from hashell.stack.crmd.fencing.late_results import LateNews
+from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.pulse import Pulse
 from hashell.stack.crmd.transition.throttle import load_mode
 from hashell.stack.effects import AskCib, Effect, FetchMetadata, TellAlerts
@@ -232,7 +232,7 @@ class ControllerDaemon(Daemon[Controller]):
 
         return bring
 
-    def _fenced(self, target: str, action: str, origin: str, ok: bool, late: LateNews) -> None:
+    def _fenced(self, target: str, action: str, origin: str, ok: bool, late: FencingTiming) -> None:
         self._input(lambda core: partial(core.fencing_notice, late=late))(target, action, origin, ok)
 
     def _lost(self, what: str) -> None:

@@ -14,7 +14,7 @@ from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.join.dc import DcJoin
 from hashell.stack.crmd.membership.peers import OURS, JoinPhase
 from hashell.stack.crmd.scheduler.invoke import Scheduling
-from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.effects import CancelTimer
 
 QUORUM_TIMER = "quorum-gained"
@@ -28,7 +28,7 @@ class DcRole:
         self,
         context: Context,
         join: DcJoin,
-        te: Transitioner,
+        te: TransitionEngine,
         fencing: Fencing,
         scheduling: Scheduling,
         properties: dict[str, str],

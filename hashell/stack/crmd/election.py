@@ -76,7 +76,7 @@ class Membership:
             return
         before = self.ctx.peers.active_names()
         self.ctx.ring_id = ring_id
-        self.ctx.stragglers.ring(quorate, (node_id for node_id, _ in members), self.ctx.now)
+        self.ctx.quorum_grace.ring(quorate, (node_id for node_id, _ in members), self.ctx.now)
         self.ctx.silent -= {node_id for node_id, _ in members}
         changed = self.ctx.peers.set_members(members, self.ctx.epoch)
         if quorate:

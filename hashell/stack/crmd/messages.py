@@ -16,9 +16,9 @@ from hashell.model.waits import WAITS, Wait, encode_waits
 from hashell.stack.crmd.compat.inheritance import Inheritance
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate
-from hashell.stack.crmd.failover.lease_recovery import Clearance
+from hashell.stack.crmd.failover.lease_recovery import LeaseRecovery
 from hashell.stack.crmd.failover.planner import TASK
-from hashell.stack.crmd.failover.runner import StandingOrdersOfNode
+from hashell.stack.crmd.failover.runner import FailoverRunner
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.peers import MAKE, OURS, hear
@@ -59,8 +59,8 @@ class Router:
         results: Results,
         fencing: Fencing,
         vote: Callable[[str, etree._Element], None],
-        standing: StandingOrdersOfNode,
-        clearance: Clearance,
+        standing: FailoverRunner,
+        lease_recovery: LeaseRecovery,
         waits: Callable[[], list[Wait]],
     ) -> None:
         self.ctx = context
@@ -69,8 +69,8 @@ class Router:
         self.fencing = fencing
         self.te = results.te
         self.standing = standing
-        self.clearance = clearance
-        self.inheritance = Inheritance(context, clearance.lrm.state)
+        self.lease_recovery = lease_recovery
+        self.inheritance = Inheritance(context, lease_recovery.lrm.state)
         self._vote = vote
         self._waits = waits
         self._postponed: list[etree._Element] = []
@@ -250,7 +250,7 @@ class Router:
             self.ctx.log("warning", f"ignored shutdown order of {sender}: this node does not want to stop")
             self.ctx.emit(AttrdUpdate(self.ctx.name, ((SHUTDOWN, None),)))
             return
-        if self.clearance.put_off:
+        if self.lease_recovery.put_off:
             # What is being put down was told as stopped. The DC orders it again when this node has joined.
             self.ctx.log("notice", "this node goes when it has put down what was taken from it")
             return

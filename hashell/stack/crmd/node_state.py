@@ -10,13 +10,13 @@ from hashell.model.document import CallOption
 from hashell.model.xmltext import literal
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer
-from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.engine import TransitionEngine
 
 
 class NodeStates:
     """Writes what the DC knows of the nodes."""
 
-    def __init__(self, context: Context, te: Transitioner) -> None:
+    def __init__(self, context: Context, te: TransitionEngine) -> None:
         self.ctx = context
         self.te = te
 

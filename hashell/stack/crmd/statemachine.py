@@ -20,10 +20,10 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.dc_role import DcRole
 from hashell.stack.crmd.election import Member, Membership
 from hashell.stack.crmd.executor.local import LocalExecutor
-from hashell.stack.crmd.failover.late_planner import BelatedOrders
-from hashell.stack.crmd.failover.lease_recovery import Clearance
-from hashell.stack.crmd.failover.planner import Preparation
-from hashell.stack.crmd.failover.runner import StandingOrdersOfNode
+from hashell.stack.crmd.failover.late_planner import LatePlanner
+from hashell.stack.crmd.failover.lease_recovery import LeaseRecovery
+from hashell.stack.crmd.failover.planner import FailoverPlanner
+from hashell.stack.crmd.failover.runner import FailoverRunner
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.fencing.watchdog import Unguarded
 from hashell.stack.crmd.fsa import STARTUP_ACTIONS, State, step
@@ -35,7 +35,7 @@ from hashell.stack.crmd.node_state import NodeStates
 from hashell.stack.crmd.remote.core import Hosting
 from hashell.stack.crmd.scheduler.invoke import Decision, Scheduling
 from hashell.stack.crmd.startup import Startup
-from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.events import Results
 from hashell.stack.crmd.transition.throttle import OwnLoad
 from hashell.stack.crmd.waits import list_waits
@@ -45,7 +45,7 @@ from hashell.stack.election.core import Age, Election, ElectionState
 #: Seconds to wait for a DC's offer when every node of the node list is here: nobody else can come. An election ends the
 #: round of a DC that is only slow, so each one after which no offer came in time doubles the wait.
 _ALL_HERE_WAIT = 1.0
-WISH_TIMER, _WISH_SECONDS = "wish-to-stop", 2.0
+SHUTDOWN_REQUEST_TIMER, _SHUTDOWN_REQUEST_INTERVAL = "wish-to-stop", 2.0
 _STATE_TIMERS = {State.INT: "integration", State.FIN: "finalization", State.PEN: "dc-deadtime", State.IDLE: "recheck"}
 
 
@@ -72,7 +72,7 @@ class StateMachine:
         self.ctx.peers.listed(node_list)
         self.election = Election(str(node_id), name, "crmd", lambda task, now: self.ctx.reference(task, "crmd"))
         self.lrm = LocalExecutor(self.ctx, lambda effect: self.hosting.do(effect))
-        self.te = Transitioner(
+        self.te = TransitionEngine(
             self.ctx, lambda message: self.router.local(message), lambda action: self.fencing.request(action)
         )
         self.te.throttle.local_limit = job_limit
@@ -80,14 +80,14 @@ class StateMachine:
         self.hosting = Hosting(self.ctx, self.lrm, self.te.remote_came)
         self.join = DcJoin(self.ctx, lambda: not self.te.graph.complete)
         self.joiner = Joiner(self.ctx, self.lrm.state)
-        self.clearance = Clearance(self.ctx, self.lrm, self.joiner, self._confirm)
+        self.lease_recovery = LeaseRecovery(self.ctx, self.lrm, self.joiner, self._confirm)
         self.rejoining = Rejoining(self.ctx, self.joiner)
         self.results = Results(self.ctx, self.te)
         self.fencing = Fencing(self.ctx, self.te, self.lrm.state.active)
         self.states = NodeStates(self.ctx, self.te)
-        self.standing = StandingOrdersOfNode(self.ctx, self.lrm, job_limit)
-        self.preparation = Preparation(self.ctx, self.te)
-        self.belated = BelatedOrders(self.ctx, self.te, self.standing)
+        self.standing = FailoverRunner(self.ctx, self.lrm, job_limit)
+        self.preparation = FailoverPlanner(self.ctx, self.te)
+        self.belated = LatePlanner(self.ctx, self.te, self.standing)
         self.scheduling = Scheduling(self.ctx, self.te, self.fencing, self.standing)
         self.role = DcRole(self.ctx, self.join, self.te, self.fencing, self.scheduling, properties or {})
         self.unguarded = Unguarded(self.ctx)
@@ -99,7 +99,7 @@ class StateMachine:
             self.fencing,
             self.members.vote,
             self.standing,
-            self.clearance,
+            self.lease_recovery,
             self.waits,
         )
         self.exited = False
@@ -181,7 +181,7 @@ class StateMachine:
                 self.ctx.cib("cib_slave")
         elif following is State.ELEC:
             self.ctx.dc = None
-        elif following in (State.NDC, State.IDLE) and self.ctx.shutting_down and not self.clearance.put_off:
+        elif following in (State.NDC, State.IDLE) and self.ctx.shutting_down and not self.lease_recovery.put_off:
             self._request_shutdown(None)
         elif following is State.PE and previous is State.FIN:
             self._joined()
@@ -281,10 +281,10 @@ class StateMachine:
             return  # another round or an election has begun while the CIB was written
         if self.startup.leaves:
             self.router.inheritance.take_over(
-                lambda: self._request_shutdown(None), lambda: self.clearance.answered(message)
+                lambda: self._request_shutdown(None), lambda: self.lease_recovery.answered(message)
             )
         else:
-            self.clearance.answered(message)
+            self.lease_recovery.answered(message)
 
     def _confirm(self, message: etree._Element) -> None:
         """Tell the DC what runs here: from now on it decides."""
@@ -309,21 +309,25 @@ class StateMachine:
             self.te.advance()
 
     def _request_shutdown(self, _: Any) -> None:
-        if not self.router.inheritance.keeps_wish_back():
+        if not self.router.inheritance.delays_shutdown_request():
             self.ctx.send(self.ctx.request("req_shutdown", "crmd", "crmd", origin="do_shutdown_req"))
-        self.ctx.emit(SetTimer(WISH_TIMER, _WISH_SECONDS))
+        self.ctx.emit(SetTimer(SHUTDOWN_REQUEST_TIMER, _SHUTDOWN_REQUEST_INTERVAL))
 
-    def _look_for_wish(self) -> None:
+    def _verify_shutdown_request(self) -> None:
         """The DC notes a wish to stop as an attribute, and an attribute manager that was just started may drop that.
         Nobody would move our resources away then."""
 
         def found(rc: int, _output: etree._Element | None) -> None:
             if rc == 0:
                 self.lrm.state.going.clear()  # what the DC still orders now, it would order again for ever
-            if rc == Rc.ENXIO and self.ctx.state in (State.NDC, State.IDLE, State.PE) and not self.clearance.put_off:
+            if (
+                rc == Rc.ENXIO
+                and self.ctx.state in (State.NDC, State.IDLE, State.PE)
+                and not self.lease_recovery.put_off
+            ):
                 self._request_shutdown(None)
             else:
-                self.ctx.emit(SetTimer(WISH_TIMER, _WISH_SECONDS))
+                self.ctx.emit(SetTimer(SHUTDOWN_REQUEST_TIMER, _SHUTDOWN_REQUEST_INTERVAL))
 
         wish = f"//node_state[@uname={literal(self.ctx.name)}]//nvpair[@name='shutdown' and @value!='0']"
         self.ctx.cib("cib_query", wish, None, CallOption.XPATH, found)

@@ -16,7 +16,7 @@ from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.peers import JoinPhase, PeerTable
 from hashell.stack.crmd.scheduler.invoke import Scheduling
-from hashell.stack.crmd.transition.engine import ACTION_TIMER, Transitioner
+from hashell.stack.crmd.transition.engine import ACTION_TIMER, TransitionEngine
 from hashell.stack.crmd.transition.graph import Action, Completion, Transition
 
 #: Seconds after which a wait for a local daemon is reported as a problem.
@@ -24,7 +24,7 @@ _DAEMON_TIMEOUT = 60.0
 _BUSY_STATES = (State.INT, State.FIN, State.PE, State.TE)
 
 
-def list_waits(ctx: Context, te: Transitioner, scheduling: Scheduling) -> Iterator[Wait]:
+def list_waits(ctx: Context, te: TransitionEngine, scheduling: Scheduling) -> Iterator[Wait]:
     """Yield the current waits, or none if this node is not the DC."""
     if ctx.is_dc:
         yield from _pipeline_waits(ctx, scheduling)
@@ -32,7 +32,7 @@ def list_waits(ctx: Context, te: Transitioner, scheduling: Scheduling) -> Iterat
         yield from _interlock_waits(ctx, te)
 
 
-def check_waits(ctx: Context, te: Transitioner, scheduling: Scheduling) -> None:
+def check_waits(ctx: Context, te: TransitionEngine, scheduling: Scheduling) -> None:
     """Raise AssertionError if the DC has work outstanding and no wait explains the delay."""
     if ctx.state in _BUSY_STATES:
         waits = list_waits(ctx, te, scheduling)
@@ -82,7 +82,7 @@ def _action_waits(ctx: Context, graph: Transition) -> Iterator[Wait]:
             yield replace(wait, operation=action.key, blocks_all=superseded and action.id not in graph.unawaited)
 
 
-def _interlock_waits(ctx: Context, te: Transitioner) -> Iterator[Wait]:
+def _interlock_waits(ctx: Context, te: TransitionEngine) -> Iterator[Wait]:
     """Yield a wait for each inherited operation and pending node, with the resources that it holds back."""
     for hold in te.holds.current:
         resources = () if te.graph.complete else _delayed_resources(te.graph, hold.actions)

@@ -10,7 +10,7 @@ from lxml import etree
 
 from hashell.model.values import integer_of
 from hashell.stack.crmd import effects as fx
-from hashell.stack.crmd.fencing.late_results import LateNews
+from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.effects import Effect
 from hashell.stack.wire.attrd import messages as attrd_messages
 from hashell.stack.wire.pacemaker import envelope
@@ -190,7 +190,7 @@ class FencerLink:
         ok = fencer_messages.read_outcome(element).ok
         controller = self._controller
         target, action, origin = (told.get(key, "") for key in ("st_target", "st_device_action", "st_origin"))
-        late = LateNews.of(told, self._fencers)
+        late = FencingTiming.of(told, self._fencers)
 
         def read() -> None:
             controller.perform(controller.core.fencing_notice(target, action, origin, ok, controller.now(), late))

@@ -104,7 +104,7 @@ FAULTS = (
     Fault(
         "absence-not-considered",
         f"{_CRMD}.failover.lease_recovery",
-        "Clearance.returned",
+        "LeaseRecovery.returned",
         "self.ctx.leases and",
         "False and",
         "moving_cut",
@@ -168,7 +168,7 @@ FAULTS = (
     Fault(
         "lost-node-awaited",
         f"{_CRMD}.transition.engine",
-        "Transitioner.node_lost",
+        "TransitionEngine.node_lost",
         "self.confirm(action)",
         "continue",
         "loss_at_a_start",

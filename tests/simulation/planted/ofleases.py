@@ -64,7 +64,7 @@ FAULTS = (
     Fault(
         "mute-services-stay",
         "stack.crmd.failover.lease_recovery",
-        "Clearance._begin",
+        "LeaseRecovery._begin",
         "if not self._reading:",
         "if False:",
         "moving_cut",
@@ -72,7 +72,7 @@ FAULTS = (
     Fault(
         "orders-of-another-version",
         _ORDERS,
-        "StandingOrdersOfNode._plan",
+        "FailoverRunner._plan",
         "known.basis.version != loss.version",
         "False",
         "loss_after_a_change",
@@ -80,7 +80,7 @@ FAULTS = (
     Fault(
         "orders-of-others-too",
         _ORDERS,
-        "StandingOrdersOfNode._carry_out",
+        "FailoverRunner._carry_out",
         "if order.node.lower() == self.ctx.name.lower()",
         "if order.node",
         "plain_loss",
@@ -88,7 +88,7 @@ FAULTS = (
     Fault(
         "orders-without-silence",
         _ORDERS,
-        "StandingOrdersOfNode.look",
+        "FailoverRunner.look",
         "if loss.node_id in self.ctx.silent:",
         "if True:",
         "loss_without_lease",
@@ -96,7 +96,7 @@ FAULTS = (
     Fault(
         "orders-not-told-to-the-dc",
         "stack.crmd.failover.presumed_starts",
-        "ExpectedStarts.mark",
+        "PresumedStarts.mark",
         "starts = self._open()",
         "starts = []",
         "change_at_a_loss",
@@ -140,7 +140,7 @@ FAULTS = (
     Fault(
         "joins-while-mute",
         "stack.crmd.failover.lease_recovery",
-        "Clearance._go_on",
+        "LeaseRecovery._go_on",
         "if self._waiting:",
         "if False:",
         "moving_cut",
@@ -148,7 +148,7 @@ FAULTS = (
     Fault(
         "mute-address-is-well",
         "stack.crmd.failover.lease_recovery",
-        "Clearance._chosen",
+        "LeaseRecovery._chosen",
         "self.lrm.call_failed",
         "(lambda *_told: None)",
         "mute_address",
@@ -156,7 +156,7 @@ FAULTS = (
     Fault(
         "orders-begin-all-at-once",
         _ORDERS,
-        "StandingOrdersOfNode._begin_next",
+        "FailoverRunner._begin_next",
         "order.after <= self._done and ",
         "",
         "plain_loss",

@@ -19,7 +19,7 @@ from hashell.stack.crmd.connections.attributes import AttributesConnection
 from hashell.stack.crmd.connections.cib import CibConnection
 from hashell.stack.crmd.connections.fencer import FencerConnection
 from hashell.stack.crmd.connections.scheduler import SchedulerConnection
-from hashell.stack.crmd.fencing.late_results import LateNews
+from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.effects import AskCib
 from hashell.stack.wire.cib import messages
 from hashell.stack.wire.cib.client import CibClient
@@ -266,7 +266,7 @@ async def test_a_fencing_of_others_counts_as_what_its_notification_says(settings
                 client.event(etree.fromstring(text), notification=True)
 
     server = await serve(settings, "stonith-ng", answer)
-    told: list[tuple[str, bool, LateNews]] = []
+    told: list[tuple[str, bool, FencingTiming]] = []
     alerts: list[AlertEvent] = []
     link = FencerConnection(
         settings, lambda *_: None, lambda node, *rest: told.append((node, *rest[-2:])), alerts.append, bool
@@ -274,6 +274,6 @@ async def test_a_fencing_of_others_counts_as_what_its_notification_says(settings
     await until(lambda: len(told) == 4)
     await link.close()
     await server.close()
-    assert told[:2] == [("n2", False, LateNews()), ("n3", False, LateNews())]
-    assert told[2:] == [("n5", True, LateNews(back_since=7)), ("n4", True, LateNews(came_since=True))]
+    assert told[:2] == [("n2", False, FencingTiming()), ("n3", False, FencingTiming())]
+    assert told[2:] == [("n5", True, FencingTiming(back_since=7)), ("n4", True, FencingTiming(came_since=True))]
     assert [event.values["rc"] for event in alerts] == ["1", "1", "0", "0"]

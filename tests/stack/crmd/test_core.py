@@ -12,7 +12,7 @@ from lxml import etree
 from hashell.model.document import CallOption
 from hashell.stack.crmd.core import Controller
 from hashell.stack.crmd.effects import AttrdUpdate
-from hashell.stack.crmd.fencing.late_results import LateNews
+from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.peers import OURS, THEIRS
 from hashell.stack.effects import AskCib
@@ -501,7 +501,9 @@ def test_who_came_since_his_reboot_goes_on_if_he_is_taken_back(
     host = next(host for host in world.hosts.values() if host.core.ctx.is_dc is is_dc)
     host.core.ctx.options = replace(host.core.ctx.options, fence_reaction=reaction)
     next(peer for peer in host.core.ctx.peers.active() if peer.name != host.name).make = make
-    host.do(lambda core: core.fencing_notice(host.name, "reboot", "n2", True, world.now, LateNews(came_since=True)))
+    host.do(
+        lambda core: core.fencing_notice(host.name, "reboot", "n2", True, world.now, FencingTiming(came_since=True))
+    )
     assert host.alive is lives
 
 
@@ -509,7 +511,7 @@ def test_who_came_since_his_reboot_goes_on_if_he_is_taken_back(
 def test_an_idle_node_that_has_just_come_ends_if_its_fencing_was_asked_for_since(asked_since: bool) -> None:
     """It has lost its disks, and would be given services."""
     world = cluster(3)
-    host, late = world.hosts[1], LateNews(asked_since=asked_since)
+    host, late = world.hosts[1], FencingTiming(asked_since=asked_since)
     host.do(lambda core: core.fencing_notice(host.name, "off", "n2", True, world.now, late))
     assert host.alive is not asked_since
 

@@ -7,7 +7,7 @@ from lxml import etree
 
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.fsa import State
-from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import unpack
 
 _SYNAPSE = "<synapse id='{0}'><action_set>{1}</action_set><inputs/></synapse>"
@@ -28,7 +28,7 @@ _START = """<rsc_op id="2" operation="start" operation_key="f_start_0" on_node="
 )
 def test_neither_fencing_nor_a_device_that_is_busy_with_it_is_waited_for(actions: list[str], waits: bool) -> None:
     context = Context(1, "n1")
-    te = Transitioner(context, lambda message: None, lambda action: None)
+    te = TransitionEngine(context, lambda message: None, lambda action: None)
     te.take_over("uuid")
     context.state = State.TE
     synapses = "".join(_SYNAPSE.format(number, action) for number, action in enumerate(actions))

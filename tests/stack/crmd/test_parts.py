@@ -21,7 +21,7 @@ from hashell.stack.crmd.node_state import NodeStates, node_state
 from hashell.stack.crmd.options import Options, seconds
 from hashell.stack.crmd.transition import graph as graphs
 from hashell.stack.crmd.transition.aborts import Finding, Reason, Removed, Result, findings, touches
-from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.events import Results
 from hashell.stack.crmd.transition.graph import Completion, GraphError, unpack
 from hashell.stack.crmd.transition.throttle import Mode, Throttle, load_mode
@@ -273,7 +273,7 @@ def test_a_node_that_was_only_glimpsed_is_never_written_down_as_safely_gone() ->
     gone = table.by_id("3")
     assert gone is not None
     gone.expected = "member"
-    written = NodeStates(context, Transitioner(context, lambda _message: None, lambda _action: None))
+    written = NodeStates(context, TransitionEngine(context, lambda _message: None, lambda _action: None))
     states, glimpsed = written.of_all("o")
     assert [s.get("uname") for s in states] == ["n1", "n3"] and [s.get("uname") for s in glimpsed] == ["n2"]
     context.out.clear()
@@ -289,7 +289,7 @@ def test_a_node_that_was_only_glimpsed_is_never_written_down_as_safely_gone() ->
 def test_a_failure_from_outside_counts_once() -> None:
     context = Context(1, "n1")
     context.peers.set_members([(1, "n1")], 100)
-    results = Results(context, Transitioner(context, lambda _message: None, lambda _action: None))
+    results = Results(context, TransitionEngine(context, lambda _message: None, lambda _action: None))
     key = str(TransitionKey(0, -1, 0, KEY.rpartition(":")[2]))
     failed = Operation("d", "asyncmon", 0, key, OperationResult(1, ExecStatus.DONE))
     records = record(failed, "n1", "controld_update_resource_history", AgentTraits())

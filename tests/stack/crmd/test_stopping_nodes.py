@@ -11,7 +11,7 @@ from lxml import etree
 from hashell.model.operation import Operation
 from hashell.stack.crmd.compat import inheritance
 from hashell.stack.crmd.fsa import State
-from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.effects import AskCib
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
@@ -138,7 +138,7 @@ def test_a_controller_for_a_stop_stays_until_a_hasty_dc_knows_what_runs(
 ) -> None:
     """The original's DC does not wait for the probes."""
     world = world_of()
-    monkeypatch.setattr(Transitioner, "_is_probed", lambda *_: False)
+    monkeypatch.setattr(TransitionEngine, "_has_pending_probes", lambda *_: False)
     world.crash(1, machine=False)
     if not runs:
         world.machines[1].active.clear()

@@ -84,7 +84,7 @@ class Inheritance:
         elif len(resource) > len(pending):
             self._stopped.add(id)
 
-    def keeps_wish_back(self) -> bool:
+    def delays_shutdown_request(self) -> bool:
         """Whether it is too early to tell the original's DC that this node wants to go: if the node were lost before
         its probes have ended, that one would take it for stopped in order."""
         may_be_theirs = self.ctx.dc is None or self.ctx.led_by == THEIRS

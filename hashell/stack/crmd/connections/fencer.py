@@ -16,7 +16,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.background import BackgroundTasks
 from hashell.stack.crmd import effects as fx
 from hashell.stack.crmd.connections.worker import CLIENT_NAME, FAILURES, RECONNECT
-from hashell.stack.crmd.fencing.late_results import LateNews
+from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.wire.stonithd.client import FencerClient
 
 log = logging.getLogger(__name__)
@@ -32,7 +32,7 @@ class FencerConnection:
         self,
         settings: NodeSettings,
         on_result: Callable[[int, bool, bool], None],
-        on_notice: Callable[[str, str, str, bool, LateNews], None],
+        on_notice: Callable[[str, str, str, bool, FencingTiming], None],
         tell: Callable[[AlertEvent], None],
         is_wanted: Callable[[int], bool],
     ) -> None:
@@ -90,7 +90,7 @@ class FencerConnection:
             return
         ok = element.get("op-status", "0") == "0" and element.get("rc-code", "0") == "0"
         target, action = element.get("st_target", ""), element.get("st_device_action", "")
-        self._on_notice(target, action, element.get("st_origin", ""), ok, LateNews.of(element, self._fencers))
+        self._on_notice(target, action, element.get("st_origin", ""), ok, FencingTiming.of(element, self._fencers))
 
     async def close(self) -> None:
         await self._tasks.cancel()

@@ -1,7 +1,6 @@
-"""Results that may get lost while the node joins: the DC replaces its history by what it told when it confirmed.
+"""Results that race with the join, in which the DC replaces the node's history with an earlier snapshot.
 
-A result that comes between the two is in neither. A monitor does not tell the same twice, so a service that failed just
-then would stay as it is for ever.
+They must be written again: a monitor reports only changes, so an overwritten failure would never be recovered.
 """
 
 from __future__ import annotations
@@ -12,14 +11,14 @@ from hashell.stack.crmd.executor.history import Resource
 Written = tuple[Resource, Operation, str]  #: with the name of the function that wrote it
 
 
-class UnsureResults:
-    """What was written since this node confirmed, until the DC orders something: it has the whole history by then."""
+class JoinResults:
+    """The results written between this node's join confirmation and the DC's first action."""
 
     def __init__(self) -> None:
         self._written: dict[str, Written] | None = None
 
     def begin(self) -> None:
-        """The node has told its history."""
+        """Start collecting results after the history snapshot was sent."""
         self._written = {}
 
     def end(self) -> None:
@@ -31,5 +30,5 @@ class UnsureResults:
             self._written[op.key] = resource, op, origin
 
     def all(self) -> list[Written]:
-        """In the order in which they were written; without those whose history was cleaned up since."""
+        """Return the results in the order of writing, except those cleaned up since."""
         return [written for written in (self._written or {}).values() if not written[1].removed]

@@ -21,9 +21,9 @@ from hashell.ra.agent import AgentId
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, ExecuteOperation, ExecutorEffect
 from hashell.stack.crmd.executor.history import CONNECTION, Resource
-from hashell.stack.crmd.executor.join_results import UnsureResults
+from hashell.stack.crmd.executor.join_results import JoinResults
 from hashell.stack.crmd.executor.operations import NOT_YET, Asker, NodeExecutor, requested
-from hashell.stack.crmd.executor.start_guard import Groundless
+from hashell.stack.crmd.executor.start_guard import StartGuard
 
 #: Of what no transition has ordered.
 _OWN_KEY = str(TransitionKey(0, -1, 0, NO_UUID))
@@ -34,9 +34,9 @@ class LocalExecutor(NodeExecutor):
 
     def __init__(self, context: Context, connect: Callable[[ExecutorEffect], None]) -> None:
         super().__init__(context, context.name, str(context.node_id))
-        self.unsure = UnsureResults()
+        self.join_results = JoinResults()
         self.told_stopped: frozenset[str] = frozenset()  #: resources of which the DC will hear only that they are
-        self.groundless = Groundless(context, self.state, lambda op, asker: self._refuse(op, asker, NOT_YET))
+        self.start_guard = StartGuard(context, self.state, lambda op, asker: self._refuse(op, asker, NOT_YET))
         self._connect = connect
         self._told_pending: set[str] = set()  #: keys of the starts that were under way when this node joined last
         self._taken_over: dict[int, str] = {}  #: running starts that the DC has ordered since, and its keys
@@ -44,14 +44,14 @@ class LocalExecutor(NodeExecutor):
 
     def confirm(self) -> None:
         """The node tells its history to a DC."""
-        self.unsure.begin()
-        self.groundless.joined()
+        self.join_results.begin()
+        self.start_guard.joined()
         starts = ((token, op) for token, op in self.state.running.items() if op.action == "start")
         self._told_pending = {self._taken_over.get(token, op.transition_key) for token, op in starts}
 
     def invoke(self, message: etree._Element) -> None:
         if message.get("crm_sys_from") == "tengine":
-            self.unsure.end()
+            self.join_results.end()
         super().invoke(message)
 
     def order(self, effect: ExecutorEffect, agent: AgentId) -> None:
@@ -75,7 +75,7 @@ class LocalExecutor(NodeExecutor):
         That would fail. It is refused when the stop has ended, since the DC would only order it again before."""
         if op.interval_ms and any(other.action == "stop" for _, other in self.state.operations_of(op.resource)):
             self._behind_stop.setdefault(op.resource, []).append((op, asker))
-        elif not (op.action == "start" and self.groundless.take(op, asker)):
+        elif not (op.action == "start" and self.start_guard.take(op, asker)):
             super()._execute(target, op, asker)
 
     def _take_over(self, op: Operation) -> bool:
@@ -158,14 +158,14 @@ class LocalExecutor(NodeExecutor):
 
     def write_again(self) -> None:
         """A history was replaced in the CIB, perhaps ours."""
-        for resource, op, origin in self.unsure.all():
+        for resource, op, origin in self.join_results.all():
             if self.state.resources.get(resource.id) is resource:
                 self._write(resource, op, origin)
 
     def _write(self, resource: Resource, op: Operation, origin: str) -> None:
         if resource.id in self.told_stopped and op.action != "stop":
             return
-        self.unsure.note(resource, op, origin)
+        self.join_results.note(resource, op, origin)
         super()._write(resource, op, origin)
 
     def _finish(self, token: int, done: Operation) -> None:

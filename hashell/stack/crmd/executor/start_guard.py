@@ -1,8 +1,7 @@
-"""The starts that a member refuses, because it is putting down what they stand on (`failover/lease_recovery.py`).
+"""Refusing starts that depend on a resource which lease recovery is stopping (`failover/lease_recovery.py`).
 
-The DC learns of one stop after the other, and would start a service again on an address that is being stopped. Such an
-order may also arrive when all is down, from a transition that was computed before. Our DC goes on with the rest of its
-transition and asks again a second after that. The original's asks again at once, so it gets its answer a second later.
+The DC learns of the stops one by one, and could restart a service on an address that is about to stop or has just
+stopped. A hashell DC retries a refused start after a second. Pacemaker retries at once, so its refusal is delayed.
 """
 
 from __future__ import annotations
@@ -25,7 +24,7 @@ _ON_ITS_WAY = 10.0
 
 @dataclass(slots=True)
 class _End:
-    """A chain is down, and the DC may not know."""
+    """A resource chain that has stopped, possibly without the DC's knowledge."""
 
     stopped: set[str]
     call: int  #: our request that has told the CIB, or a later one
@@ -33,8 +32,8 @@ class _End:
     doubted: tuple[int, str] | None = None  #: the first transition to order a start too early since the CIB knows
 
 
-class Groundless:
-    """`refuse(op, asker)` tells the DC that it has to ask again."""
+class StartGuard:
+    """Refuses outdated starts through `refuse(op, asker)`, which makes the DC retry."""
 
     def __init__(self, context: Context, executor: ExecutorState, refuse: Callable[[Operation, Asker], None]) -> None:
         self.ctx = context
@@ -47,7 +46,7 @@ class Groundless:
         self._held: list[tuple[Operation, Asker]] = []
 
     def follow(self, waiting: Iterable[str]) -> None:
-        """This is still to be put down."""
+        """Update the chains being stopped from the resources that still await their stop."""
         going: dict[str, set[str]] = {}
         for id in waiting:
             if address := self.chains.get(id):
@@ -57,7 +56,7 @@ class Groundless:
         self._going = going
 
     def joined(self) -> None:
-        """The DC is told all that has happened here, before it orders anything."""
+        """Forget the stopped chains, because the join reports them to the DC."""
         self._ended.clear()
 
     def take(self, start: Operation, asker: Asker) -> bool:
@@ -73,7 +72,7 @@ class Groundless:
         return True
 
     def answer(self) -> None:
-        """The time has come for the refusals that were kept back."""
+        """Send the delayed refusals."""
         held, self._held = self._held, []
         for start, asker in held:
             self._refuse(start, asker)

@@ -16,10 +16,10 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import InvokeScheduler
 from hashell.stack.crmd.failover.planner import TASK
 from hashell.stack.crmd.failover.plans import Basis, Plan, StandingOrders, orders_of
-from hashell.stack.crmd.failover.runner import StandingOrdersOfNode
+from hashell.stack.crmd.failover.runner import FailoverRunner
 from hashell.stack.crmd.failover.scheduler_input import MOST, after_loss, alone, histories, unsteady, worth_asking
 from hashell.stack.crmd.fsa import State
-from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import GraphError, unpack
 from hashell.stack.effects import SetTimer
 
@@ -40,10 +40,10 @@ class _Question:
     barred: set[tuple[str, str]]
 
 
-class BelatedOrders:
+class LatePlanner:
     """Makes them while this node is DC."""
 
-    def __init__(self, context: Context, te: Transitioner, standing: StandingOrdersOfNode) -> None:
+    def __init__(self, context: Context, te: TransitionEngine, standing: FailoverRunner) -> None:
         self.ctx = context
         self.te = te
         self.standing = standing

@@ -38,7 +38,7 @@ from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.join.client import Joiner
 from hashell.stack.effects import SetTimer
 
-TIMER = "clearance"
+TIMER = "lease_recovery"
 #: Seconds within which the ring knows whether this node was left out, once it is back.
 _DOUBT = 0.5
 #: What the ring says of this node's lease, where there are leases at all.
@@ -46,7 +46,7 @@ HELD, MUTED = "held", "muted"
 _SILENT = "silent since the node was left out of the ring"
 
 
-class Clearance:
+class LeaseRecovery:
     """Stops the services that the lease covers, one after the other, and keeps the join back until that is done."""
 
     def __init__(
@@ -171,7 +171,7 @@ class Clearance:
         if cib is None:
             return []
         chains, sequences = covered(cib), Sequences.of(cib)
-        self.lrm.groundless.chains, self.lrm.groundless.grounds = chains, sequences.grounds
+        self.lrm.start_guard.chains, self.lrm.start_guard.grounds = chains, sequences.grounds
         taken = list(dict.fromkeys([*chains, *taken_from(cib, self.ctx.node_id)]))
         timeouts = Timeouts(cib, from_epoch(int(self.ctx.epoch)))
         self._timeouts |= {id: timeouts.of(id, "stop") for id in (*taken, *self._taken) if id in timeouts}
@@ -182,7 +182,7 @@ class Clearance:
             self._waiting.pop(0)
         if self._waiting and not self.lrm.puts_down(first := self._waiting[0]):
             self._put_down(self.lrm.state.resources[first], self.lrm.state.starting(first))
-        self.lrm.groundless.follow(self._waiting)
+        self.lrm.start_guard.follow(self._waiting)
         self._go_on()
 
     def _put_down(self, resource: Resource, known: Operation | None) -> None:

@@ -30,7 +30,7 @@ from hashell.stack.crmd.failover.scheduler_input import (
     worth_asking,
 )
 from hashell.stack.crmd.fsa import State
-from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import GraphError, unpack
 from hashell.stack.effects import CancelTimer, SetTimer
 
@@ -67,10 +67,10 @@ class _Round:
     until: int = 0  #: when the first answer expires
 
 
-class Preparation:
+class FailoverPlanner:
     """Makes standing orders while this node is DC."""
 
-    def __init__(self, context: Context, te: Transitioner) -> None:
+    def __init__(self, context: Context, te: TransitionEngine) -> None:
         self.ctx = context
         self.te = te
         self._round: _Round | None = None

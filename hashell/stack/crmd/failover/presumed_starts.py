@@ -42,7 +42,7 @@ class _Start:
         return action.is_change and (action.node == self.order.node if self.marked else action.task == "start")
 
 
-class ExpectedStarts:
+class PresumedStarts:
     """Kept by every node, since any may be the next DC."""
 
     def __init__(self, context: Context) -> None:

@@ -16,7 +16,7 @@ from hashell.model.operation import Operation
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.executor.local import LocalExecutor
 from hashell.stack.crmd.failover.plans import TOGETHER, Basis, Order, Plan, StandingOrders, is_over
-from hashell.stack.crmd.failover.presumed_starts import ExpectedStarts
+from hashell.stack.crmd.failover.presumed_starts import PresumedStarts
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.transition.graph import Transition
 from hashell.stack.wire.pacemaker.envelope import payload
@@ -35,7 +35,7 @@ class _Loss:
     acted: bool = False
 
 
-class StandingOrdersOfNode:
+class FailoverRunner:
     """The orders that this node has heard, and those that it carries out."""
 
     def __init__(self, context: Context, lrm: LocalExecutor, job_limit: int) -> None:
@@ -45,7 +45,7 @@ class StandingOrdersOfNode:
         self._known: StandingOrders | None = None
         self._loss: _Loss | None = None
         self._passed_on = False  #: since those were heard, the DC has ordered something here
-        self.expected = ExpectedStarts(context)
+        self.expected = PresumedStarts(context)
         #: The node that was lost last, until orders or a transition count on its silence.
         self.unserved: int | None = None
         self._ring_changed = 0.0

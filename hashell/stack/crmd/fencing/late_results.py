@@ -21,7 +21,7 @@ _SKEW = 2.0
 _ROUNDED = 1.0
 
 
-class LateNews(NamedTuple):
+class FencingTiming(NamedTuple):
     """What our fencer adds to a notification; nothing, mostly."""
 
     came_since: bool = False  #: it is about us, who came after the request
@@ -29,7 +29,7 @@ class LateNews(NamedTuple):
     asked_since: bool = False  #: it is about us, who were here before the request
 
     @classmethod
-    def of(cls, told: etree._Element, fencers: int) -> LateNews:
+    def of(cls, told: etree._Element, fencers: int) -> FencingTiming:
         """fencers: how many we have known. One that is younger than we are does not know since when we are here."""
         since = integer_of(told, BACK_SINCE) if BACK_SINCE in told.attrib else None
         return cls(CAME_SINCE in told.attrib and fencers <= 1, since, ASKED_SINCE in told.attrib)

@@ -18,13 +18,13 @@ from hashell.model.values import integer
 from hashell.model.xmltext import literal
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdPurge, AttrdUpdate, FallSilent, RequestFencing
-from hashell.stack.crmd.fencing.late_results import LateNews
+from hashell.stack.crmd.fencing.late_results import FencingTiming
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.peers import OURS, Peer
 from hashell.stack.crmd.membership.remote_nodes import NEWS
 from hashell.stack.crmd.membership.remote_nodes import TASK as REMOTE_STATE
 from hashell.stack.crmd.node_state import node_state
-from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import Action, Completion
 from hashell.stack.effects import Exit, SetTimer
 
@@ -38,7 +38,7 @@ _AGAIN = 1.0
 class Fencing:
     """Asks for the fencing that a transition wants. `active()` names the resources that run here."""
 
-    def __init__(self, context: Context, te: Transitioner, active: Callable[[], list[str]]) -> None:
+    def __init__(self, context: Context, te: TransitionEngine, active: Callable[[], list[str]]) -> None:
         self.ctx = context
         self.te = te
         self.began = 0.0
@@ -186,10 +186,10 @@ class Fencing:
             self.te.confirm(action)
             self.te.advance()
 
-    def notice(self, target: str, action: str, origin: str, late: LateNews) -> None:
+    def notice(self, target: str, action: str, origin: str, late: FencingTiming) -> None:
         """`target` was fenced at the request of `origin`."""
         # A member may have come by itself at any time since the request. A remote node that was connected to again
-        # before the answer does not get here (`LateNews.is_outdated`), so only the way of the news counts for it.
+        # before the answer does not get here (`FencingTiming.is_outdated`), so only the way of the news counts for it.
         since = self.ctx.now - (NEWS if self.ctx.remote(target) else self.ctx.options.stonith_timeout)
         if target.lower() == self.ctx.name.lower():
             younger = self.began >= since and not late.asked_since

@@ -25,7 +25,7 @@ _LAST = f"{_PAIRS}[@name='{FEATURE_SET_ATTRIBUTE}']"
 
 
 class UnwrittenAttributes:
-    """States are `<node_state>` elements. Times are seconds of the clock that nobody sets."""
+    """States are `<node_state>` elements. Times are seconds of the monotonic clock."""
 
     def __init__(self) -> None:
         self._before: set[tuple[str, str]] = set()

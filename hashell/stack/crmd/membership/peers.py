@@ -39,7 +39,7 @@ class JoinPhase(IntEnum):
 class Peer:
     """One node. `expected` is `member`, `pending`, `down`, `banned` or ''.
 
-    Times of `when_*` are epoch seconds for the CIB, the others seconds of the clock that nobody sets; 0 while not.
+    Times of `when_*` are epoch seconds for the CIB, the others seconds of the monotonic clock; 0 while not.
     """
 
     name: str

@@ -1,7 +1,6 @@
-"""After an outage of the whole network the first majority waits a moment for the other nodes. Pure.
+"""A grace period for the remaining nodes when quorum returns after a network-wide outage.
 
-They do not all hear each other again at the same time: a kernel asks for its neighbours' cards once a second. Whoever
-decided at once would have a healthy node reset. Nothing runs meanwhile that would have run without the quorum.
+Nodes reconnect at different times, because ARP retries once a second. Scheduling at once would fence a healthy node.
 """
 
 from __future__ import annotations
@@ -12,8 +11,8 @@ from collections.abc import Iterable
 _PATIENCE = 2.0
 
 
-class Stragglers:
-    """The nodes of our last ring with quorum that the next such ring lacks, where there was none between them."""
+class QuorumGrace:
+    """Tracks the members of the last quorate partition that are missing when quorum returns."""
 
     def __init__(self) -> None:
         self._quorate = False
@@ -22,7 +21,7 @@ class Stragglers:
         self._until = 0.0
 
     def ring(self, quorate: bool, members: Iterable[int], now: float) -> None:
-        """The ring has these members now, by their ids."""
+        """Record a new membership, given as node ids."""
         here = frozenset(members)
         if quorate and not self._quorate:
             self._missed, self._until = self._last, now + _PATIENCE
@@ -32,8 +31,8 @@ class Stragglers:
         self._quorate, self._last = quorate, here if quorate else self._last
 
     def wait(self, now: float, down: Iterable[int] = ()) -> float:
-        """Seconds for which nothing is to be decided; mostly 0. down: the ids of nodes that have no fencing to fear.
+        """Return the seconds for which scheduling must wait. The nodes in `down` need no fencing and are not awaited.
 
-        Stops for want of quorum do not wait.
+        Stops caused by quorum loss are never delayed.
         """
         return max(0.0, self._until - now) if self._quorate and self._missed.difference(down) else 0.0

@@ -40,7 +40,7 @@ class RemoteNode:
     place: str = ""  #: what was told as `PLACE` last
     double: bool = False  #: its connection was refused, for another node is at its address: it is no machine
     unused: bool = False  #: nobody was connected since we saw it being configured, or fenced, or leaving in order
-    came: float = 0.0  #: when it came last, seconds of the clock that nobody sets
+    came: float = 0.0  #: when it came last, seconds of the monotonic clock
     orphaned: float | None = None  #: when its host was lost, of the same clock
 
 

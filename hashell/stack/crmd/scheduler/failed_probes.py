@@ -1,7 +1,7 @@
-"""Resources of which a part without quorum knows only that a probe has failed.
+"""Preventing a partition without quorum from restarting a resource that is known only by a failed probe.
 
-The scheduler takes such a one for running, and under `no-quorum-policy=freeze` has it restarted where it is. But it may
-never have run there, and serve in the other part. Once it is stopped, the next decision leaves it so.
+The scheduler treats it as active and, with `no-quorum-policy=freeze`, restarts it in place. It may never have run
+there, and be active in the other partition. Once it is stopped, later transitions leave it stopped.
 """
 
 from __future__ import annotations
@@ -20,15 +20,15 @@ _FOUND = (OcfCode.OK, OcfCode.PROMOTED, OcfCode.DEGRADED, OcfCode.DEGRADED_PROMO
 
 
 @dataclass(frozen=True)
-class Suspects:
-    """Ids of resources: those of which a node knows only a failed probe, and those that a node knows to run."""
+class FailedProbes:
+    """The resources that a node knows only by a failed probe (`doubted`), and those known to be `running`."""
 
     doubted: frozenset[str] = frozenset()
     running: frozenset[str] = frozenset()
 
     @classmethod
-    def of(cls, cib: etree._Element) -> Suspects:
-        """It counts only what nodes say whose controllers are here."""
+    def of(cls, cib: etree._Element) -> FailedProbes:
+        """Classify the active resources of the nodes whose controller is online."""
         doubted: set[str] = set()
         running: set[str] = set()
         for state in cib.iterfind("status/node_state"):
@@ -38,7 +38,7 @@ class Suspects:
         return cls(frozenset(doubted), frozenset(running))
 
     def unstarted(self, actions: Iterable[Action]) -> frozenset[str]:
-        """What a transition stops and must not start again. That one instance runs says nothing of another."""
+        """Return the resources that the actions stop and must not start again."""
         stops = (action for action in actions if action.task == "stop" and action.resource_id in self.doubted)
         return frozenset(stop.resource_id for stop in stops if stop.resource_id not in self.running or _shares_id(stop))
 

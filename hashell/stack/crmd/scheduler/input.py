@@ -13,7 +13,7 @@ from hashell.model.xmltext import literal
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdClearFailures, AttrdUpdate
 from hashell.stack.crmd.executor.history import CONNECTION, agent_of
-from hashell.stack.crmd.scheduler.orphan_failures import leavings
+from hashell.stack.crmd.scheduler.orphan_failures import find_orphan_failures
 from hashell.stack.wire.access.verdicts import SHUTDOWN
 
 
@@ -108,7 +108,7 @@ def nodes_with_maintenance(cib: etree._Element) -> set[str]:
 
 def clear_orphan_failures(ctx: Context, cib: etree._Element) -> None:
     """Clear the fail counts of deleted resources."""
-    for node, resource in leavings(cib):
+    for node, resource in find_orphan_failures(cib):
         ctx.log("notice", f"{resource} is not configured any more: its failures on {node} are forgotten")
         ctx.emit(AttrdClearFailures(node, resource, remote=ctx.remote(node) is not None))
 

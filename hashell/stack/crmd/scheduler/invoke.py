@@ -1,4 +1,4 @@
-"""Having the next transition computed: when, from which CIB, and again when that fails.
+"""The scheduling pipeline: wait, prepare the input, run the scheduler, start the transition.
 
 See docs/reference/daemons.md 3.9.
 """
@@ -13,12 +13,12 @@ from hashell.model.document import taken_out
 from hashell.model.waits import WaitReason
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import InvokeScheduler
-from hashell.stack.crmd.failover.runner import StandingOrdersOfNode
+from hashell.stack.crmd.failover.runner import FailoverRunner
 from hashell.stack.crmd.fencing.requests import Fencing
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.attribute_wait import UnwrittenAttributes
 from hashell.stack.crmd.membership.peers import JoinPhase
-from hashell.stack.crmd.scheduler.failed_probes import Suspects
+from hashell.stack.crmd.scheduler.failed_probes import FailedProbes
 from hashell.stack.crmd.scheduler.input import (
     STATUS_PASSES,
     hide_recovered_failures,
@@ -26,7 +26,7 @@ from hashell.stack.crmd.scheduler.input import (
     record_takeovers,
 )
 from hashell.stack.crmd.scheduler.orphan_bundles import Bundles
-from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import Completion, GraphError, Transition, unpack
 from hashell.stack.effects import CancelTimer, SetTimer
 
@@ -39,7 +39,7 @@ _BUSY_RETRY = 1.0
 
 
 class Decision(NamedTuple):
-    """What the scheduler has answered. `second`: to `EarlierStops.second_question`, if there was one."""
+    """The scheduler's result. `second` is its result for `InheritedOperations.dependency_input`, if that was needed."""
 
     transition: Transition
     second: Transition | None = None
@@ -55,15 +55,15 @@ class Delay(NamedTuple):
 
 
 class Scheduling:
-    """Asks the scheduler, which answers later. Nothing is decided before `fencing` has written down who was fenced."""
+    """Invokes the scheduler asynchronously, once the DC's own updates and all fencing results are in the CIB."""
 
-    def __init__(self, context: Context, te: Transitioner, fencing: Fencing, standing: StandingOrdersOfNode) -> None:
+    def __init__(self, context: Context, te: TransitionEngine, fencing: Fencing, standing: FailoverRunner) -> None:
         self.ctx = context
         self.standing = standing
         self.te = te
         self.fencing = fencing
         self._bundles = Bundles()
-        self._suspects = Suspects()
+        self._failed_probes = FailedProbes()
         self._query = 0
         self._awaited = ""
         self._waiting = False
@@ -73,7 +73,7 @@ class Scheduling:
         self.requested_at: float | None = None  #: since when a transition is needed
 
     def stop(self) -> None:
-        """We are DC no longer: an answer to come counts no more."""
+        """Discard any computation in progress, because this node is no longer the DC."""
         self._awaited, self._waiting = "", False
         self.requested_at = None
         self.ctx.unwritten = UnwrittenAttributes()
@@ -129,7 +129,7 @@ class Scheduling:
     def _wait_for_merge(self, cib: etree._Element) -> Delay | None:
         """Return a delay while nodes or their attributes are still missing after partitions merged."""
         down = (peer.node_id for peer in self.ctx.peers.all() if peer.expected == "down")
-        if seconds := self.ctx.stragglers.wait(self.ctx.now, down):
+        if seconds := self.ctx.quorum_grace.wait(self.ctx.now, down):
             return self._pause(WaitReason.QUORUM_GRACE, seconds)
         if seconds := self.ctx.unwritten.wait(cib, self.ctx.peers.active(), self.ctx.now):
             return Delay(WaitReason.ATTRIBUTES, seconds, self.ctx.unwritten.deadline)
@@ -141,8 +141,8 @@ class Scheduling:
     def _changes_pending(self) -> bool:
         return any(call != self._query for call in self.ctx.pending_cib)
 
-    def own_changes_done(self) -> None:
-        """An own CIB request was answered: a computation that waits for that may go on."""
+    def resume_after_updates(self) -> None:
+        """Resume scheduling if it was waiting for the DC's CIB requests and all have completed."""
         if self._waiting and self.ctx.state is State.PE and not self._changes_pending():
             self.invoke()
 
@@ -168,11 +168,11 @@ class Scheduling:
         cib.set("have-quorum", "true" if self.ctx.have_quorum else "false")
         self.ctx.remotes.read(cib)
         self._bundles.keep(cib)
-        self.te.latecomers.hide(cib)
+        self.te.slow_remotes.hide(cib)
         for correct in STATUS_PASSES:
             correct(self.ctx, cib)
         self.fencing.resting = nodes_with_maintenance(cib)
-        self._suspects = Suspects() if self.ctx.have_quorum else Suspects.of(cib)
+        self._failed_probes = FailedProbes() if self.ctx.have_quorum else FailedProbes.of(cib)
         self.te.counts.decided(cib)
         self.standing.expected.mark(cib)
         hide_recovered_failures(cib)
@@ -186,7 +186,7 @@ class Scheduling:
         self.ctx.emit(SetTimer(RETRY_TIMER, delay.retry))
 
     def scheduled(self, reference: str, graph: etree._Element | None, source: str) -> None:
-        """The scheduler's answer; one that was overtaken by a newer question is dropped."""
+        """Handle the scheduler's reply, unless a newer request has superseded it."""
         if reference != self._awaited or self.ctx.state is not State.PE:
             self.ctx.log("debug", f"dropped answer {reference}: overtaken")
             return
@@ -195,7 +195,7 @@ class Scheduling:
             self._decided(Decision(self._first, answer))
         elif answer is None:
             self._postpone(Delay(WaitReason.SCHEDULER, _RETRY))
-        elif (question := self.te.holds.earlier_stops.second_question(answer)) is not None:
+        elif (question := self.te.holds.inherited.dependency_input(answer)) is not None:
             self._awaited, self._first = self.ctx.reference("pe_calc", "dc"), answer
             self.ctx.emit(InvokeScheduler(self._awaited, question, unhurried=True))
         else:
@@ -223,7 +223,7 @@ class Scheduling:
         """Start the transition that was computed."""
         transition = decision.transition
         unheard = self.standing.decided(transition)
-        self.te.start(transition, self._suspects.unstarted(transition.actions.values()), decision.second)
+        self.te.start(transition, self._failed_probes.unstarted(transition.actions.values()), decision.second)
         if self._bundles.stopping:  # what is left of them then is only their history
             transition.abort(0, Completion.RESTART, "A deleted bundle was stopped")
         for peer in self.ctx.peers.active():
@@ -233,7 +233,7 @@ class Scheduling:
                 self.ctx.raise_input("NODE_JOIN")
 
     def retry(self) -> None:
-        """The retry timer fired."""
+        """Invoke the scheduler again after a delay has ended."""
         if self.ctx.state is State.PE:
             self.invoke()
         elif self.ctx.state is State.TE and self.te.graph.complete:

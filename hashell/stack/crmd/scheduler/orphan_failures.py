@@ -16,7 +16,7 @@ from hashell.stack.crmd.scheduler.orphan_bundles import parts_of
 _FAILURE = re.compile(r"(?:fail-count|last-failure)-([^#]+)#")
 
 
-def leavings(cib: etree._Element) -> Iterator[tuple[str, str]]:
+def find_orphan_failures(cib: etree._Element) -> Iterator[tuple[str, str]]:
     """Node and resource, also with the number of a clone's instance; they are taken out of this copy of the CIB."""
     found: dict[tuple[str, str], list[etree._Element]] = {}
     for pair in cib.iterfind("status/node_state/transient_attributes/*/nvpair"):

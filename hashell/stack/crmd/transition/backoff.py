@@ -1,8 +1,7 @@
-"""How fast transitions follow each other while what they try keeps failing.
+"""Rate limiting of transitions that keep failing.
 
-A failure is answered at once. But a resource whose every action fails, or a fence agent that refuses, would be tried
-again as fast as the machine can compute, with a saved input for each attempt, until its ten attempts were used up
-within a second.
+The first failures are handled at once. Without a limit, a broken resource or fence agent would use up all its attempts
+within a second, and save a scheduler input for each.
 """
 
 from __future__ import annotations
@@ -18,13 +17,13 @@ _PAUSE: Final = 1.0
 
 
 class Backoff:
-    """Remembers when transitions failed. Times are seconds of the clock that nobody sets."""
+    """The end times of recent failed transitions, in monotonic seconds."""
 
     def __init__(self) -> None:
         self._failures: deque[float] = deque(maxlen=_MANY)
 
     def failed(self, now: float) -> None:
-        """A transition has ended in which something failed."""
+        """Record a transition that ended with a failure."""
         self._failures.append(now)
 
     def wait(self, now: float) -> float:

@@ -1,4 +1,4 @@
-"""What of a transition counts on a resource that is going down: the policy engine is asked once more, and tells. Pure.
+"""What of a transition counts on a resource that is going down: the scheduler is asked once more, and tells. Pure.
 
 For the transition itself that resource runs until its result comes. If its stop were planned, all starts of its clone
 would wait for it, on every node. The second question has it down for good, and everything else bound for the place that
@@ -34,7 +34,7 @@ def doubtful(question: etree._Element, graph: Transition, going: Collection[Plac
     """The changes of other resources that may count on those that are going down.
 
     What nothing ties to them is not asked about: with one resource less, the balance of the nodes alone may give it
-    another place. What a constraint means is left to the policy engine. Where ties cannot be told, all is asked about.
+    another place. What a constraint means is left to the scheduler. Where ties cannot be told, all is asked about.
     """
     changes = [a for a in graph.actions.values() if a.is_change and (a.node, a.resource_id) not in going]
     configuration = question.find("configuration")

@@ -1,6 +1,6 @@
-"""The transition engine of the DC: fires a graph's actions and decides when to compute anew.
+"""The DC's transition engine, which fires the actions of a graph and decides when to compute a new one.
 
-Rules: docs/reference/daemons.md 3.9 (aborts, limits).
+See docs/reference/daemons.md 3.9 for aborts and limits.
 """
 
 from __future__ import annotations
@@ -21,13 +21,13 @@ from hashell.stack.crmd.executor.history import Resource, agent_of
 from hashell.stack.crmd.fsa import State
 from hashell.stack.crmd.membership.peers import Peer
 from hashell.stack.crmd.transition.backoff import Backoff
-from hashell.stack.crmd.transition.fail_counts import AwaitedCounts
+from hashell.stack.crmd.transition.fail_counts import PendingFailCounts
 from hashell.stack.crmd.transition.graph import Action, Completion, Transition
-from hashell.stack.crmd.transition.interlocks import Holds
+from hashell.stack.crmd.transition.interlocks import Interlocks
 from hashell.stack.crmd.transition.promotions import probe_first
-from hashell.stack.crmd.transition.remote_batching import Newcomers
+from hashell.stack.crmd.transition.remote_batching import RemoteBatch
 from hashell.stack.crmd.transition.remote_probes import go_ahead
-from hashell.stack.crmd.transition.slow_remotes import Latecomers
+from hashell.stack.crmd.transition.slow_remotes import SlowRemotes
 from hashell.stack.crmd.transition.throttle import Throttle
 from hashell.stack.effects import CancelTimer, SetTimer
 
@@ -41,7 +41,7 @@ _INTEGRATED = "Pacemaker Remote node integrated"
 _DEAF_STATES = frozenset({State.STA, State.PEN, State.NDC, State.HLT, State.STO, State.TER})
 
 
-class Transitioner:
+class TransitionEngine:
     """Executes one transition at a time. `local(message)` hands a request to this node's own executor,
     `fence(action)` has a node fenced."""
 
@@ -54,13 +54,13 @@ class Transitioner:
         self.graph = Transition.empty()
         self.throttle = Throttle()
         self.backoff = Backoff()
-        self.counts = AwaitedCounts()
+        self.counts = PendingFailCounts()
         self.failing: set[str] = set()  #: resources whose last change failed
         self._local, self._fence = local, fence
         self._dismissed: dict[str, None] = {}
-        self._newcomers = Newcomers(context)
-        self.latecomers = Latecomers(context)
-        self.holds = Holds(context)
+        self._remote_batch = RemoteBatch(context)
+        self.slow_remotes = SlowRemotes(context)
+        self.holds = Interlocks(context)
         self._unstarted: frozenset[str] = frozenset()
         self._advancing = False
         self._limit = 0
@@ -73,24 +73,25 @@ class Transitioner:
     def start(
         self, graph: Transition, unstarted: frozenset[str] = frozenset(), second: Transition | None = None
     ) -> None:
-        """Begin a new transition; the former one must be complete.
+        """Start a transition. The previous one must be complete.
 
-        unstarted: resources that the next one may start. second: the answer to `EarlierStops.second_question`.
+        `unstarted` are resources whose start is left to the next transition. `second` is the scheduler's result for
+        `InheritedOperations.dependency_input`.
         """
         assert self.graph.complete, "a transition would overtake another"
         self.graph, self._unstarted = graph, unstarted
         go_ahead(graph, len(self.ctx.peers.active()) + len(self.ctx.remotes))
         probe_first(graph)
         graph.put_in_order(self.failing, self.ctx.questions.covered if self.ctx.counted_silent else ())
-        for action in self.latecomers.among(graph):
+        for action in self.slow_remotes.among(graph):
             graph.confirm(action)
             graph.fail(action)
         for action, cause in self.holds.of(graph, second):
-            self._go_on_without(action, cause)
+            self._hold_back(action, cause)
         if graph.unawaited:
             self.ctx.emit(SetTimer(RECHECK_TIMER, self.recheck_delay()))
         self._limit = graph.batch_limit
-        self._newcomers.expect(graph)
+        self._remote_batch.expect(graph)
         self.ctx.log(
             "notice",
             f"transition {graph.id} with {len(graph.actions)} actions ({graph.source or 'unsaved'})",
@@ -105,28 +106,28 @@ class Transitioner:
         return max(1.0, min(due, interval)) if interval else 86400.0
 
     def offered(self) -> None:
-        """Nodes were asked to join."""
+        """Stop waiting for the stops that nodes will report in the join they were just offered."""
         if not self.graph.complete:
-            for action in self.holds.earlier_stops.told_anew(self.graph):
-                self._go_on_without(action, "its node to tell of it at the join")
+            for action in self.holds.inherited.stops_reported_at_join(self.graph):
+                self._hold_back(action, "its node to tell of it at the join")
             self.advance()
 
-    def _go_on_without(self, action: Action, cause: str) -> None:
+    def _hold_back(self, action: Action, cause: str) -> None:
         self.ctx.log("info", f"{action.key} on {action.node} waits for {cause}")
         self.graph.unawaited.add(action.id)
 
     def stop(self) -> None:
-        """Leave the DC's office: what runs goes on, nobody waits for it here."""
+        """Abandon the transition when this node resigns as DC. Actions already sent keep running."""
         self._drop_timers()
         self.graph = Transition.empty()
         self._dismissed.clear()
-        self.latecomers.clear()
+        self.slow_remotes.clear()
         self.holds.current.clear()
         self.failing.clear()
         self.active = False
 
     def abort(self, priority: int, completion: Completion, reason: str) -> None:
-        """Something changed: stop firing, or compute anew when nothing is under way."""
+        """Stop firing actions below `priority`, or request a new transition if none is running."""
         if not self.active or self.ctx.state in _DEAF_STATES:
             return
         if self.graph.complete:
@@ -149,7 +150,7 @@ class Transitioner:
         """Fire what is ready until nothing is; then see whether the transition is complete."""
         if self._advancing or self.graph.complete or self.ctx.held:
             return
-        if self._newcomers.complete:
+        if self._remote_batch.complete:
             self._take_in()
         self._advancing = True
         graph = self.graph
@@ -163,20 +164,22 @@ class Transitioner:
                     self._fire(action)
         self._advancing = False
         if not graph.complete and not self._awaits():
-            if self._newcomers.waiting:
+            if self._remote_batch.waiting:
                 self._take_in()
             self._completed()
 
     def _awaits(self) -> bool:
-        """Whether the transition cannot end before an answer comes.
+        """Return whether the transition must stay open for an outstanding result.
 
-        A node that is being fenced holds up no newer decision: what does not depend on it may need help meanwhile. The
-        next transition waits for the same answer. Nor does a fence device, which may start only when it has fenced, or
-        a remote node that may never come, or a stop from before a join.
+        Fencing does not delay a newer transition, which attaches to the same request: unrelated resources may need
+        recovery meanwhile. Neither do fence devices, whose start may queue behind the fencing, slow remote connections
+        or inherited operations.
         """
         if self.graph.unawaited and self.graph.completion is Completion.DONE:
             return True
-        pending = [a for a in self.graph.pending() if not (self.latecomers.is_late(a) or a.id in self.graph.unawaited)]
+        pending = [
+            a for a in self.graph.pending() if not (self.slow_remotes.is_late(a) or a.id in self.graph.unawaited)
+        ]
         if self.graph.completion is not Completion.RESTART:
             return bool(pending)
         fences = any(action.removes_node for action in pending)
@@ -186,13 +189,12 @@ class Transitioner:
         """Whether the action belongs to the present transition and is still to be confirmed."""
         return not self.graph.complete and not action.confirmed and self.graph.actions.get(action.id) is action
 
-    def _is_probed(self, node: str) -> bool:
-        """Whether it is still to be found out what runs there: a node that is sent away meanwhile takes with it what an
-        earlier run of its controller left behind, and nobody would know."""
+    def _has_pending_probes(self, node: str) -> bool:
+        """Return whether probes are outstanding on the node, whose shutdown could leave unknown resources running."""
         return any(a.is_probe and not a.confirmed and a.node == node for a in self.graph.actions.values())
 
     def _allowed(self, action: Action) -> bool:
-        if action.task == "do_shutdown" and self._is_probed(action.node):
+        if action.task == "do_shutdown" and self._has_pending_probes(action.node):
             return False
         if action.task == "start" and action.resource_id in self._unstarted:
             return False
@@ -203,7 +205,7 @@ class Transitioner:
         self._drop_timers()
         graph.complete = True
         incomplete = len(graph.incomplete())
-        foreseen = graph.put_off or graph.unawaited or self.latecomers.among(graph)
+        foreseen = graph.put_off or graph.unawaited or self.slow_remotes.among(graph)
         if incomplete and graph.abort_priority <= 0 and not foreseen:
             self.ctx.log("warning", f"transition {graph.id} terminated with {incomplete} actions that cannot start")
             if graph.has_changed_something():  # Perhaps they waited for each other, and need not any more.
@@ -241,7 +243,7 @@ class Transitioner:
             self._fire_resource(action)
 
     def _mark(self, action: Action) -> None:
-        """Most events only mark that something is reached. Two of them concern remote nodes and have to be told."""
+        """Carry out the two pseudo-actions that have effects: guest node fencing and remote node maintenance."""
         if action.task == "stonith":
             self.fenced(action.node)  # a guest: the end of its history is no news that could abort its recovery
             self._fence(action)
@@ -255,7 +257,7 @@ class Transitioner:
         message = self._invocation("lrm_invoke", "lrmd", action, request)
         seconds = (action.timeout_ms + action.start_delay_ms) / 1000 if action.timeout_ms > 0 else 0.0
         self.ctx.emit(SetTimer(f"{ACTION_TIMER}{action.id}", seconds + self.graph.cluster_delay))
-        self.latecomers.fired(action, self._key(action), seconds + self.graph.cluster_delay)
+        self.slow_remotes.fired(action, self._key(action), seconds + self.graph.cluster_delay)
         if action.no_wait:
             self.confirm(action)
         if self._is_local(action):
@@ -305,14 +307,14 @@ class Transitioner:
         return action.runs_on.lower() == self.ctx.name.lower()
 
     def confirm(self, action: Action) -> None:
-        """The action is done, or nobody waits for it any more."""
+        """Mark the action as finished or abandoned, and cancel its timer."""
         self.graph.confirm(action)
         self.ctx.emit(CancelTimer(f"{ACTION_TIMER}{action.id}"))
 
     # Trouble
 
     def action_timeout(self, action_id: int) -> None:
-        """Nobody answered: the action is lost, and the CIB says so."""
+        """Fail an action that got no result in time, and record the timeout in the CIB."""
         action = self.graph.actions.get(action_id)
         if action is None or action.confirmed or self.graph.complete:
             return
@@ -339,7 +341,7 @@ class Transitioner:
         self.ctx.cib("cib_modify", "status", update, CallOption.CAN_CREATE)
 
     def node_lost(self, peer: Peer) -> None:
-        """A node is gone: nothing it was asked for will be answered."""
+        """Fail all unconfirmed actions of a lost node."""
         lost = []
         for action in self.graph.actions.values():
             if action.kind == "pseudo_event" or action.confirmed or action.task == "stonith":
@@ -353,45 +355,45 @@ class Transitioner:
         self.advance()
 
     def expects_down(self, peer: Peer) -> bool:
-        """True when this DC told the node to go, or had it fenced, since it came."""
+        """Return whether the node was ordered to shut down or was fenced since it last arrived."""
         return self.has_dismissed(peer.name)
 
     def has_dismissed(self, node: str) -> bool:
-        """The same by name, for remote nodes as well."""
+        """Return whether the named cluster node or remote node was ordered to shut down or was fenced."""
         return node.lower() in self._dismissed
 
     def fenced(self, target: str) -> None:
-        """A node was fenced, by whomever: its departure is expected."""
+        """Expect the departure of a fenced node."""
         self._dismissed[target.lower()] = None
 
     def node_came(self, node: str) -> None:
-        """A node is there again: it is no longer expected to go."""
+        """Stop expecting the departure of a node that has returned."""
         self._dismissed.pop(node.lower(), None)
 
     def remote_came(self, node: str) -> None:
-        """A remote node is there: what runs on it has to be found out."""
+        """Request a transition that probes a newly connected remote node."""
         self.node_came(node)
         if self.graph.complete:
             self.restart(_INTEGRATED)
         else:
-            self._newcomers.came(node)
+            self._remote_batch.came(node)
             self.advance()
 
-    def look_for_newcomers(self) -> None:
-        """See whether those who have come wait in vain for others."""
-        if not self.graph.complete and self._newcomers.stuck():
+    def check_remote_batch(self) -> None:
+        """Recompute for the connected remote nodes if the other connections make no progress."""
+        if not self.graph.complete and self._remote_batch.stuck():
             self._take_in()
             self.advance()
 
-    def look_for_latecomers(self) -> None:
-        """See whether the transition waits only for remote nodes that may never come."""
-        if self.latecomers.give_up() and not self.graph.complete:
-            if all(map(self.latecomers.is_late, self.graph.pending())):
+    def check_slow_remotes(self) -> None:
+        """Abort the transition if it is waiting only for unresponsive remote nodes."""
+        if self.slow_remotes.give_up() and not self.graph.complete:
+            if all(map(self.slow_remotes.is_late, self.graph.pending())):
                 self.graph.abort(INFINITY, Completion.RESTART, "Remote nodes do not come")
             self.advance()
 
     def _take_in(self) -> None:
-        """Compute anew with all remote nodes that have come."""
+        """Abort the transition so that the next one includes the newly connected remote nodes."""
         if self.graph.abort_priority < INFINITY:
             self.ctx.log("notice", f"transition {self.graph.id} aborted: {_INTEGRATED}")
         self.graph.abort(INFINITY, Completion.RESTART, _INTEGRATED)

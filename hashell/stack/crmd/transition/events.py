@@ -16,7 +16,7 @@ from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate
 from hashell.stack.crmd.executor.operations import DIRECT, NOT_YET
 from hashell.stack.crmd.transition.aborts import Finding, Reason, Removed, Result
-from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import Action, Completion
 from hashell.stack.wire.pacemaker.envelope import payload
 
@@ -27,7 +27,7 @@ _FOUND = frozenset({OcfCode.OK, OcfCode.NOT_RUNNING, OcfCode.PROMOTED})
 class Results:
     """Matches results with the actions of the transition that asked for them."""
 
-    def __init__(self, context: Context, te: Transitioner) -> None:
+    def __init__(self, context: Context, te: TransitionEngine) -> None:
         self.ctx = context
         self.te = te
 

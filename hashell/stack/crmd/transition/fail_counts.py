@@ -1,10 +1,8 @@
-"""Fail counts on their way into the CIB, or out of it: what is decided before that is decided in vain.
+"""Delaying the scheduler until requested fail count changes have reached the CIB.
 
-The DC has each failure counted. Failures that are void it has forgotten, and a service that was started then would be
-stopped again if they still counted. The count goes through the attribute managers and the CIB in milliseconds, and has
-the DC compute anew; but with hundreds of nodes a computation takes seconds, and the one under way has to end first.
-Some counts never come: a value that stays the same is not written. So nobody waits longer for one than a computation
-takes. One that is there and shall go always goes, if late on a busy machine.
+The change would abort a transition computed earlier, which wastes seconds in a large cluster. An unchanged value is
+never written, so an update is awaited no longer than a scheduler run takes. A deletion always arrives and is awaited
+longer: a stale count would stop a resource that was just started.
 """
 
 from __future__ import annotations
@@ -17,8 +15,8 @@ _LEAST, _MOST = 0.3, 2.0
 _LEAVING = 10.0
 
 
-class AwaitedCounts:
-    """Times are seconds of the clock that nobody sets."""
+class PendingFailCounts:
+    """The fail count updates and deletions in transit. Times are monotonic seconds."""
 
     def __init__(self) -> None:
         self.cost = 0.0  #: seconds that the last computation took
@@ -28,13 +26,13 @@ class AwaitedCounts:
         self._there: list[tuple[str, str, str]] = []  #: node, attribute and its place, when it was decided last
 
     def asked(self, name: str, now: float) -> None:
-        """The attribute manager was told to change this attribute."""
+        """Await an update of the named attribute."""
         if not self._coming:
             self._since = now
         self._coming[name] = None
 
     def decided(self, cib: etree._Element) -> None:
-        """This is what the next transition is made from."""
+        """Record the fail counts in the scheduler input."""
         self._there = [
             (state.get("id") or "", pair.get("name") or "", _place(pair))
             for state in cib.iterfind("status/node_state")
@@ -43,13 +41,13 @@ class AwaitedCounts:
         ]
 
     def cleared(self, node_id: str, resource: str, now: float) -> None:
-        """A node was told to forget the failures of a resource."""
+        """Await the deletion of a resource's fail counts on a node."""
         for node, name, place in self._there:
             if node == node_id and name.startswith(f"fail-count-{resource}#"):
                 self._leaving[place] = now
 
     def changed(self, diff: etree._Element) -> None:
-        """The CIB has changed."""
+        """Stop awaiting the updates and deletions that a CIB diff contains."""
         if self._coming:
             for pair in diff.iter("nvpair"):
                 self._coming.pop(pair.get("name") or "", None)
@@ -66,7 +64,7 @@ class AwaitedCounts:
         return max([updates, *(since + _LEAVING for since in self._leaving.values())])
 
     def wait(self, now: float) -> float:
-        """Seconds after which to ask again whether the next computation may begin, 0 = it may."""
+        """Return the seconds until the next check, or 0 if the scheduler may run."""
         left = self._since + min(max(self.cost, _LEAST), _MOST) - now
         if left <= 0:
             self._coming.clear()

@@ -56,7 +56,7 @@ class Action:
     executed: bool = False
     confirmed: bool = False
     failed: bool = False
-    asked_at: float = 0.0  #: when fencing was requested, seconds of the clock that nobody sets
+    asked_at: float = 0.0  #: when fencing was requested, seconds of the monotonic clock
     resource_id: str = field(init=False, default="")  #: '' for what is no action of a resource
     #: It is counted among its like: a "device" for fencing, a "connection" to a remote node, or all others ("").
     counted_as: str = field(init=False, default="")

@@ -1,8 +1,7 @@
-"""Stops and changes of role from before a join hold up only what depends on them (`model.operation.unfinished`).
+"""Stops, migrations and role changes that were in flight when their node joined (`model.operation.unfinished`).
 
-The DC orders nothing of such a resource there, and nothing that counts on it (`transition/dependents.py`). The result
-is news like
-any other.
+The DC holds back the actions of that resource on that node, and those that depend on it (`dependents.py`). The
+operation's result triggers a new transition.
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ from hashell.stack.crmd.transition.dependents import Place, doubtful, missing_in
 from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.effects import CancelTimer, SetTimer
 
-EARLIER_STOPS_TIMER = "earlier-stops"
+INHERITED_TIMER = "earlier-stops"
 
 
 class InheritedOperation(NamedTuple):
@@ -34,25 +33,25 @@ class InheritedOperation(NamedTuple):
     period: Period  #: from the report until the result is overdue
 
 
-class EarlierStops:
-    """Which actions of a transition wait for something that their node is doing by itself."""
+class InheritedOperations:
+    """Tracks inherited operations and selects the actions that must wait for them."""
 
     def __init__(self, context: Context) -> None:
         self._ctx = context
         self.operations: dict[Place, InheritedOperation] = {}
-        self._question: etree._Element | None = None  #: kept only while there is something to wait for
+        self._cib: etree._Element | None = None  #: kept only while there is something to wait for
         self._quorate = True  #: when the last transition was asked for
 
-    def read(self, question: etree._Element) -> None:
-        """This is what the next transition is made from."""
+    def read(self, cib: etree._Element) -> None:
+        """Update the inherited operations from the scheduler input, keeping the deadlines of known ones."""
         before, self.operations, self._quorate = self.operations, {}, self._ctx.have_quorum
         if before:
-            self._ctx.emit(CancelTimer(EARLIER_STOPS_TIMER))
-        found = [one for one in unfinished(question) if not one.counts_as_down]
-        self._question = copy_tree(question) if found else None
+            self._ctx.emit(CancelTimer(INHERITED_TIMER))
+        found = [one for one in unfinished(cib) if not one.counts_as_down]
+        self._cib = copy_tree(cib) if found else None
         if not found:
             return
-        timeouts = Timeouts(question, from_epoch(int(self._ctx.epoch)))
+        timeouts = Timeouts(cib, from_epoch(int(self._ctx.epoch)))
         for one in found:
             key, id = (one.node, one.resource), base_name(one.resource)
             most = timeouts.of(id, one.task) if id in timeouts else DEFAULT_TIMEOUT_MS
@@ -61,34 +60,34 @@ class EarlierStops:
 
     @property
     def found(self) -> bool:
-        """Whether the last question has told of one."""
+        """Whether the last scheduler input contained an inherited operation."""
         return bool(self.operations)
 
     def _left(self) -> dict[Place, float]:
-        """Seconds for which each result is still awaited. One that is overdue has got lost."""
+        """Return the seconds until each result is overdue. Overdue results are presumed lost and omitted."""
         left = {key: operation.period.deadline - self._ctx.now for key, operation in self.operations.items()}
         return {key: seconds for key, seconds in left.items() if seconds > 0}
 
-    def second_question(self, graph: Transition) -> etree._Element | None:
-        """What the policy engine has to be asked before this transition may begin; mostly nothing."""
+    def dependency_input(self, graph: Transition) -> etree._Element | None:
+        """Return the input of a second scheduler run that identifies dependent actions, or None if not needed."""
         left = self._left()
-        if self._question is None or not left or not doubtful(self._question, graph, left):
+        if self._cib is None or not left or not doubtful(self._cib, graph, left):
             return None
-        return without(self._question, graph, left)
+        return without(self._cib, graph, left)
 
     def hold(self, graph: Transition, second: Transition | None) -> list[Action]:
-        """What a new transition must not order. `second` answers the second question; else all in doubt waits."""
+        """Return the actions to hold back. Without the `second` graph, these are all that might be dependent."""
         left = self._left()
-        if self._question is None or not left:
+        if self._cib is None or not left:
             return []
-        self._ctx.emit(SetTimer(EARLIER_STOPS_TIMER, min(left.values())))
+        self._ctx.emit(SetTimer(INHERITED_TIMER, min(left.values())))
         own = [action for action in graph.actions.values() if _place(action) in left and _needs_no_dc(action)]
-        return own + missing_in(second or Transition.empty(), doubtful(self._question, graph, left))
+        return own + missing_in(second or Transition.empty(), doubtful(self._cib, graph, left))
 
-    def told_anew(self, graph: Transition) -> list[Action]:
-        """The stops that were ordered for want of quorum, of nodes that are about to tell their histories.
+    def stops_reported_at_join(self, graph: Transition) -> list[Action]:
+        """Return the running stops, caused by quorum loss, that their nodes will report when they join.
 
-        Nobody joins before a transition has ended, so the whole cluster would wait for the node that was cut off.
+        A join cannot finish during a transition, so waiting for them would block the whole cluster.
         """
         joining = [peer for peer in self._ctx.peers.active() if peer.phase is JoinPhase.WELCOMED]
         names = {peer.name for peer in joining if peer.takes_orders and not self._quorate}
@@ -104,6 +103,6 @@ def _place(action: Action) -> Place:
 
 
 def _needs_no_dc(action: Action) -> bool:
-    """The instances of a clone that wants to be notified hear of the end only from the transition that has waited."""
+    """Return whether the action may outlive its transition, which it may not if clone notifications must follow."""
     notifies = action.task == "notify" or is_true(action.attributes.get("CRM_meta_notify"))
     return action.kind == "rsc_op" and (action.task in ("monitor", "start", "promote") or not notifies)

@@ -1,6 +1,6 @@
-"""What the DC does not order of a transition, as a node is busy by itself, or has not joined.
+"""Holding back actions that conflict with an inherited operation or with the unknown state of a pending node.
 
-The transition stays open meanwhile, so that nobody takes the cluster for settled, but gives way to a newer one at once.
+The transition stays open meanwhile, so the cluster does not appear idle, but a newer transition replaces it at once.
 """
 
 from __future__ import annotations
@@ -12,9 +12,9 @@ from lxml import etree
 from hashell.model.waits import Expiry, WaitReason
 from hashell.stack.crmd.context import Context, Period
 from hashell.stack.crmd.transition.graph import Action, Transition
-from hashell.stack.crmd.transition.inherited import EarlierStops
+from hashell.stack.crmd.transition.inherited import InheritedOperations
 from hashell.stack.crmd.transition.premature_stops import failures, premature
-from hashell.stack.crmd.transition.promotions import Outsider, contested, outsiders
+from hashell.stack.crmd.transition.promotions import PendingNode, find_pending_nodes, unsafe_promotions
 
 
 class Hold(NamedTuple):
@@ -28,41 +28,41 @@ class Hold(NamedTuple):
     operation: str = ""
 
 
-class Holds:
-    """Reads each question to the policy engine, and tells what of the answer has to wait."""
+class Interlocks:
+    """Determines from the scheduler input which actions of the resulting graph must wait."""
 
     def __init__(self, context: Context) -> None:
         self._ctx = context
         self.current: list[Hold] = []
-        self.earlier_stops = EarlierStops(context)
-        self._outsiders: list[Outsider] = []
+        self.inherited = InheritedOperations(context)
+        self._pending_nodes: list[PendingNode] = []
         self._failed: set[tuple[str, str]] = set()
 
-    def read(self, question: etree._Element) -> None:
-        """This is what the next transition is made from."""
-        self.earlier_stops.read(question)
-        self._outsiders = outsiders(question)
-        self._failed = failures(question) if self._outsiders or self.earlier_stops.found else set()
+    def read(self, cib: etree._Element) -> None:
+        """Collect the inherited operations, pending nodes and failures from the scheduler input."""
+        self.inherited.read(cib)
+        self._pending_nodes = find_pending_nodes(cib)
+        self._failed = failures(cib) if self._pending_nodes or self.inherited.found else set()
 
     def of(self, graph: Transition, second: Transition | None) -> list[tuple[Action, str]]:
         """Return each action to hold back with the event it waits for, and record the causes in `current`.
 
-        `second` is the scheduler's result for `EarlierStops.second_question`.
+        `second` is the scheduler's result for `InheritedOperations.dependency_input`.
         """
-        inherited = self.earlier_stops.hold(graph, second)
-        self.current = [self._hold_for_node(graph, node) for node in self._outsiders]
-        for (node, resource), (task, period) in self.earlier_stops.operations.items():
+        inherited = self.inherited.hold(graph, second)
+        self.current = [self._hold_for_node(graph, node) for node in self._pending_nodes]
+        for (node, resource), (task, period) in self.inherited.operations.items():
             if period.deadline > self._ctx.now:
                 key = f"{resource}_{task}_0"
                 self.current.append(Hold(WaitReason.INHERITED_ACTION, Expiry.PROCEED, period, node, inherited, key))
         held = [(action, "an action from before a join") for action in inherited]
-        names = " and ".join(outsider.name for outsider in self._outsiders)
+        names = " and ".join(node.name for node in self._pending_nodes)
         joining = f"{names} to join or to leave the ring, as the role may be there"
-        held += [(action, joining) for action in contested(graph, self._outsiders)]
+        held += [(action, joining) for action in unsafe_promotions(graph, self._pending_nodes)]
         ends = premature(graph, [action for action, _ in held], self._failed) if held else ()
         return held + [(action, "what it makes way for") for action in ends]
 
-    def _hold_for_node(self, graph: Transition, node: Outsider) -> Hold:
+    def _hold_for_node(self, graph: Transition, node: PendingNode) -> Hold:
         """Return the hold for a pending node, which ends in fencing if `node-pending-timeout` applies."""
         ctx, reason = self._ctx, WaitReason.PENDING_NODE
         earlier = (hold.period.since for hold in self.current if (hold.reason, hold.node) == (reason, node.name))
@@ -73,4 +73,4 @@ class Holds:
             expiry, deadline = Expiry.FENCE, ctx.now + until_fenced
         else:
             expiry, deadline = Expiry.ALERT, since + ctx.options.dc_deadtime
-        return Hold(reason, expiry, Period(since, deadline), node.name, contested(graph, [node]))
+        return Hold(reason, expiry, Period(since, deadline), node.name, unsafe_promotions(graph, [node]))

@@ -1,4 +1,4 @@
-"""A service that is well goes on where it is, as long as its start or its promotion elsewhere has to wait. Pure."""
+"""Keeping a healthy resource in place while its start or promotion elsewhere is held back."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ _GIVES_BACK = {"stop": "start", "demote": "promote"}
 
 
 def premature(graph: Transition, held: Collection[Action], failed: Collection[tuple[str, str]]) -> list[Action]:
-    """The stops and demotions that only make way for what is held, and for other moves of what is well.
+    """Return the stops and demotions that only prepare held actions or other moves of healthy resources.
 
-    No recovery waits for one of them, and nothing stays active more often than it is to be.
-    failed: the `failures` of the question that `graph` is the answer to.
+    Holding them delays no recovery and leaves no surplus instance active. `failed` is the result of `failures` for the
+    graph's input.
     """
     late = reached((action.id for action in held), graph.followers())
     before = {action.id: synapse.inputs for synapse in graph.synapses for action in synapse.actions}
@@ -48,11 +48,11 @@ def _opposite(end: Action) -> tuple[str, str]:
     return base_name(end.resource_id), _GIVES_BACK[end.task]
 
 
-def failures(question: etree._Element) -> set[tuple[str, str]]:
-    """Nodes, each with a resource that has to be recovered there."""
+def failures(cib: etree._Element) -> set[tuple[str, str]]:
+    """Return the (node, resource) pairs that need recovery."""
     return {
         (state.get("uname", ""), history.get("id", ""))
-        for state in question.iterfind("status/node_state")
+        for state in cib.iterfind("status/node_state")
         for history in state.iterfind("lrm/lrm_resources/lrm_resource")
         if has_failed(history)
     }

@@ -1,8 +1,7 @@
-"""Nothing is promoted while another node may have the role. Pure.
+"""Preventing a promotion while another node may have the promoted role.
 
-The policy engine, as the original, has only starts wait for what it does not know or cannot stop. So it would promote
-beside the primary of a node that has not joined yet, or whose controller was restarted and has lost its history.
-See docs/reference/daemons.md 3.9.
+Like Pacemaker's, the scheduler makes only starts wait for unknown state. It would promote beside the primary of a node
+that has not joined, or whose controller lost its history in a restart. See docs/reference/daemons.md 3.9.
 """
 
 from __future__ import annotations
@@ -21,39 +20,39 @@ from hashell.stack.crmd.transition.graph import Action, Transition
 
 
 @dataclass(frozen=True)
-class Outsider:
-    """A node that is there and takes no orders yet. `harmless`: the resources that it is known not to have promoted."""
+class PendingNode:
+    """A member that has not joined. `harmless` are the resources known not to be promoted on it."""
 
     name: str
     harmless: frozenset[str]
     member_since: int  #: epoch seconds, from which the scheduler counts `node-pending-timeout`
 
 
-def outsiders(question: etree._Element) -> list[Outsider]:
-    """Those of a question to the policy engine; mostly none."""
+def find_pending_nodes(cib: etree._Element) -> list[PendingNode]:
+    """Return the pending nodes in a scheduler input."""
     found = []
-    for state in filter(is_joining, question.iterfind("status/node_state")):
+    for state in filter(is_joining, cib.iterfind("status/node_state")):
         histories = state.findall("lrm/lrm_resources/lrm_resource")
         hosts = any(agent_of(each) == CONNECTION and was_active(each) for each in histories)
         known = {base_name(each.get("id", "")) for each in histories if not hosts}
         known -= {base_name(each.get("id", "")) for each in histories if may_be_promoted(each)}
-        found.append(Outsider(state.get("uname", ""), frozenset(known), integer_of(state, "in_ccm")))
+        found.append(PendingNode(state.get("uname", ""), frozenset(known), integer_of(state, "in_ccm")))
     return found
 
 
-def contested(graph: Transition, waiting: list[Outsider]) -> list[Action]:
-    """The promotions that have to wait until these have joined. Whoever is fenced is so before any promotion."""
+def unsafe_promotions(graph: Transition, waiting: list[PendingNode]) -> list[Action]:
+    """Return the promotions that must wait for the pending nodes, ignoring nodes that the graph fences first."""
     fenced = {action.node for action in graph.actions.values() if action.removes_node} if waiting else ()
-    staying = [outsider for outsider in waiting if outsider.name not in fenced]
+    staying = [node for node in waiting if node.name not in fenced]
     promotions = filter(_promotes, graph.actions.values()) if staying else ()
-    return [a for a in promotions if any(base_name(a.resource_id) not in outsider.harmless for outsider in staying)]
+    return [a for a in promotions if any(base_name(a.resource_id) not in node.harmless for node in staying)]
 
 
 def probe_first(graph: Transition) -> None:
-    """Have each promotion wait for the probes of its resource; what they find ends the transition.
+    """Order each promotion after the probes of its resource.
 
-    Not for those on remote nodes that are still to be connected, which may never come. But for those that may find
-    such a node connected after all, or its machine running.
+    Probes on unconnected remote nodes are exempt, because those may never connect. The probes of their connections and
+    containers are included.
     """
     promotions = [s for s in graph.synapses if any(map(_promotes, s.actions))]
     if not promotions:

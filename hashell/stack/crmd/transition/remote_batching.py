@@ -1,8 +1,7 @@
-"""Remote nodes that come one soon after the other are one reason to compute anew, not as many as there are nodes.
+"""Batching the arrivals of remote nodes into one new transition.
 
-Each transition would connect a few, be aborted by the first of them, and wait for a new decision: fifty remote nodes
-took seven minutes on a busy machine. So whoever comes waits for the others whose connection the transition starts, but
-not for long: one of them may be dead.
+Otherwise the first connection aborts each transition, and every few nodes cost a scheduler run. The wait for the
+remaining connections is limited, because a node may be down.
 """
 
 from __future__ import annotations
@@ -16,8 +15,8 @@ TIMER = "newcomers"
 _STUCK, _LIMIT = 5.0, 60.0
 
 
-class Newcomers:
-    """Those of which the decisions under way know nothing."""
+class RemoteBatch:
+    """The remote nodes that have connected since the current transition was computed."""
 
     def __init__(self, context: Context) -> None:
         self._ctx = context
@@ -27,7 +26,7 @@ class Newcomers:
         self._left = 0  #: how many of them there were when last looked at
 
     def expect(self, graph: Transition) -> None:
-        """A new transition knows all that were there, and may bring others."""
+        """Start a new batch with the connections that the graph opens."""
         self._names.clear()
         self._steps = [action for action in graph.actions.values() if _is_step(action)]
 
@@ -50,18 +49,18 @@ class Newcomers:
 
     @property
     def complete(self) -> bool:
-        """Whether somebody has come, and nobody else is on the way."""
+        """Whether a node has connected and no other connection is outstanding."""
         return self.waiting and not any(
             not step.confirmed and step.resource_id.lower() not in self._names for step in self._steps
         )
 
     def stuck(self) -> bool:
-        """Whether those who have come should not wait any longer. If they should, the timer runs again."""
+        """Return whether the batch has stalled or timed out, and restart its timer."""
         before = self._left
         self._look_again()
         return self.waiting and (self._left >= before or self._ctx.now - self._since >= _LIMIT)
 
 
 def _is_step(action: Action) -> bool:
-    """Is it part of connecting to a remote node? That begins with looking who has a connection."""
+    """Return whether the action probes or starts a remote connection."""
     return action.counted_as == "connection" and not action.interval_ms and action.task in ("start", "monitor")

@@ -1,12 +1,10 @@
-"""Remote nodes that may never come hold up no newer decision.
+"""Keeping unresponsive remote nodes from delaying newer transitions.
 
-A node that has no power is tried for as long as the start of its connection may take, often a minute, and then from the
-next member. If a transition waited for that, whatever failed or was changed meanwhile would wait as long. So after some
-seconds without progress nobody waits any more: what is decided then takes the connection for one that stays closed, and
-when it is open after all, that is news like any other.
+Connecting to a node that is down takes the whole start timeout, on one host after another. After a few seconds without
+progress the DC schedules as if the connection were stopped. A late success triggers a new transition.
 
-Where nothing can run on the node, as it is new, was fenced, or has left in order, nobody asks for it any more. Of any
-other it has to be known first whether it comes, or its services would be started elsewhere: they wait, and only they.
+If the node is known to be empty (new, fenced or shut down gracefully), nothing waits for it. Otherwise its own
+resources do, because they may still be active there.
 """
 
 from __future__ import annotations
@@ -25,14 +23,14 @@ from hashell.stack.crmd.target_role import have_stopped
 from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.effects import SetTimer
 
-TIMER = "latecomers"
+TIMER = "slow_remotes"
 #: Seconds without progress after which nobody waits.
 _PATIENCE = 5.0
 
 
 @dataclass(frozen=True, slots=True)
 class _Start:
-    """A connection that a member was told to open; its answer comes until a time of the clock that nobody sets."""
+    """A connection start in flight, whose result is due by the monotonic time `until`."""
 
     action: Action
     key: str
@@ -40,8 +38,8 @@ class _Start:
     misled: bool  #: the node was still taken for connected, as its host was lost: that does not mean that it has come
 
 
-class Latecomers:
-    """The connections that are being opened, and those of them for which nobody waits."""
+class SlowRemotes:
+    """The connection starts in flight, divided into awaited and late ones."""
 
     def __init__(self, context: Context) -> None:
         self._ctx = context
@@ -50,12 +48,12 @@ class Latecomers:
         self._recorded: dict[str, str] = {}  #: by the same, the key of the last start that a history had as pending
 
     def clear(self) -> None:
-        """We are DC no longer."""
+        """Forget all starts when this node resigns as DC."""
         self._awaited.clear()
         self._late.clear()
 
     def fired(self, action: Action, key: str, seconds: float) -> None:
-        """An action was ordered, which has `seconds` to be answered."""
+        """Track the action if it opens a remote connection. Its result is due in `seconds`."""
         if not action.connects or CONTAINER in action.attributes:
             return  # the machine of a guest was started just before, and takes its time
         self._late.pop(action.resource_id, None)
@@ -66,12 +64,12 @@ class Latecomers:
         self._awaited.append(_Start(action, key, self._ctx.now + seconds, node is not None and node.here))
 
     def is_late(self, action: Action) -> bool:
-        """Whether nobody waits for this one."""
+        """Return whether the action is a connection start that is no longer awaited."""
         start = self._late.get(action.resource_id)
         return start is not None and start.action is action
 
     def give_up(self) -> bool:
-        """Some time has passed: stop waiting if nobody has come since. True when that changes anything."""
+        """Mark the awaited starts as late if none finished since the last check, and return whether any was marked."""
         before = len(self._awaited)
         self._awaited = [start for start in self._awaited if not start.action.confirmed]
         late = self._awaited
@@ -86,7 +84,7 @@ class Latecomers:
         return False
 
     def among(self, graph: Transition) -> list[Action]:
-        """What a new transition would begin a second time."""
+        """Return the actions of the graph that would repeat a late start."""
         return [action for action in graph.actions.values() if action.connects and action.resource_id in self._late]
 
     def _is_empty(self, name: str) -> bool:
@@ -94,7 +92,7 @@ class Latecomers:
         return node is not None and node.unused
 
     def hide(self, cib: etree._Element) -> None:
-        """Have a copy of the CIB say that late connections are closed, and stay so where nothing can run."""
+        """Show late connections as stopped in the scheduler input, and disable those of empty nodes."""
         for name, start in list(self._late.items()):
             histories = list(_histories(cib, name, start.action.node))
             if self._is_over(start, histories):

@@ -346,7 +346,7 @@ def test_a_node_that_comes_back_unfenced_puts_down_what_was_taken_over() -> None
 
 def test_an_address_in_another_namespace_was_not_silent_and_goes_on() -> None:
     world = SlowDevice()
-    world.hosts[2].core.clearance.lrm.state.resources["door"].parameters = {"network_namespace": "far"}
+    world.hosts[2].core.lease_recovery.lrm.state.resources["door"].parameters = {"network_namespace": "far"}
     world.freeze(2)
     world.tell(2)
     world.run(2)

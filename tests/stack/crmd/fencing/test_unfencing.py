@@ -8,7 +8,7 @@ from lxml import etree
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.effects import AttrdUpdate, RequestFencing
 from hashell.stack.crmd.fencing.requests import Fencing
-from hashell.stack.crmd.transition.engine import Transitioner
+from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import unpack
 
 GRAPH = """<transition_graph cluster-delay="60s" stonith-timeout="60s" failed-stop-offset="INFINITY"
@@ -35,7 +35,7 @@ GRAPH = """<transition_graph cluster-delay="60s" stonith-timeout="60s" failed-st
 def test_what_is_written_after_fencing(action: str, written: list[tuple[str, str]]) -> None:
     context = Context(1, "n1")
     context.epoch = 1_700_000_000.5
-    te = Transitioner(context, lambda message: None, lambda action: fencing.request(action))
+    te = TransitionEngine(context, lambda message: None, lambda action: fencing.request(action))
     fencing = Fencing(context, te, list)
     te.take_over("uuid")
     te.start(unpack(etree.fromstring(GRAPH.format(action))))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from hashell.stack.crmd.membership.quorum_grace import Stragglers
+from hashell.stack.crmd.membership.quorum_grace import QuorumGrace
 from tests.stack.crmd.failover.test_runner import cluster
 
 
@@ -37,7 +37,7 @@ def test_nor_does_a_question_count_that_was_asked_just_before_a_vote_brought_the
 
 
 def waits_after(*rings: tuple[int, ...]) -> float:
-    stragglers = Stragglers()
+    stragglers = QuorumGrace()
     for members in rings:
         stragglers.ring(len(members) > 2, members, 0.0)
     return stragglers.wait(0.5)
@@ -55,7 +55,7 @@ def test_nobody_else_is_waited_for() -> None:
 
 
 def test_nobody_is_waited_for_who_has_said_goodbye_or_was_waited_for_already() -> None:
-    stragglers = Stragglers()
+    stragglers = QuorumGrace()
     for quorate, members in ((True, (1, 2, 3)), (False, (1,)), (True, (1, 2))):
         stragglers.ring(quorate, members, 0.0)
     assert (stragglers.wait(0.0), stragglers.wait(0.0, down=[3])) == (2.0, 0.0)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.stack.crmd.scheduler.failed_probes import Suspects
+from hashell.stack.crmd.scheduler.failed_probes import FailedProbes
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 
@@ -58,13 +58,13 @@ def test_what_was_found_running_is_restarted() -> None:
 def test_what_has_followed_the_probe(history: str, suspected: bool) -> None:
     steps = enumerate((step.split("=") for step in history.split()), 1)
     ops = "".join(f'<lrm_rsc_op operation="{op}" rc-code="{rc}" call-id="{call}"/>' for call, (op, rc) in steps)
-    assert ("a" in Suspects.of(with_history(ops)).doubted) == suspected
+    assert ("a" in FailedProbes.of(with_history(ops)).doubted) == suspected
 
 
 def test_what_is_monitored_since_is_not_doubted() -> None:
     ops = '<lrm_rsc_op operation="monitor" rc-code="1" call-id="1"/>'
     ops += '<lrm_rsc_op operation="monitor" rc-code="0" call-id="2" interval="9"/>'
-    assert not Suspects.of(with_history(ops)).doubted
+    assert not FailedProbes.of(with_history(ops)).doubted
 
 
 def _max(id: str, count: int, *, expired: bool = False) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from lxml import etree
 
-from hashell.stack.crmd.scheduler.orphan_failures import leavings
+from hashell.stack.crmd.scheduler.orphan_failures import find_orphan_failures
 
 _PAIR = '<nvpair id="{0}" name="{1}" value="1"/>'
 _CIB = """<cib><configuration><resources>
@@ -21,6 +21,6 @@ def test_what_is_configured_or_has_a_history_keeps_its_failures() -> None:
     names = [f"fail-count-{name}#start_0" for name in (*kept, "gone", "gone:1", "box-x")]
     names += ["last-failure-gone#start_0", "fail-count", "master-gone"]
     cib = etree.fromstring(_CIB.format("".join(_PAIR.format(*pair) for pair in enumerate(names))))
-    assert list(leavings(cib)) == [("n1", "gone"), ("n1", "gone:1"), ("n1", "box-x")]
+    assert list(find_orphan_failures(cib)) == [("n1", "gone"), ("n1", "gone:1"), ("n1", "box-x")]
     left = [pair.get("name") for pair in cib.iterfind("status//nvpair")]
     assert left == [*names[: len(kept)], "fail-count", "master-gone"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from lxml import etree
 
-from hashell.stack.crmd.transition.fail_counts import AwaitedCounts
+from hashell.stack.crmd.transition.fail_counts import PendingFailCounts
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
 
@@ -74,7 +74,7 @@ def change(name: str) -> etree._Element:
 
 
 def test_a_count_is_waited_for_until_it_is_there() -> None:
-    counts = AwaitedCounts()
+    counts = PendingFailCounts()
     assert not counts.wait(10.0)
     counts.asked(COUNT, 10.0)
     counts.changed(change("last-failure-a#monitor_10000"))
@@ -85,7 +85,7 @@ def test_a_count_is_waited_for_until_it_is_there() -> None:
 
 def test_nobody_waits_longer_than_a_computation_takes() -> None:
     """A count that stays the same is never written."""
-    counts = AwaitedCounts()
+    counts = PendingFailCounts()
     counts.asked(COUNT, 10.0)
     assert 0 < counts.wait(10.0) < 0.5 and not counts.wait(10.5)
     counts.cost = 1.5
@@ -103,7 +103,7 @@ def test_a_count_that_shall_go_is_waited_for_unless_its_node_goes() -> None:
     cib = f'<cib><status><node_state id="1">{attributes}</transient_attributes></node_state></status></cib>'
     node = "/cib/status/node_state[@id='1']/transient_attributes[@id='1']"
     for path in (f"{node}/instance_attributes[@id='s']/nvpair[@id='c']", node, "/cib/status"):
-        counts = AwaitedCounts()
+        counts = PendingFailCounts()
         counts.decided(etree.fromstring(cib))
         counts.cleared("1", "a", 10.0)
         counts.changed(etree.fromstring(f'<diff><change operation="delete" path="{node[:-1]}0"/></diff>'))

@@ -10,7 +10,7 @@ from hashell.model.document import copy_tree
 from hashell.model.operation.unfinished import unfinished
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.transition.graph import unpack
-from hashell.stack.crmd.transition.interlocks import Holds
+from hashell.stack.crmd.transition.interlocks import Interlocks
 from tests.simulation.policy import decide
 from tests.stack.crmd.transition.test_dependents import (
     BESIDE,
@@ -32,10 +32,10 @@ HOME = prefers("r", "n1")
 def done_now(question: etree._Element) -> set[str]:
     """The changes that the DC orders before the stop has ended, as "task resource node"."""
     Questions().prepare(question, ())
-    holds = Holds(Context(1, "n1"))
+    holds = Interlocks(Context(1, "n1"))
     holds.read(question)
     graph = unpack(decide(question, 1))
-    second = holds.earlier_stops.second_question(graph)
+    second = holds.inherited.dependency_input(graph)
     held = [action for action, _ in holds.of(graph, None if second is None else unpack(decide(second, 0)))]
     late = reached((action.id for action in held), graph.followers())
     assert any(graph.actions[number].is_change for number in late), "nothing waits"

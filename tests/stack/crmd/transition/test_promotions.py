@@ -8,7 +8,7 @@ from lxml import etree
 from hashell.model.coverage import Questions
 from hashell.model.coverage.chains import reached
 from hashell.stack.crmd.transition.graph import Transition, unpack
-from hashell.stack.crmd.transition.promotions import contested, outsiders, probe_first
+from hashell.stack.crmd.transition.promotions import find_pending_nodes, probe_first, unsafe_promotions
 from tests.simulation.policy import decide
 from tests.stack.crmd.transition.test_dependents import (
     EVERYWHERE,
@@ -49,7 +49,9 @@ def promotion(graph: Transition) -> int:
 def test_it_waits_for_the_join_of_a_node_that_may_have_the_role(last: str | None, waits: bool) -> None:
     question = joining(replicas(last))
     graph = unpack(decide(question, 1))
-    assert [action.id for action in contested(graph, outsiders(question))] == [promotion(graph)] * waits
+    assert [action.id for action in unsafe_promotions(graph, find_pending_nodes(question))] == [
+        promotion(graph)
+    ] * waits
 
 
 @pytest.mark.parametrize(("expected", "waits"), [(None, True), ("down", False)])
@@ -59,13 +61,15 @@ def test_and_for_a_member_without_a_controller_of_which_nothing_is_known(expecte
     state.attrib.pop("expected")
     state.attrib.update({"crmd": "0", "join": "down", **({"expected": expected} if expected else {})})
     graph = unpack(decide(question, 1))
-    assert [action.id for action in contested(graph, outsiders(question))] == [promotion(graph)] * waits
+    assert [action.id for action in unsafe_promotions(graph, find_pending_nodes(question))] == [
+        promotion(graph)
+    ] * waits
 
 
 def test_not_for_a_remote_node_which_never_joins() -> None:
     question = replicas("start")
     etree.SubElement(question.find("status"), "node_state", id="far", uname="far", remote_node="true", in_ccm="17")
-    assert outsiders(question) == []
+    assert find_pending_nodes(question) == []
 
 
 def test_a_primary_is_known_by_its_monitor_after_a_reload() -> None:
@@ -73,14 +77,14 @@ def test_a_primary_is_known_by_its_monitor_after_a_reload() -> None:
     found = question.find("status/node_state[@id='1']//lrm_resource")
     monitor = etree.SubElement(found, "lrm_rsc_op", found[0].attrib, id="r_monitor_9000", operation="monitor")
     monitor.attrib.update({"interval": "9000", "rc-code": "8", "call-id": "6"})
-    assert [outsider.harmless for outsider in outsiders(question)] == [frozenset()]
+    assert [node.harmless for node in find_pending_nodes(question)] == [frozenset()]
 
 
 def test_a_primary_may_be_behind_a_connection_of_that_node() -> None:
     question = joining(replicas("start"))
     question.find("status/node_state[@id='1']//lrm_resources").append(connection := history("far", "start"))
     connection.set("type", "remote")
-    assert [outsider.harmless for outsider in outsiders(question)] == [frozenset()]
+    assert [node.harmless for node in find_pending_nodes(question)] == [frozenset()]
 
 
 def test_it_waits_for_the_probe_where_nothing_is_to_start() -> None:

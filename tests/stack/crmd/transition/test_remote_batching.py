@@ -7,7 +7,7 @@ from types import SimpleNamespace
 from lxml import etree
 
 from hashell.stack.crmd.transition.graph import Transition, unpack
-from hashell.stack.crmd.transition.remote_batching import Newcomers
+from hashell.stack.crmd.transition.remote_batching import RemoteBatch
 from hashell.stack.crmd.transition.throttle import Throttle
 from tests.simulation.perfect import PerfectWorld
 from tests.simulation.policy import decide
@@ -69,7 +69,7 @@ def starts(*nodes: str) -> Transition:
 
 def test_who_has_come_waits_while_others_make_progress() -> None:
     context = SimpleNamespace(now=0.0, emit=lambda _effect: None)
-    newcomers, graph = Newcomers(context), starts("r1", "r2", "r3")  # type: ignore[arg-type]
+    newcomers, graph = RemoteBatch(context), starts("r1", "r2", "r3")  # type: ignore[arg-type]
     newcomers.expect(graph)
     assert not newcomers.waiting
     newcomers.came("r1")
@@ -83,7 +83,7 @@ def test_who_has_come_waits_while_others_make_progress() -> None:
 
 
 def test_a_single_one_waits_for_nobody() -> None:
-    newcomers = Newcomers(SimpleNamespace(now=0.0, emit=lambda _effect: None))  # type: ignore[arg-type]
+    newcomers = RemoteBatch(SimpleNamespace(now=0.0, emit=lambda _effect: None))  # type: ignore[arg-type]
     newcomers.expect(starts("r1"))
     newcomers.came("r1")
     assert newcomers.complete

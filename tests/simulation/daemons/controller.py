@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
 from lxml import etree
@@ -23,6 +23,7 @@ from tests.simulation.daemons.connections import Attributes, FencerLink, LeaseLi
 from tests.simulation.daemons.peers import PeerLink
 from tests.simulation.daemons.process import Connection, Process, connect, nothing
 from tests.simulation.daemons.remote import RemoteLink
+from tests.simulation.invariants import ControllerInvariants
 
 if TYPE_CHECKING:
     from tests.simulation.node import Node
@@ -39,6 +40,12 @@ class ControllerProcess(Process):
     def __init__(self, node: Node) -> None:
         super().__init__(node)
         self._attributes = Attributes(self)
+        self.invariants = ControllerInvariants(self)
+
+    def perform(self, effects: Iterable[Effect]) -> None:
+        effects = list(effects)
+        self.invariants.check_turn(effects)
+        super().perform(effects)
 
     def start(self) -> None:
         self.core = self._make_core()

@@ -1,0 +1,131 @@
+"""The controller's invariants, checked against the simulated world after every turn (docs/internals/controller.md).
+
+The judge sees only damage, such as a service that runs twice, which usually takes several coincidences. These checks
+fail at the first wrong decision. R5 is always checked. The controller only approximates R2, R3 and R4, so they are
+checked with `HASHELL_INVARIANTS=all`.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING
+
+from lxml import etree
+
+from hashell.model.coverage.nodes import is_member
+from hashell.model.operation import Operation, TransitionKey
+from hashell.stack.crmd.effects import ExecuteOperation, InvokeScheduler
+from hashell.stack.crmd.membership.peers import JoinPhase
+from hashell.stack.crmd.waits import check_waits
+from hashell.stack.effects import AskCib, Effect, SendPeer
+from hashell.stack.wire.pacemaker.envelope import payload
+
+if TYPE_CHECKING:
+    from tests.simulation.daemons.controller import ControllerProcess
+    from tests.simulation.node import Node
+
+
+class ControllerInvariants:
+    """Observes the effects of one controller process."""
+
+    def __init__(self, process: ControllerProcess) -> None:
+        self._process = process
+        self._check_all = os.environ.get("HASHELL_INVARIANTS") == "all"
+        self._dc = ""  #: the DC that this process joined last
+        self._results: dict[str, Operation] = {}  #: the last result of each resource at that join
+        self._attributes: dict[str, str] = {}  #: the node's transient attributes at that join
+
+    def check_turn(self, effects: Iterable[Effect]) -> None:
+        """Raise Violation if the turn that returned these effects broke an invariant."""
+        process = self._process
+        for violation in self._find_violations(effects):
+            process.world.violated(f"{process.node.name}: {violation}")
+
+    def _find_violations(self, effects: Iterable[Effect]) -> Iterator[str]:
+        core = self._process.core
+        if core is None or core.exited or not self._process.alive:
+            return
+        try:
+            check_waits(core.ctx, core.te, core.scheduling)
+        except AssertionError as error:
+            yield f"R5: {error}"
+        for effect in effects if self._check_all else ():
+            match effect:
+                case InvokeScheduler(unhurried=False) if effect.reference == core.scheduling._awaited:
+                    yield from self._check_input(effect.cib)
+                case SendPeer() if effect.element.get("crm_task") == "join_confirm":
+                    self._record_join(effect.to or "")
+                case SendPeer() if effect.element.get("crm_task") == "lrm_invoke":
+                    yield from self._check_action(payload(effect.element))
+                case ExecuteOperation():
+                    yield from self._check_incarnation(effect.operation)
+                case AskCib(op="cib_modify") if effect.element.get("crm-debug-origin") == "send_stonith_update":
+                    yield from self._check_fenced(effect.element.get("uname"))
+
+    def _node(self, name: str) -> Node | None:
+        return next((node for node in self._process.world.nodes.values() if node.name == name), None)
+
+    def _current_attributes(self) -> dict[str, str]:
+        node = self._process.node
+        manager = node.processes.get("attrd")
+        table = manager.core.table if manager is not None and manager.ready else ()
+        return {each.name: text for each in table if not each.private and (text := each.text(node.name)) is not None}
+
+    def _record_join(self, dc: str) -> None:
+        resources = self._process.core.lrm.state.resources
+        self._dc, self._attributes = dc, self._current_attributes()
+        self._results = {id: resource.last for id, resource in resources.items() if resource.last is not None}
+
+    def _check_input(self, cib: etree._Element) -> Iterator[str]:
+        """R2: the scheduler input agrees with the owner of each fact."""
+        ctx = self._process.core.ctx
+        wait_expired = ctx.unwritten._since is not None
+        for peer in ctx.peers.all():
+            state = cib.find(f"status/node_state[@id='{peer.node_id}']")
+            member = state is not None and is_member(state)
+            if member and not peer.member:
+                yield f"R2: the scheduler input shows the lost node {peer.name} as a member"
+            if peer.phase is not JoinPhase.CONFIRMED or not peer.active:
+                continue
+            owner = self._process.world.nodes[peer.node_id].processes.get("crmd")
+            if not member:
+                yield f"R2: the scheduler input shows the joined node {peer.name} as lost"
+            elif owner is not None and owner.ready and owner.core.ctx.dc == owner.invariants._dc == ctx.name:
+                for fact in owner.invariants._missing_facts(state, attributes=not wait_expired):
+                    yield f"R2: the scheduler input lacks {fact} of {peer.name}"
+
+    def _missing_facts(self, state: etree._Element, *, attributes: bool) -> Iterator[str]:
+        """Yield the facts that this node has held unchanged since its join and that its `<node_state>` lacks."""
+        recorded = {history.get("id") for history in state.iter("lrm_resource")}
+        for id, resource in self._process.core.lrm.state.resources.items():
+            if resource.active and resource.last is self._results.get(id) and id not in recorded:
+                yield f"the active resource {id}"
+        written = {pair.get("name") for pair in state.iter("nvpair")}
+        for name, text in self._current_attributes().items():
+            if attributes and self._attributes.get(name) == text and name not in written:
+                yield f"the attribute {name}"
+
+    def _check_incarnation(self, operation: Operation) -> Iterator[str]:
+        """R3: no DC can have planned an action for a controller process that has never joined."""
+        key = TransitionKey.parse(operation.transition_key)
+        if not self._dc and key is not None and key.transition >= 0:
+            yield f"R3: {operation.key} was planned for an earlier controller process"
+
+    def _check_fenced(self, name: str) -> Iterator[str]:
+        """R3: a node that is recorded as fenced runs nothing."""
+        if (node := self._node(name)) is not None and node.machine.active:
+            yield f"R3: {name} is recorded as fenced while it runs {list(node.machine.active)}"
+
+    def _check_action(self, action: etree._Element) -> Iterator[str]:
+        """R4: no start or promotion is sent while a conflicting instance is active, unless a lease covers it."""
+        task, world = action.get("operation"), self._process.world
+        if task not in ("start", "promote"):
+            return
+        id = action.find("primitive").get("id")
+        for node in world.nodes.values():
+            machine = node.machine
+            blocked = id in world.judge.covered and machine.filter.mute
+            active = id in machine.active and id not in world.judge.copied and not blocked
+            if node.name != action.get("on_node") and (machine.replica.primary if task == "promote" else active):
+                yield f"R4: {task} of {id} is sent to {action.get('on_node')} beside the instance on {node.name}"

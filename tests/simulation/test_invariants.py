@@ -1,0 +1,60 @@
+"""Each check of the controller's invariants detects the wrong decision that it is meant for."""
+
+from __future__ import annotations
+
+import pytest
+from lxml import etree
+
+from hashell.model.document import copy_tree
+from hashell.model.operation import Operation, TransitionKey
+from hashell.model.operation.history import NO_UUID
+from hashell.stack.crmd.effects import ExecuteOperation, InvokeScheduler
+from hashell.stack.effects import AskCib, Effect, SendPeer
+from tests.simulation.invariants import ControllerInvariants
+from tests.simulation.judge import Violation
+from tests.simulation.sites import REPLICATED
+from tests.simulation.test_switchovers import Stage
+
+
+@pytest.fixture(scope="module")
+def stage() -> Stage:
+    """n1 has the primary and the virtual IP, and has reported both to the DC n3."""
+    with pytest.MonkeyPatch.context() as patch:
+        stage = Stage(patch)
+    stage.n1.processes["crmd"].invariants._record_join("n3")
+    return stage
+
+
+def check_on_dc(stage: Stage, effect: Effect) -> None:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("HASHELL_INVARIANTS", "all")
+        ControllerInvariants(stage.n3.processes["crmd"]).check_turn([effect])
+
+
+@pytest.mark.parametrize("lost", [".", "lrm", "transient_attributes"])
+def test_status_missing_from_the_scheduler_input(stage: Stage, lost: str) -> None:
+    cib = copy_tree(stage.n3.processes["cib"].core.document)
+    invocation = InvokeScheduler(stage.n3.processes["crmd"].core.scheduling._awaited, cib)
+    check_on_dc(stage, invocation)
+    cib.find("status/node_state[@uname='n1']").find(lost).clear()
+    with pytest.raises(Violation, match="R2"):
+        check_on_dc(stage, invocation)
+
+
+def test_a_running_node_recorded_as_fenced(stage: Stage) -> None:
+    state = etree.Element("node_state", {"uname": "n1", "crm-debug-origin": "send_stonith_update"})
+    with pytest.raises(Violation, match="R3"):
+        check_on_dc(stage, AskCib(1, "cib_modify", "status", state, 0))
+
+
+def test_an_action_executed_before_the_first_join(stage: Stage) -> None:
+    with pytest.raises(Violation, match="R3"):
+        check_on_dc(stage, ExecuteOperation(1, Operation("vip", "stop", 0, str(TransitionKey(1, 1, 0, NO_UUID)))))
+
+
+@pytest.mark.parametrize(("task", "resource"), [("start", "vip"), ("promote", REPLICATED)])
+def test_an_action_sent_beside_an_active_instance(stage: Stage, task: str, resource: str) -> None:
+    action = etree.fromstring(f'<rsc_op operation="{task}" on_node="n2"><primitive id="{resource}"/></rsc_op>')
+    message = stage.n3.processes["crmd"].core.ctx.request("lrm_invoke", "tengine", "lrmd", payload=action, origin="")
+    with pytest.raises(Violation, match="R4"):
+        check_on_dc(stage, SendPeer(message, "n2"))

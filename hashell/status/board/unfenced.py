@@ -61,7 +61,7 @@ def in_doubt(board: Board) -> Iterator[Problem]:
             nodes.setdefault(failed, []).append(name)
     for (device, why), names in nodes.items():
         what = f"fencing of {some(names)} is in doubt, as {device} does not run ({why}): {HARM} if that fails, too"
-        advice = f"; {{}} corrects it if it is wrong, and `resource cleanup {device}` tries it again"
+        advice = f"; check its address and credentials with {{}}, then retry with `resource cleanup {device}`"
         yield Problem(what, f"configure edit {device}", advice, "resource", device)
 
 

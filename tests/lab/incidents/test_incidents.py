@@ -1,0 +1,138 @@
+"""Incidents on one two-node cluster with nginx, a shared ext4 and Redfish fencing; select one with `-k NAME`.
+
+node1 must name each cause, health must fail, and it must pass again after the remedy.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+
+import pytest
+
+from tests.lab.harness import admin, extras, peerlab
+from tests.lab.harness.fencing import is_on
+from tests.lab.harness.peerlab import Host, LabError, wait_for
+from tests.lab.harness.website import EXAMPLES, Website, controllers, run
+from tests.lab.incidents.catalogue import DISK, INCIDENTS, Incident
+
+NODE1, NODE2 = Host(1), Host(2)
+FIRST_LINES = 4
+CONFIGURATION = f"""
+primitive web-ip IPaddr2 params ip=192.0.2.100 cidr_netmask=24 op monitor interval=30s
+primitive web-server systemd:nginx op monitor interval=1s timeout=60s op start timeout=60s op stop timeout=12s
+group web web-ip web-server
+primitive data Filesystem params device={DISK} directory=/srv/data fstype=ext4 op monitor interval=4s timeout=60s
+primitive docs systemd:docs op monitor interval=2s timeout=60s
+clone all-docs docs
+location web-home web 1000: node2
+location data-home data 1000: node2
+property stonith-action=off dc-deadtime=5s
+"""
+
+
+@pytest.fixture(scope="module")
+def site(lab: None) -> Iterator[Website]:
+    site = Website(admin.boot(2, extras.disk_layer(), extras.fence_layer()))
+    switches = controllers(2, site.switch_on)
+    for host in site.hosts:
+        host.write("/etc/nsswitch.conf", "hosts: files\n")
+        host.write("/etc/systemd/system/nginx.service.d/restarts.conf", "[Unit]\nStartLimitIntervalSec=0\n")
+        host.write(
+            "/etc/systemd/system/docs.service", "[Service]\nExecStart=/usr/bin/python3 -m http.server -d /var/www\n"
+        )
+        host.run("sh", "-c", "mkdir -p /srv/data; systemctl daemon-reload; systemctl log-target journal")
+    try:
+        with site.shared_disk(DISK):
+            run(NODE1, "cluster", "init", "-y", "-n", "site", "-i", admin.addresses(1)[0])
+            run(NODE1, "corosync", "set", "totem.token", "5000")
+            run(NODE1, "corosync", "reload")
+            run(NODE2, "cluster", "join", "-y", "-c", NODE1.name)
+            for host in site.hosts:
+                host.run("systemctl", "enable", "hashelld", check=True)
+            NODE1.write("/root/site.crm", (EXAMPLES / "fencing-redfish.crm").read_text() + CONFIGURATION)
+            run(NODE1, "-F", "configure", "load", "update", "/root/site.crm")
+            wait_until_healthy()
+            yield site
+            peerlab.down()
+    finally:
+        for switch in switches:
+            switch.close()
+
+
+def ask(*words: str) -> str:
+    return NODE1.run("sh", "-c", 'hashell "$@" 2>&1; echo "exit $?"', "sh", *words, timeout=200).stdout
+
+
+def expect(pattern: str, read: Callable[[], str], seconds: float = 45) -> str:
+    """Return the first output of `read` that matches; fail with the last one otherwise."""
+    outputs: list[str] = []
+
+    def matches() -> bool:
+        outputs.append(read())
+        return bool(re.search(pattern, outputs[-1]))
+
+    try:
+        wait_for(pattern, matches, seconds, 1)
+    except LabError:
+        pytest.fail(f"no match for {pattern!r} in:\n{outputs[-1]}", pytrace=False)
+    print(outputs[-1])
+    return outputs[-1]
+
+
+def read_diagnosis(cause: str, subject: str) -> str:
+    """Return the first findings of `status`, with its warnings, and the first lines of `why` if needed."""
+    status = ask("status")
+    findings = "".join(re.findall(r"^(?:Needs Attention|Notices):\n((?: .*\n)+)", status, re.M))
+    lines = [*re.findall(r"(?im)^warning.*", status), *findings.splitlines()]
+    text = "\n".join(lines[:FIRST_LINES])
+    return text if re.search(cause, text) else "\n".join([text, *ask("why", subject).splitlines()[:FIRST_LINES]])
+
+
+def wait_until_healthy() -> None:
+    serves = "systemctl is-active nginx && systemctl is-active docs && mountpoint /srv/data; echo exit $?"
+    expect("exit 0", lambda: NODE2.run("sh", "-c", serves).stdout, 120)
+    expect("exit 0\n$", lambda: ask("cluster", "health"))
+
+
+@pytest.mark.parametrize("incident", INCIDENTS, ids=lambda incident: incident.name)
+def test_incident(site: Website, incident: Incident) -> None:
+    try:
+        print(NODE2.run("sh", "-c", incident.fault, timeout=200).stderr)
+        if incident.name == "stop-timeout":  # the cause must outlive the node
+            expect("OFFLINE", site.mon, 90)
+        diagnosis = (
+            ""
+            if incident.is_latent
+            else expect(incident.cause, lambda: read_diagnosis(incident.cause, incident.subject))
+        )
+        assert not re.search("exit-code 0|cable|internal error", diagnosis)
+        problem = incident.cause if incident.is_latent else ""
+        scope = () if incident.is_latent else ("--local", "--no-devices")
+        health = expect(f"PROBLEM .*{problem}(?s:.*)exit 1\n$", lambda: ask("cluster", "health", *scope))
+        assert incident.remedy in diagnosis + health
+    finally:
+        if not is_on(NODE2.number):
+            site.switch_on(NODE2)
+        print(NODE2.run("sh", "-c", incident.repair, timeout=200).stderr)
+        if incident.remedy:
+            run(NODE1, "-F", *incident.remedy.split())
+        try:
+            wait_until_healthy()
+        except pytest.fail.Exception:
+            print(ask("status"), ask("resource", "refresh"))  # so that the next incident starts clean
+            raise
+
+
+def test_power_loss(site: Website) -> None:
+    for host in site.hosts:
+        host.kill()
+    site.switch_on(NODE1)
+    try:
+        expect("wait_for_all.*cluster unblock", lambda: read_diagnosis("wait_for_all", "web"), 90)
+        expect("PROBLEM .*wait_for_all", lambda: ask("cluster", "health"))
+        assert "newer data" in run(NODE1, "cluster", "unblock", "-y")
+        NODE1.run("curl", "-sf", "http://192.0.2.100/", check=True)
+    finally:
+        site.switch_on(NODE2)
+    wait_until_healthy()

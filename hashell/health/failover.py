@@ -44,7 +44,7 @@ def _simulate_losses(context: Context) -> Iterator[Check]:
 def _assess(context: Context, survival: Survival, outcome: Outcome) -> Iterator[Check]:
     (node,) = outcome.loss.nodes
     if not outcome.quorum:
-        message = f"the loss of {node} would leave the other nodes without quorum"
+        message = f"the loss of {node} would leave the cluster without quorum"
         yield Check(_ID, State.PROBLEM, message, "`corosync status quorum` shows the votes", node)
         return
     tops = {base_name(part.id): top for top in context.working_set.resources for part in top.walk()}

@@ -44,7 +44,8 @@ def _explain(error: Exception) -> tuple[str, ExitCode]:
         case ToolError():
             return str(error), error.code
         case CibError():
-            return f"Call failed: {rc_text(error.rc)}", exit_code_for(error.rc)
+            caveat = f"; the change is in effect ({error.caveat})" if error.caveat else ""
+            return f"Call failed: {rc_text(error.rc)}{caveat}", exit_code_for(error.rc)
         case Denied() | IpcError(errno=errno.EACCES | errno.EPERM):
             return "permission denied; run it as root", ExitCode.INSUFFICIENT_PRIV
         case IpcError():  # agents search the message for "not connected"

@@ -27,6 +27,12 @@ class Failover:
     fenced: float
     #: When the victim was allowed to become the writer again.
     readmitted: float = float("inf")
+    #: With asynchronous replication, the time up to which the victim's writes were seen on the replicas.
+    replicated: float = float("inf")
+
+    def select_unreplicated_writes(self, history: Iterable[Attempt]) -> list[Attempt]:
+        """Return the victim's writes that asynchronous replication is allowed to lose."""
+        return [a for a in self.select_victim_writes(history) if a.answered > self.replicated]
 
     def select_victim_writes(self, history: Iterable[Attempt]) -> list[Attempt]:
         """Return the writes that the victim acknowledged before it was readmitted."""

@@ -44,6 +44,15 @@ def test_each_acknowledged_write_must_exist_with_its_content(key):
     assert find_kinds(SAFE, contents=contents) == {Kind.LOST}
 
 
+@pytest.mark.parametrize(
+    ("key", "kinds"), [("a-1", {Kind.LOST}), ("a-9", set()), ("a-15", set()), ("b-30", {Kind.LOST})]
+)
+def test_asynchronous_failover_may_lose_only_the_victims_unreplicated_writes(key, kinds):
+    contents = collect_contents(SAFE)
+    del contents[key]
+    assert find_kinds(SAFE, [replace(FAILOVER, replicated=5)], contents) == kinds
+
+
 def test_unanswered_write_may_exist():
     assert not find_kinds(SAFE, contents=collect_contents(SAFE) | {"a-16": "partial"})
 

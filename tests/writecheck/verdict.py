@@ -43,7 +43,7 @@ def find_violations(
     history: Sequence[Attempt], failovers: Sequence[Failover], contents: Mapping[str, str], damage: str
 ) -> list[Violation]:
     """Return the violations in a run, given the results of the store's `read_all` and `find_damage`."""
-    violations = [*_check_contents(history, contents), *_check_single_writer(history)]
+    violations = [*_check_contents(history, failovers, contents), *_check_single_writer(history)]
     for failover in failovers:
         violations += _check_failover(history, failover)
     if damage:
@@ -65,11 +65,14 @@ def summarize(history: Sequence[Attempt], failover: Failover) -> str:
     )
 
 
-def _check_contents(history: Sequence[Attempt], contents: Mapping[str, str]) -> Iterator[Violation]:
+def _check_contents(
+    history: Sequence[Attempt], failovers: Sequence[Failover], contents: Mapping[str, str]
+) -> Iterator[Violation]:
     writes = [a for a in history if a.acknowledged]
     if not writes:
         yield Violation(Kind.INCONCLUSIVE, "no write was acknowledged")
-    lost = [a.key for a in writes if a.key not in contents]
+    unreplicated = {a.key for failover in failovers for a in failover.select_unreplicated_writes(history)}
+    lost = [a.key for a in writes if a.key not in contents and a.key not in unreplicated]
     altered = [a.key for a in writes if a.key in contents and contents[a.key] != a.value]
     for kind, keys in ((Kind.LOST, lost), (Kind.ALTERED, altered)):
         if keys:

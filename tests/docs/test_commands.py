@@ -20,7 +20,7 @@ from tools.site.contents import REPO, manual_pages
 PAGES = [page for page in manual_pages() if page not in ("CHANGELOG.md", "docs/reference/commands.md")]
 #: Words after which no level or command of ours follows.
 _END = re.compile(r"[<>|;&…]|^-")
-_PROMPT = re.compile(r"^(?:both|node\d|witness|web\d)# ")
+_PROMPT = re.compile(r"^(?:all|both|node\d|witness|web\d)# ")
 
 
 def commands(text: str) -> list[str]:

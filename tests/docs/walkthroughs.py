@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
-from enum import Enum
+from enum import Enum, StrEnum
 
 from tests.lab.harness.guide import Step, perform, steps
 from tests.lab.harness.peerlab import REPO, Host
@@ -37,6 +37,20 @@ _BACK = "docs/migrate/back-to-pacemaker.md"
 _POSTGRESQL = "docs/recipes/postgresql.md"
 
 
+class DatabaseSection(StrEnum):
+    """The headings that all recipes for replicated databases share."""
+
+    SETUP = "Setup"
+    CHECK = "Checking replication"
+    SWITCHOVER = "Planned switchover"
+    RECOVERY = "Recovering a failed primary"
+    RESTART = "Restarting the cluster"
+
+
+def _list_database_excerpts(page: str) -> tuple[Excerpt, ...]:
+    return tuple(Excerpt(page, heading, "console") for heading in DatabaseSection)
+
+
 class Walkthrough(Enum):
     """A sequence of excerpts that runs on one set of hosts."""
 
@@ -58,8 +72,10 @@ class Walkthrough(Enum):
     BACK_ALL_AT_ONCE = (Excerpt(_BACK, "All nodes at once"),)
     UNINSTALL = (Excerpt(_UNINSTALLING, "Removing nodes"), Excerpt(_UNINSTALLING, "Remaining files"))
     POSTGRESQL_SHARED = (Excerpt(_POSTGRESQL, "Shared storage", "console"),)
-    POSTGRESQL_REPLICATED = (Excerpt(_POSTGRESQL, "Streaming replication", "console"),)
-    POSTGRESQL_REBUILD = (Excerpt(_POSTGRESQL, "Rebuilding a failed primary", "console"),)
+    PGSQL = _list_database_excerpts("docs/recipes/postgresql-replicated.md")
+    PAF = _list_database_excerpts("docs/recipes/postgresql-paf.md")
+    MARIADB = _list_database_excerpts("docs/recipes/mariadb.md")
+    REDIS = _list_database_excerpts("docs/recipes/redis.md")
 
     def read_steps(self) -> Iterable[tuple[str, Step]]:
         """Return every command with the page that contains it."""

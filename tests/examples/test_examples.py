@@ -188,3 +188,13 @@ def test_site_ticket(site: Site) -> None:
     assert site.go_on() == {"shop-ip": "", "shop-server": ""}
     assert set(site.go_on("-g", "shop-ticket").values()) == {"node1"}
     assert set(site.go_on("-r", "shop-ticket").values()) == {""}
+
+
+@pytest.mark.parametrize("site", [2], indirect=True)
+@pytest.mark.parametrize("name", ["postgresql-replicated", "postgresql-paf", "mariadb", "redis"])
+def test_database_address_can_stop_after_the_database(site: Site, name: str) -> None:
+    """An aborted transition can leave the address running when no instance is left to demote."""
+    site.load(name)
+    site.hashell("resource", "stop", "db")
+    assert site.go_on() == {"db-ip": ""}
+    assert site.go_on("-i", "db-ip_start_0@node1=0") == {"db-ip": ""}

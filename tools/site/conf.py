@@ -32,7 +32,7 @@ html_show_sphinx = html_show_copyright = html_copy_source = html_show_sourcelink
 html_use_index = False
 
 # Prompts and what is printed below them are not copied.
-copybutton_prompt_text = r"(?:node\d|both|witness|web\d)# "
+copybutton_prompt_text = r"(?:node\d|all|both|witness|web\d)# "
 copybutton_prompt_is_regexp = True
 copybutton_here_doc_delimiter = "END"
 copybutton_line_continuation_character = "\\"

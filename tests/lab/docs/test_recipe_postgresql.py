@@ -40,8 +40,8 @@ def server(site: PlainSite) -> Host:
     return wait_for("a server", lambda: next(iter(site.holders(ADDRESS)), None))
 
 
-def lose_the_server(site: PlainSite) -> Host:
-    """Cut its power while somebody writes; who serves instead."""
+def lose_the_server(site: PlainSite) -> None:
+    """Cut the server's power under writes, and check that the other node has every committed row."""
     lost = server(site)
     for statement in ("CREATE ROLE shop LOGIN PASSWORD 'secret'", "CREATE DATABASE shop OWNER shop"):
         lost.run("runuser", "-u", "postgres", "--", "psql", "-c", statement, check=True)
@@ -56,7 +56,6 @@ def lose_the_server(site: PlainSite) -> Host:
     told = _committed()
     assert told <= set(_ask("SELECT number FROM numbers").split()) and server(site) != lost
     site.settle()
-    return lost
 
 
 def _committed() -> set[str]:
@@ -73,11 +72,3 @@ def test_a_common_disk(site: PlainSite) -> None:
         lose_the_server(site)
         run(site.alive(), "-w", "resource", "stop", "db")
         run(site.alive(), "-F", "configure", "delete", "db", "db-disk", "db-server", "db-ip")
-
-
-def test_a_copy_on_each_machine(site: PlainSite) -> None:
-    """And the lost machine is fit to take over when it has a new copy."""
-    site.type(Walkthrough.POSTGRESQL_REPLICATED)
-    assert lose_the_server(site).name == "node1"
-    site.type(Walkthrough.POSTGRESQL_REBUILD)
-    wait_for("the new copy", lambda: "HS:sync" in site.mon("-A"), 180)

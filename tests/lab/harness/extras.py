@@ -35,7 +35,7 @@ cp /etc/resolv.conf "$layer/root/etc/resolv.conf"
 [ -z "$suite" ] || sed -i -E "s/^(deb [^ ]+) [^ ]+/\\1 $suite/" "$layer/root/etc/apt/sources.list"
 chroot "$layer/root" apt-get update -q
 export DEBIAN_FRONTEND=noninteractive
-chroot "$layer/root" apt-get install -y --no-install-recommends $packages
+chroot "$layer/root" apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io $packages
 [ -z "$removed" ] || chroot "$layer/root" apt-get purge -y $removed
 touch "$layer/.ready"
 """
@@ -139,6 +139,18 @@ def recipe_layer() -> Path:
     return _layer("recipes", (*_needed_by_packages(), *_RECIPE_PACKAGES), _CLUSTER_PACKAGES)
 
 
+def server_image(server: str) -> str:
+    """Return the lower directories of a host with the package `server`, hashell's dependencies and no Pacemaker."""
+    packages = (*_needed_by_packages(), "fence-agents-redfish", server)
+    return f"{_layer(f'bare-{server}', packages, _CLUSTER_PACKAGES)}:{peerlab._image()}"
+
+
+def rebuild_layer(name: str, packages: tuple[str, ...], lower: str) -> Path:
+    """Install packages over the directories `lower`, discarding the layer of an earlier run, and return the layer."""
+    shutil.rmtree(HOME / name, ignore_errors=True)
+    return _layer(name, packages, lower=lower)
+
+
 def packages_release() -> contents.Release:
     """What hashell's packages know of the Debian that the lab's hosts have."""
     return contents.releases(peerlab.REPO)["debian13"]
@@ -178,8 +190,9 @@ def wheels() -> Path:
     return folder
 
 
-@cache
-def _layer(name: str, packages: tuple[str, ...], removed: tuple[str, ...] = (), suite: str = "") -> Path:
+def _layer(
+    name: str, packages: tuple[str, ...], removed: tuple[str, ...] = (), suite: str = "", lower: str = ""
+) -> Path:
     layer = HOME / name
     if not (layer / ".ready").exists():
         words = [
@@ -191,7 +204,7 @@ def _layer(name: str, packages: tuple[str, ...], removed: tuple[str, ...] = (), 
             "-c",
             _INSTALL,
             "install",
-            peerlab._image(),
+            lower or peerlab._image(),
             str(layer),
             " ".join(packages),
             " ".join(removed),

@@ -17,7 +17,7 @@ from tests.lab.harness.peerlab import REPO, Host, LabError, wait_for
 from tests.shown import missing_line
 
 GUIDE = REPO / "docs/start/first-cluster.md"
-_PROMPT = re.compile(r"^(both|node1|node2|witness|web1|web2)# (.+)$")
+_PROMPT = re.compile(r"^(all|both|node1|node2|node3|witness|web1|web2)# (.+)$")
 _HERE = re.compile(r"<<'(\w+)'")
 #: Commands that change nothing are repeated until they print what they should, as a reader would do.
 _LOOKS = (
@@ -28,6 +28,8 @@ _LOOKS = (
     "hashell cluster health",
     "hashell why ",
     "ls ",
+    "mariadb -e 'SHOW ",
+    "REDISCLI_AUTH=secret redis-cli info ",
 )
 #: What a program asks at the terminal of a lab host is answered by that one's askpass; pip's mirror is a folder there.
 _TERMINAL = ("SSH_ASKPASS=/root/askpass", "SSH_ASKPASS_REQUIRE=force", "PIP_NO_INDEX=1", "PIP_FIND_LINKS=/root/wheels")
@@ -90,7 +92,7 @@ def steps(text: str, language: str = "") -> list[Step]:
 
 def perform(step: Step, hosts: dict[str, Host]) -> str:
     """Type a step on its hosts; what they said. Raises LabError when it fails or prints something else."""
-    names = ("node1", "node2") if step.prompt == "both" else (step.prompt,)
+    names = {"all": tuple(hosts), "both": ("node1", "node2")}.get(step.prompt, (step.prompt,))
     return "".join(_type(step, name, hosts[name]) for name in names)
 
 
@@ -105,7 +107,7 @@ def _type(step: Step, name: str, host: Host) -> str:
         return not failed and step.matches(result.stdout + result.stderr)
 
     try:
-        wait_for("", once, 300 if step.command.startswith(_LOOKS) else 0)
+        wait_for("", once, 300 if step.command.startswith(_LOOKS) else 0, step=1)
     except LabError:
         raise LabError(f"line {step.line}, {name}# {step.command}\n{said}") from None
     return said

@@ -35,6 +35,19 @@ def repository(version: str, key: str = "") -> Path:
     return target / "apt"
 
 
+@cache
+def build_image(server: str, packages: tuple[str, ...]) -> str:
+    """Return the lower directories of a host without Pacemaker that has Debian's package `server` and `packages`.
+
+    hashell's packages are built from this source tree; the others come from Debian.
+    """
+    source, base = repository(""), extras.server_image(server)
+    files = {path.name.partition("_")[0]: f"/{path.relative_to(source)}" for path in source.glob("pool/*/*.deb")}
+    wanted = tuple(files.get(name, name) for name in packages)
+    layer = extras.rebuild_layer("+".join((server, *packages)), wanted, f"{source}:{base}")
+    return f"{layer}:{base}"
+
+
 def unpacked_rpms() -> Path:
     """An empty folder into which the RPMs of a node were installed, made for the Python of the lab's hosts."""
     packages, files = HOME / "rpms", HOME / "rpm-files"

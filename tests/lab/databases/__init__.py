@@ -1,0 +1,1 @@
+"""The recipes for replicated databases, under the write checker."""

@@ -1,0 +1,120 @@
+"""A cluster installed from hashell's packages, with fully qualified host names, Redfish fencing and no Pacemaker."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+import time
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+
+from tests.lab.harness import admin, peerlab
+from tests.lab.harness.fencing import is_on, wire_the_machine
+from tests.lab.harness.guide import Step, perform
+from tests.lab.harness.peerlab import BRIDGE, HOME, NET, PREFIX, Host, wait_for
+from tests.lab.harness.redfish import PASSWORD, SYSTEMS, USER, Controller, Power
+from tests.lab.harness.website import run
+
+_DOMAIN = "example.com"
+
+
+class Cluster:
+    """The hosts and the management controller that switches their power.
+
+    Node names are short, so an agent that takes `uname -n` for its node name fails.
+    """
+
+    def __init__(self, count: int, image: str) -> None:
+        self.hosts = [Host(number) for number in range(1, count + 1)]
+        self._image = image
+        wire_the_machine(f"{NET}.254")
+        power = Power(is_on, lambda number: Host(number).kill(), lambda number: self._power_on(Host(number)))
+        self.controller = Controller(f"{NET}.254", tuple(host.number for host in self.hosts), power, HOME / "redfish")
+
+    @classmethod
+    @contextmanager
+    def start(cls, count: int, image: str) -> Iterator[Cluster]:
+        """Yield a new cluster that has only its fence devices. The hosts remain afterwards, for their logs."""
+        peerlab.down()
+        cluster = cls(count, image)
+        cluster.controller.start()
+        try:
+            cluster._set_up()
+            yield cluster
+        finally:
+            cluster.controller.close()
+
+    def run_steps(self, steps: Iterable[Step], *leading: Host) -> None:
+        """Run commands of a recipe, with the `leading` hosts in the roles of its node1, node2 and so on."""
+        order = [*leading, *self.list_others(*leading)]
+        roles = {role.name: host for role, host in zip(self.hosts, order)}
+
+        def rename(text: str) -> str:
+            return re.sub(r"\bnode\d\b", lambda match: roles[match[0]].name, text)
+
+        for step in steps:
+            renamed = replace(step, command=rename(step.command), printed=tuple(map(rename, step.printed)))
+            print(f"{time.strftime('%X')} {rename(step.prompt)}# {renamed.command}", flush=True)
+            print(perform(renamed, roles), flush=True)
+
+    def list_others(self, *hosts: Host) -> list[Host]:
+        return [host for host in self.hosts if host not in hosts]
+
+    def list_holders(self, address: str) -> list[Host]:
+        """Return the running hosts that have an IP address."""
+        return [host for host in self.hosts if f" {address}/" in host.run("ip", "-o", "-4", "address").stdout]
+
+    @contextmanager
+    def partition(self, victim: Host) -> Iterator[None]:
+        """Disconnect `victim` from the other nodes and the fence devices.
+
+        Its link stays up. In a two-node cluster it also keeps quorum, so only fencing stops it.
+        """
+        port = ["ip", "link", "set", f"{PREFIX}v{victim.number}"]
+        subprocess.run([*port, "nomaster"], check=True)
+        try:
+            yield
+        finally:
+            subprocess.run([*port, "master", BRIDGE], check=True)
+
+    def wait_for_fencing(self, victim: Host, since: float) -> float:
+        """Wait until a fence agent has rebooted `victim`, and return when. Both times are on the monotonic clock."""
+        offset = time.time() - time.monotonic()
+
+        def find_reboots() -> list[float]:
+            orders = self.controller.orders(victim.number, since + offset)
+            return [seen.ended - offset for seen in orders if seen.order == "On"]
+
+        return wait_for(f"fencing of {victim.name}", find_reboots)[0]
+
+    def _set_up(self) -> None:
+        first, *others = self.hosts
+        for host in self.hosts:
+            self._boot(host)
+        owners = first.run("dpkg", "-S", "*bin/corosync", "*bin/pacemakerd", "*bin/crm_attribute").stdout
+        assert all(line.startswith("hashell") for line in owners.splitlines()), owners
+        admin.exchange_keys(self.hosts)
+        joining = [word for host in others for word in ("-N", host.name)]
+        run(first, "cluster", "init", "-y", "-n", "db", "-i", admin.addresses(first.number)[0], *joining)
+        devices = "".join(
+            f"primitive power-{host.name} stonith:fence_redfish params pcmk_host_list={host.name} "
+            f"ip={self.controller.address} ipport={self.controller.port} systems_uri={SYSTEMS}/{host.number} "
+            f"username={USER} password={PASSWORD} ssl_insecure=1\n"
+            for host in self.hosts
+        )
+        # Every host sees the load average of the whole machine.
+        first.write("/root/fencing.crm", f"{devices}property stonith-enabled=true load-threshold=1000%\n")
+        run(first, "configure", "load", "update", "/root/fencing.crm")
+
+    def _boot(self, host: Host) -> None:
+        admin.switch_on(host, self._image)
+        names = "".join(f"{admin.addresses(h.number)[0]} {h.name}.{_DOMAIN} {h.name}\n" for h in self.hosts)
+        host.write("/etc/hosts", f"127.0.0.1 localhost\n{names}")
+        host.run("hostname", f"{host.name}.{_DOMAIN}", check=True)
+        # Lab hosts stop at basic.target, where pam_nologin still rejects the database accounts.
+        host.start_unit("systemd-user-sessions")
+
+    def _power_on(self, host: Host) -> None:
+        self._boot(host)
+        admin.start_enabled(host)

@@ -1,0 +1,42 @@
+"""The database recipes, and what each needs and guarantees."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from tests.docs.walkthroughs import Walkthrough
+from tests.lab.harness.guide import Step
+from tests.writecheck.databases import DatabaseStore, MariadbStore, PostgresqlStore, RedisStore
+
+VIRTUAL_IP = "192.0.2.104"
+
+
+@dataclass(frozen=True)
+class Recipe:
+    walkthrough: Walkthrough
+    store: type[DatabaseStore]
+    #: The Debian package of the database server.
+    server: str
+    #: Whether a failover must keep every acknowledged write, or only those replicated before the fault.
+    synchronous: bool
+    nodes: int = 2
+    packages: tuple[str, ...] = ("hashell", "hashelld")
+
+    def read_steps(self, heading: str) -> list[Step]:
+        """Return the commands in one section of the recipe's page."""
+        return next(excerpt for excerpt in self.walkthrough.value if excerpt.heading == heading).read_steps()
+
+
+RECIPES = {
+    "pgsql": Recipe(Walkthrough.PGSQL, PostgresqlStore, "postgresql", synchronous=True),
+    "paf": Recipe(
+        Walkthrough.PAF,
+        PostgresqlStore,
+        "postgresql",
+        synchronous=True,
+        nodes=3,
+        packages=("hashell", "hashelld", "hashell-tools", "resource-agents-paf"),
+    ),
+    "mariadb": Recipe(Walkthrough.MARIADB, MariadbStore, "mariadb-server", synchronous=False),
+    "redis": Recipe(Walkthrough.REDIS, RedisStore, "redis-server", synchronous=False),
+}

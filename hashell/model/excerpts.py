@@ -32,7 +32,7 @@ def extract_excerpt(output: str, redact: Callable[[str], str] = str) -> str:
     cleaned = (re.sub(_TIMESTAMP, "", representable(harmless(line[:_SCANNED_LENGTH]))).rstrip() for line in tail)
     lines = list(dict.fromkeys(filter(None, cleaned)))
     errors = [line for line in lines if re.search(_ERROR, line)]
-    newest_first = sorted(lines[::-1], key=_is_routine)
+    newest_first = sorted(lines[::-1], key=_is_routine)  # noqa: C415 (the sort is stable)
     kept: dict[str, str] = {}
     room = MAX_LENGTH
     for line in list(dict.fromkeys([*errors[:1], *errors[-2:], *newest_first]))[:MAX_LINES]:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from hashell.grammar.checkaddresses import may_get_cards
 from hashell.grammar.cib import Cib
+from hashell.health.drbd import build_handler_test
 from hashell.health.results import Check, State
 from hashell.model.query import CibQuery
 from hashell.model.query.agents import Agent
@@ -109,6 +110,11 @@ class Requirements:
                 # Some agents accept a program with arguments.
                 is_command = _test_any([Path(values[name].split()[0])], "-f")
                 yield self._require_path(primitive, quote(values[name]), "-e", f"the {name} path", is_command)
+        if agent.spec == "ocf:linbit:drbd":
+            test = build_handler_test(values.get("drbdconf") or "/etc/drbd.conf", self._node, self._attributes)
+            name = "a node attribute for DRBD's fence-peer handler, which takes the host name for the node name"
+            advice = "give each node its own value of an attribute, and add `--fencing-attribute NAME` to the handler"
+            yield self._require("tools", primitive, test, name, advice)
         disk = values.get("device", "")
         if disk.startswith(("/dev/disk/by-id/wwn-", "/dev/disk/by-id/scsi-")) and not self._has_managed_disks:
             yield self._require("files", primitive, f"test -b {quote(disk)}", f"the disk {disk}", "attach it there")

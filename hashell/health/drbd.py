@@ -1,0 +1,20 @@
+"""The shell test for whether DRBD's fence-peer handler can identify its own node."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from shlex import quote
+
+_OPTIONS = ("-a ", "--fencing-attribute ", "--fencing-attribute=")
+
+
+def build_handler_test(config: str, node: str, attributes: Iterable[str]) -> str:
+    """Return a command that fails if a handler in the file `config` would ban promotion on `node` itself.
+
+    The handler bans every node whose name differs from its own `uname -n`. It compares a node attribute instead if it
+    is given the name of one, but only if that is among the node's `attributes`.
+    """
+    accepted = [f" {option}{name} " for name in attributes if not name.startswith("#") for option in _OPTIONS]
+    patterns = " ".join(f"-e {quote(text)}" for text in accepted)
+    handlers = f"drbdadm -c {quote(config)} dump 2>/dev/null | grep crm-fence-peer | tr -s \"'\\\" \" ' '"
+    return f"uname -n | grep -qixF -e {quote(node)} || ! {handlers} | grep -qvF -f /dev/null {patterns}"

@@ -1,0 +1,42 @@
+"""The check for a fence-peer handler that would ban promotion on every node."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+
+import pytest
+from lxml import etree
+
+from hashell.health.requirements import Requirements
+from hashell.model.query import CibQuery
+from hashell.ra import systemtools
+from hashell.settings import NodeSettings
+
+CIB = """<cib><configuration><resources><primitive id="r" class="ocf" provider="linbit" type="drbd"/></resources>
+</configuration></cib>"""
+HANDLER = "/usr/lib/drbd/crm-fence-peer.sh"
+
+
+@pytest.mark.parametrize(
+    ("hostname", "handler", "attribute", "is_met"),
+    [
+        ("Alpha", HANDLER, "#uname", True),
+        ("alpha.example.com", HANDLER, "#uname", False),
+        ("alpha.example.com", HANDLER, "site", False),
+        ("alpha.example.com", f'"{HANDLER} --fencing-attribute  site"', "site", True),
+        ("alpha.example.com", f'"{HANDLER} --fencing-attribute=site -t 60"', "site", True),
+        ("alpha.example.com", f'"{HANDLER} -a site-name"', "site", False),
+        ("alpha.example.com", "/usr/local/bin/other", "#uname", True),
+    ],
+)
+def test_handler_must_be_able_to_identify_its_node(tmp_path, hostname, handler, attribute, is_met):
+    systemtools.install("python3", tmp_path)
+    for program, output in {"uname": hostname, "drbdadm": f"fence-peer {handler};"}.items():
+        (tmp_path / program).write_text(f"#!/bin/sh\necho '{output}'\n")
+        (tmp_path / program).chmod(0o755)
+    query = CibQuery(etree.XML(CIB))
+    requirements = Requirements(query, NodeSettings(), "alpha", {attribute: "a"}, tmp_path)
+    tests = [each.test for each in requirements.list_for(next(query.primitives())) if each.failure.id == "tools"]
+    codes = [subprocess.call(["sh", "-c", test], env={"PATH": f"{tmp_path}:{os.defpath}"}) for test in tests]
+    assert any(codes) != is_met

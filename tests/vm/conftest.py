@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import tempfile
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterator, Sequence
 from contextlib import ExitStack, closing
 from pathlib import Path
 
@@ -12,9 +12,12 @@ import pytest
 
 from tests.prerequisites import describe_missing
 from tests.vm.cluster import Cluster
+from tests.vm.guests import Guests
 from tests.vm.images import ensure_image, export_source
-from tests.vm.lab import REPO, open_lab
+from tests.vm.lab import REPO, Lab, open_lab
 from tests.vm.methods import FencingMethod
+from tests.vm.pair import DOMAIN, Pair
+from tests.vm.workloads import Workload
 
 _PROGRAMS = {
     "debootstrap": "debootstrap",
@@ -31,23 +34,33 @@ class ClusterCache:
     """Keeps the latest cluster running, because rebooting one node is much faster than setting up three."""
 
     def __init__(self, home: Path, source: Path) -> None:
-        self.cluster: Cluster | None = None
+        self.cluster: Guests | None = None
         self._home = home
         self._source = source
         self._cleanup = ExitStack()
 
     def acquire(self, method: FencingMethod, token_ms: int) -> Cluster:
         """Return a cluster with these settings, all nodes online and the resource stopped."""
-        if self.cluster and self.cluster.method == method:
+        if isinstance(self.cluster, Cluster) and self.cluster.method == method:
             self.cluster.restore(token_ms)
             return self.cluster
-        self.close()
-        image = ensure_image(self._home, self._source, method.packages)
-        lab = self._cleanup.enter_context(open_lab(self._home, image))
-        logs = Path(self._cleanup.enter_context(tempfile.TemporaryDirectory(prefix="vmlab-logs-")))
+        lab, logs = self._open_lab(method.packages)
         self.cluster = self._cleanup.enter_context(closing(Cluster(lab, method, logs)))
         self.cluster.create(token_ms)
         return self.cluster
+
+    def create_pair(self, workload: Workload) -> Pair:
+        """Return a new two-node cluster that runs `workload`."""
+        lab, logs = self._open_lab(workload.packages, DOMAIN)
+        self.cluster = self._cleanup.enter_context(closing(Pair(lab, workload, logs)))
+        self.cluster.create()
+        return self.cluster
+
+    def _open_lab(self, packages: Sequence[str], domain: str = "") -> tuple[Lab, Path]:
+        self.close()
+        image = ensure_image(self._home, self._source, packages)
+        lab = self._cleanup.enter_context(open_lab(self._home, image, domain))
+        return lab, Path(self._cleanup.enter_context(tempfile.TemporaryDirectory(prefix="vmlab-logs-")))
 
     def close(self) -> None:
         """Remove the cluster and its guests."""

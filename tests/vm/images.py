@@ -13,7 +13,7 @@ from pathlib import Path
 
 from tests.vm.lab import REPO, Lab
 
-_PACKAGED = ("hashell", "packaging", "completions", "pyproject.toml", "CHANGELOG.md", "COPYING")
+_PACKAGED = ("hashell", "packaging", "completions", "pyproject.toml", "CHANGELOG.md", "COPYING", "constraints.txt")
 #: The build needs these for hashell-doc, which the guests do not install.
 _DOCUMENTATION = ("docs", "README.md")
 _BUILDERS = ("tools/packages", "tests/vm/images.py")
@@ -25,6 +25,10 @@ apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io 
 for program in corosync pacemakerd cibadmin; do
     if command -v $program; then echo "$program was installed as a dependency" >&2; exit 1; fi
 done
+# Some tests install these in the running guests, which have no network.
+if cp /lab/hashell-tools_*.deb /root/hashell-tools.deb; then
+    apt-get install -y --no-install-recommends --download-only /root/hashell-tools.deb dlm-controld
+fi
 systemctl unmask systemd-modules-load.service
 """
 
@@ -32,7 +36,12 @@ systemctl unmask systemd-modules-load.service
 def export_source(revision: str, target: Path) -> None:
     """Copy the packaged files of a git revision to `target`, or those of the working tree if `revision` is empty."""
     command = ["git", "archive", revision] if revision else ["tar", "-c", "--exclude=__pycache__"]
-    archive = subprocess.check_output([*command, *_PACKAGED, *_DOCUMENTATION], cwd=REPO)
+    names = [*_PACKAGED, *_DOCUMENTATION]
+    if revision:  # Older revisions lack some of the files.
+        names = subprocess.check_output(
+            ["git", "ls-tree", "--name-only", revision, *names], cwd=REPO, text=True
+        ).split()
+    archive = subprocess.check_output([*command, *names], cwd=REPO)
     subprocess.run(["tar", "-x"], input=archive, cwd=target, check=True)
 
 

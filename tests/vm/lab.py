@@ -19,14 +19,15 @@ from typing import Any
 
 REPO = Path(__file__).resolve().parents[2]
 VMLAB = REPO / "tools/vmlab/vmlab"
-CLUSTER_NET, ADMIN_NET = "10.81.0", "10.81.1"
+#: The cluster network is the one in the examples, so that they can be loaded unchanged.
+CLUSTER_NET, ADMIN_NET = "192.0.2", "10.81.1"
 _SOCKET_TIMEOUT = 15.0
 
 
 class Lab:
     """A lab with its state in `home`, whose guests start from `image`. Concurrent labs need different slots."""
 
-    def __init__(self, home: Path, image: Path, slot: int = 0) -> None:
+    def __init__(self, home: Path, image: Path, slot: int = 0, domain: str = "") -> None:
         self.home = home
         self.shared_disk = home / "shared.img"
         self._namespace = Path(f"/run/netns/t{slot}lab")
@@ -37,6 +38,7 @@ class Lab:
             "VMLAB_CPU_OFFSET": str(slot),
             "VMLAB_NET": CLUSTER_NET,
             "VMLAB_ADMIN_NET": ADMIN_NET,
+            "VMLAB_DOMAIN": domain,
         }
 
     def call(self, *arguments: object, stdin: str = "") -> str:
@@ -65,14 +67,14 @@ class Lab:
                 with suppress(ProcessLookupError):
                     os.killpg(process.pid, signal.SIGKILL)
 
-    def connect(self, guest: int, port: int) -> socket.socket:
-        """Open a TCP connection to a guest over the admin network, which `cut` does not affect."""
+    def connect(self, address: str, port: int) -> socket.socket:
+        """Open a TCP connection to an address in the lab."""
 
         def connect_in_namespace() -> socket.socket:
             with self._namespace.open() as namespace:
                 if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), 0):
                     raise RuntimeError(f"cannot enter {self._namespace}: {os.strerror(ctypes.get_errno())}")
-            return socket.create_connection((f"{ADMIN_NET}.{guest}", port), _SOCKET_TIMEOUT)
+            return socket.create_connection((address, port), _SOCKET_TIMEOUT)
 
         # setns() moves only the calling thread, and the socket stays in the namespace after that thread has ended.
         with ThreadPoolExecutor(1) as pool:
@@ -93,7 +95,7 @@ class Lab:
 
 
 @contextmanager
-def open_lab(home: Path, image: Path) -> Iterator[Lab]:
+def open_lab(home: Path, image: Path, domain: str = "") -> Iterator[Lab]:
     """Yield an empty lab below `home` that no other process uses, and remove its guests afterwards."""
     for slot in count():
         # Namespace names are global to the host, so the lock is too.
@@ -102,11 +104,11 @@ def open_lab(home: Path, image: Path) -> Iterator[Lab]:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
                 continue
-            lab = Lab(home / f"labs/{slot}", image, slot)
+            lab = Lab(home / f"labs/{slot}", image, slot, domain)
             lab.call("down")  # A killed run leaves its guests behind.
+            (lab.home / "power.log").unlink(missing_ok=True)
             try:
                 yield lab
             finally:
                 lab.call("down")
-                (lab.home / "power.log").unlink(missing_ok=True)
             return

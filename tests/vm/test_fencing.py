@@ -8,7 +8,8 @@ from contextlib import closing
 import pytest
 
 from tests.patience import DEADLINE
-from tests.vm.cluster import GUESTS, Cluster, wait_until
+from tests.vm.cluster import GUESTS, Cluster
+from tests.vm.guests import wait_until
 from tests.vm.methods import DISK_SBD, DISKLESS_SBD, OWN_WATCHDOG, POWER_SWITCH
 from tests.writecheck.client import Client
 from tests.writecheck.ext4 import Ext4Store

@@ -1,0 +1,123 @@
+"""A two-node cluster with power fencing and fully qualified host names that runs one storage recipe."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+
+from tests.patience import DEADLINE
+from tests.vm.guests import PORT, Guests, wait_until
+from tests.vm.lab import ADMIN_NET, CLUSTER_NET, REPO, Lab
+from tests.vm.workloads import MOUNTPOINT, Workload
+from tests.writecheck import fileserver
+
+DOMAIN = "example.com"
+NODES = {"node1": 1, "node2": 2}
+CLIENT = "client"
+REPLICATION_NET = "198.51.100"
+POWER_SWITCH = f"{ADMIN_NET}.254"
+#: Seconds. A recovery is a long chain of shell agents, each of which is slow in a guest.
+RECOVERY_TIMEOUT = 2 * DEADLINE
+
+# Gives the guest the names, addresses and devices of the examples, and starts the file server, at every boot.
+_CUSTOMIZE = f"""
+cat >/root/fileserver.py
+cat >/root/customize <<END
+sed -i -E 's/ (node.)$/ \\1.{DOMAIN} \\1/' /etc/hosts
+ip address add {REPLICATION_NET}.$guest/24 dev eth0
+mkdir -p /dev/vg0 /dev/mapper {MOUNTPOINT}
+ln -s /dev/vmlab/private /dev/vg0/r0
+ln -s /dev/vmlab/shared /dev/mapper/shared
+systemd-run --no-block --unit fileserver python3 /root/fileserver.py 0.0.0.0 {PORT} {MOUNTPOINT}
+END
+mkdir /etc/systemd/system/vmlab.service.d
+printf '[Service]\\nExecStartPost=/bin/sh -e /root/customize\\n' >/etc/systemd/system/vmlab.service.d/customize.conf
+sh -e /root/customize
+"""
+# A short token would keep the guests busy, so it is raised before the first start.
+_START = """
+sed -i 's/token: .*/token: 5000/' /etc/corosync/corosync.conf
+systemctl enable --no-reload hashelld
+systemctl start hashelld
+"""
+# A fenced node stays off, so that its return is a step of its own.
+_FENCING = """
+primitive power stonith:fence_vmlab params pcmk_host_list=node1,node2 pcmk_reboot_action=off
+property stonith-enabled=true
+"""
+
+
+def find_peer(node: str) -> str:
+    """Return the other node of the pair."""
+    return next(other for other in NODES if other != node)
+
+
+def _run_concurrently(function: Callable[[str], object], nodes: Iterable[str]) -> None:
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(function, nodes))
+
+
+class Pair(Guests):
+    def __init__(self, lab: Lab, workload: Workload, logs: Path) -> None:
+        super().__init__(lab, NODES | ({CLIENT: 3} if workload.mount else {}), logs)
+        self.workload = workload
+
+    def create(self) -> None:
+        """Boot new guests, set up the cluster and start the workload."""
+        self.power_on(*self.guests)
+        server = Path(fileserver.__file__).read_text()
+        _run_concurrently(lambda node: self.run(f"guest={self.guests[node]}{_CUSTOMIZE}", node, server), self.guests)
+        self.run(f"hashell cluster init corosync -y -n lab -i {CLUSTER_NET}.1 -N node2.{DOMAIN}")
+        _run_concurrently(partial(self.run, f"{_START}{self.workload.prepare}\nsync"), NODES)
+        self.run(self.workload.format)
+        self.wait_until_idle()
+        example = (REPO / f"examples/{self.workload.example}.crm").read_text()
+        self.run("hashell configure load update -", stdin=_FENCING + example)
+        self.wait_until_redundant()
+        if self.workload.mount:
+            self.run(self.workload.mount, CLIENT)
+
+    def power_on(self, *nodes: str) -> None:
+        """Boot guests, with their links connected."""
+        for node in self._victims.intersection(nodes):
+            self.lab.call("heal", self.guests[node])
+        self.lab.call("boot", *(self.guests[node] for node in nodes))
+        for node in nodes:
+            self._follow_logs(node)
+        self._victims -= set(nodes)
+
+    def succeeds(self, command: str, node: str) -> bool:
+        """Return whether a shell command exits with 0 on a node."""
+        return self.lab.run(self.guests[node], f"if {command}; then echo yes; fi").endswith("yes\n")
+
+    def wait_for(self, command: str, node: str) -> None:
+        """Wait until a shell command succeeds on a node."""
+        wait_until(lambda: self.succeeds(command, node), f"`{command}` on {node}", 3, RECOVERY_TIMEOUT)
+
+    def wait_until_idle(self) -> None:
+        """Wait until the cluster has no actions left to run."""
+        self.run(f"hashell cluster wait_for_startup {RECOVERY_TIMEOUT:.0f}")
+
+    def wait_until_redundant(self) -> None:
+        """Wait until the workload runs and would survive the loss of either node."""
+        for node in NODES:
+            self.wait_for(self.workload.is_ready, node)
+        self.wait_for("! grep -q drbd-fence-by-handler /var/lib/pacemaker/cib/cib.xml", "node1")
+        self.wait_until_idle()
+
+    def list_fenced(self) -> list[str]:
+        """Return the target of every request that has reached the power switch."""
+        lines = (self.lab.home / "power.log").read_text().splitlines()
+        return [line.split()[-1] for line in lines if line.endswith(tuple(NODES))]
+
+    def list_owners(self) -> list[str]:
+        """Return the healthy nodes that have the workload's file system mounted."""
+        mounted = f"findmnt -n -o TARGET -T {self.workload.directory} | grep -q /srv"
+        return [node for node in NODES if node not in self._victims and self.succeeds(mounted, node)]
+
+    def read_files(self, node: str) -> dict[str, str]:
+        """Return the names and contents of the written files, as a node sees them."""
+        output = self.lab.run(NODES[node], f"cd {self.workload.directory}; grep -r -a ''")
+        return dict(line.split(":", 1) for line in output.splitlines())

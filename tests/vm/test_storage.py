@@ -1,0 +1,47 @@
+"""The DRBD, NFS and GFS2 recipes keep every acknowledged write. HASHELL_ROUNDS repeats the faults."""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+
+from tests.vm.pair import NODES
+from tests.vm.trial import Trial, open_trial
+from tests.vm.workloads import DRBD, GFS2, NFS
+
+ROUNDS = int(os.environ.get("HASHELL_ROUNDS", "1"))
+COMMON = (Trial.switch_over, Trial.lose_power, Trial.rejoin, Trial.partition, Trial.rejoin, Trial.restart_all)
+CASES = {
+    "drbd": (DRBD, (Trial.cut_replication, *COMMON)),
+    "nfs": (NFS, COMMON),
+    "gfs2": (GFS2, (*COMMON, Trial.confirm_fencing, Trial.rejoin, Trial.kill_dlm, Trial.rejoin)),
+}
+
+
+@pytest.mark.timeout(1800 + 1800 * ROUNDS)
+@pytest.mark.parametrize("case", CASES)
+def test_recipe_survives_faults(clusters, record_property, case):
+    workload, faults = CASES[case]
+    pair = clusters.create_pair(workload)
+    with open_trial(pair) as trial:
+        for fault in faults * ROUNDS:
+            pause = trial.apply(fault)
+            record_property("failover", f"{case}-{fault.__name__}: writes paused for {pause:.0f} s")
+
+    for node in NODES:
+        assert pair.succeeds("pgrep -x hashelld-member", node)
+        assert not pair.succeeds("command -v corosync || ldconfig -p | grep libstonithd", node)
+        journal = (pair.logs / f"{node}.journal.log").read_text(errors="replace")
+        assert "Starting dlm.service" not in journal
+        assert "NFSD: Unable to create client record" not in journal
+    pair.run("hashell -y cluster stop --all")
+    for node in NODES:
+        pair.run(workload.fsck, node)
+
+
+@pytest.mark.smoke
+@pytest.mark.timeout(1800)  # This may be the case that builds the image.
+def test_drbd_fails_over_after_power_loss(clusters):
+    with open_trial(clusters.create_pair(DRBD)) as trial:
+        trial.apply(Trial.lose_power)

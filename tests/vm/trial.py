@@ -1,0 +1,186 @@
+"""The faults that a storage recipe must survive, each applied to a running pair under the write checker."""
+
+from __future__ import annotations
+
+import socket
+import time
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
+from dataclasses import replace
+from itertools import pairwise
+
+from tests.vm.guests import PORT, wait_until
+from tests.vm.pair import CLIENT, NODES, POWER_SWITCH, RECOVERY_TIMEOUT, REPLICATION_NET, Pair, find_peer
+from tests.vm.workloads import DRBD, GFS2, NFS, VIRTUAL_IP
+from tests.writecheck.client import Client
+from tests.writecheck.ext4 import Ext4Store
+from tests.writecheck.history import Failover
+from tests.writecheck.verdict import find_violations
+
+_WRITES_PER_STEP = 5
+
+
+class Trial:
+    """Holds the expected outcome of the faults so far. Each fault returns once writes are acknowledged again."""
+
+    def __init__(self, pair: Pair, client: Client) -> None:
+        self.pair = pair
+        self.client = client
+        self._failovers: list[Failover] = []
+        self._fenced: list[str] = []
+        self._victim = ""
+
+    def apply(self, fault: Callable[[Trial], None]) -> float:
+        """Apply a fault, check all writes so far, and return the longest pause between writes in seconds."""
+        start = time.monotonic()
+        self._wait_for_writes()
+        fault(self)
+        self._check()
+        times = sorted(a.answered for a in self.client.history if a.acknowledged and a.answered > start)
+        return max(later - earlier for earlier, later in pairwise(times))
+
+    def switch_over(self) -> None:
+        """Put the owner in standby and bring it back."""
+        node = self._choose_victim()
+        self.pair.run(f"hashell -y node standby {node}")
+        self.pair.wait_until_idle()
+        assert self.pair.list_owners() == [find_peer(node)]
+        self._wait_for_writes(find_peer(node))
+        self.pair.run(f"hashell -y node online {node}")
+        self.pair.wait_until_redundant()
+
+    def lose_power(self) -> None:
+        """Cut the power of the owner."""
+        self._fail_over("kill", self._choose_victim())
+
+    def partition(self) -> None:
+        """Isolate the owner and let it lose the fence race, so that any write it acknowledged alone would be lost."""
+        node = self._choose_victim()
+        self._set_power_switch(node, reachable=False)
+        self._fail_over("cut", node)
+
+    def rejoin(self) -> None:
+        """Boot the node that was lost."""
+        if self._failovers:
+            self._failovers[-1] = replace(self._failovers[-1], readmitted=time.monotonic())
+        self.pair.power_on(self._victim)
+        self.pair.wait_until_redundant()
+        self._wait_for_writes()
+
+    def restart_all(self) -> None:
+        """Stop the cluster and boot both hosts."""
+        self.pair.run("hashell -y cluster stop --all")
+        assert not self.pair.list_owners()
+        for node in NODES:
+            self.pair.run("sync", node)
+            self.pair.inject("kill", node)
+        self.pair.power_on(*NODES)
+        self.pair.wait_until_redundant()
+        self._wait_for_writes()
+
+    def cut_replication(self) -> None:
+        """Cut only DRBD's link. The primary continues, and the stale replica is not promoted even without it."""
+        primary = self._choose_victim()
+        stale = find_peer(primary)
+        route = f"blackhole {REPLICATION_NET}.{NODES[primary]}"
+        self.pair.run(f"ip route add {route}", stale)
+        self.pair.wait_for("grep -q ds:UpToDate/Outdated /proc/drbd", primary)
+        self._wait_for_writes(primary)
+        self.pair.run(f"hashell -y -F node standby {primary}")
+        self.pair.wait_until_idle()
+        assert self.pair.succeeds("grep -q ro:Secondary/ /proc/drbd", stale)
+        assert not self.pair.list_owners()
+        self.pair.run(f"ip route del {route}; hashell -y node online {primary}", stale)
+        self.pair.wait_until_redundant()
+        self._wait_for_writes()
+
+    def confirm_fencing(self) -> None:
+        """Lose a node together with its fence device. DLM waits until the administrator confirms that it is off."""
+        node = self._choose_victim()
+        survivor = find_peer(node)
+        self._set_power_switch(survivor, reachable=False)
+        self.pair.inject("kill", node)
+        self.pair.wait_for(f"stonith_admin --history {node} --verbose | grep -q 'dlm_stonith.* failed'", survivor)
+        assert "wait fencing" in self.pair.run("dlm_tool ls")
+        self.pair.run(f"hashell -y -F node clearstate {node}")
+        self.pair.wait_for("! dlm_tool ls | grep -q wait", survivor)
+        self._wait_for_writes(survivor)
+        self._set_power_switch(survivor, reachable=True)
+        self.pair.run("stonith_admin --history '*' --cleanup; hashell resource cleanup power")
+        self.pair.wait_until_idle()
+
+    def kill_dlm(self) -> None:
+        """Kill dlm_controld, which leaves a lockspace that only fencing can release."""
+        node = self._choose_victim()
+        self.pair.run("kill -KILL $(cat /run/dlm_controld/dlm_controld.pid)", node)
+        wait_until(lambda: self.pair.has_been_reset(node), f"{node} to be fenced")
+        self.pair.inject("kill", node)
+        self._fenced.append(node)
+        self._wait_for_writes(find_peer(node))
+        self.pair.wait_until_idle()
+
+    def _choose_victim(self) -> str:
+        """Return the owner of the file system; where both nodes mount it, they take turns."""
+        self._victim = min(self.pair.list_owners(), key=lambda node: node == self._victim)
+        return self._victim
+
+    def _set_power_switch(self, node: str, *, reachable: bool) -> None:
+        address = POWER_SWITCH if reachable else "127.0.0.1"
+        self.pair.run(f"sed -i 's/.* power-switch$/{address} power-switch/' /etc/hosts", node)
+
+    def _fail_over(self, fault: str, node: str) -> None:
+        self.pair.inject(fault, node)
+        injected = time.monotonic()
+        self._fenced.append(node)
+        wait_until(lambda: len(self.pair.list_fenced()) >= len(self._fenced), f"{node} to be fenced")
+        self._wait_for_writes(find_peer(node))
+        self.pair.wait_until_idle()
+        self._failovers.append(Failover(node, injected, self.pair.find_fencing_time(node, since=injected)))
+
+    def _wait_for_writes(self, *nodes: str) -> None:
+        """Wait for new writes through each of `nodes`, by default those that have the file system mounted."""
+        writers = [CLIENT] if self.pair.workload is NFS else nodes or self.pair.list_owners()
+        assert writers, "no node has the file system mounted"
+        since = time.monotonic()
+
+        def have_written() -> bool:
+            recent = [a.node for a in self.client.history if a.acknowledged and a.sent > since]
+            return all(recent.count(node) >= _WRITES_PER_STEP for node in writers)
+
+        wait_until(have_written, f"writes through {' and '.join(writers)}", timeout=RECOVERY_TIMEOUT)
+
+    def _check(self) -> None:
+        pair, history, owners = self.pair, self.client.history, self.pair.list_owners()
+        contents = pair.read_files(owners[0])
+        if pair.workload is DRBD:
+            violations = find_violations(history, self._failovers, contents, "")
+        else:  # GFS2 allows concurrent writers, and the NFS client cannot tell the servers apart.
+            violations = find_violations([replace(a, node="any") for a in history], [], contents, "")
+        assert not violations, "\n".join(map(str, violations))
+        assert pair.list_fenced() == self._fenced
+        if pair.workload is NFS:
+            numbers = [int(a.key.rpartition("-")[2]) for a in history if a.acknowledged]
+            assert numbers == list(range(len(history))), "the NFS client got an I/O error"
+        if pair.workload is not GFS2:
+            assert len(owners) == 1
+            assert VIRTUAL_IP in pair.run("ip -brief address show eth0", owners[0])
+            pair.lab.connect(VIRTUAL_IP, PORT).close()
+        assert not pair.succeeds("cibadmin -Q -o status | grep -q fail-count-", owners[0]), "a resource has failed"
+
+
+@contextmanager
+def open_trial(pair: Pair) -> Iterator[Trial]:
+    """Yield a trial whose client keeps writing until the end of the block."""
+
+    def connect(node: str) -> socket.socket:
+        connection = pair.connect(node)
+        if node == CLIENT:  # A write to a hard mount waits for the failover.
+            connection.settimeout(RECOVERY_TIMEOUT)
+        return connection
+
+    writers = [CLIENT] if pair.workload is NFS else list(NODES)
+    with closing(Ext4Store(pair.lab.shared_disk, connect)) as store, Client(store, writers, interval=1) as client:
+        try:
+            yield Trial(pair, client)
+        finally:
+            (pair.logs / "writes.log").write_text("".join(f"{attempt}\n" for attempt in client.history))

@@ -1,0 +1,75 @@
+"""The storage recipes under test, each with the commands that a user types to set it up."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from tests.vm.lab import REPO
+
+VIRTUAL_IP = "192.0.2.105"
+#: The file server writes here, on the nodes or on the NFS client.
+MOUNTPOINT = "/srv/data"
+
+
+@dataclass(frozen=True)
+class Workload:
+    example: str  #: the configuration, which is loaded unchanged
+    prepare: str  #: runs on each node of the running cluster
+    format: str  #: runs on one node afterwards
+    is_ready: str  #: succeeds on a node that could take over
+    fsck: str  #: succeeds on a stopped node whose disk is undamaged
+    directory: str = MOUNTPOINT  #: where the nodes have the written files
+    mount: str = ""  #: runs on a third guest, which then does all the writing
+    packages: tuple[str, ...] = ()
+
+
+def _read_commands(recipe: str, heading: str) -> str:
+    """Return the first shell block after a heading in a recipe."""
+    section = (REPO / "docs/recipes" / recipe).read_text().split(f"## {heading}\n")[1]
+    return section.split("```sh\n")[1].partition("```")[0]
+
+
+_FORMAT_DRBD = """
+    drbdadm wait-connect r0
+    drbdadm new-current-uuid --clear-bitmap r0/0
+    drbdadm primary r0
+    mkfs.ext4 -q -E nodiscard /dev/drbd0
+"""
+
+DRBD = Workload(
+    "drbd-filesystem",
+    prepare=f"""
+        dpkg -i /root/hashell-tools.deb
+        cat >/etc/drbd.d/r0.res <<'END'\n{(REPO / "examples/drbd-r0.res").read_text()}END
+        drbdadm create-md r0
+        drbdadm up r0
+    """,
+    format=f"{_FORMAT_DRBD} drbdadm secondary r0",
+    is_ready="grep -qs 'cs:Connected .* ds:UpToDate/UpToDate' /proc/drbd",
+    fsck="e2fsck -fn /dev/vg0/r0",
+)
+NFS = replace(
+    DRBD,
+    example="nfs-drbd",
+    packages=("nfs-kernel-server",),
+    prepare=DRBD.prepare + _read_commands("nfs.md", "Prerequisites"),
+    format=f"""{_FORMAT_DRBD}
+        mount /dev/drbd0 /mnt
+        install -d -o nobody /mnt/share
+        umount /mnt
+        drbdadm secondary r0
+    """,
+    directory="/srv/nfs/share",
+    mount=_read_commands("nfs.md", "Clients"),
+)
+GFS2 = Workload(
+    "gfs2",
+    # One node has the unit enabled, as if the package had been installed before the cluster was set up.
+    prepare="""
+        DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends /root/hashell-tools.deb dlm-controld
+        [ $(hostname -s) = node1 ] || systemctl enable --no-reload dlm
+    """,
+    format="mkfs.gfs2 -q -O -K -p lock_dlm -t lab:data -j 2 /dev/mapper/shared",
+    is_ready=f"mountpoint -q {MOUNTPOINT}",
+    fsck="fsck.gfs2 -n /dev/mapper/shared",
+)

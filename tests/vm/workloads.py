@@ -36,6 +36,16 @@ _FORMAT_DRBD = """
     mkfs.ext4 -q -E nodiscard /dev/drbd0
 """
 
+# Losing a node can leave an inode allocated but neither written nor linked. Any finding beyond such a leak, and the
+# counters that follow from it, fails the check.
+_CHECK_GFS2 = """
+fsck.gfs2 -n /dev/mapper/shared 2>/run/findings && exit
+cat /run/findings
+grep -q "was 'DINODE', should be FREE" /run/findings
+! grep -vE "^$|^Found invalid inode at block|was 'DINODE', should be FREE|says 3 .inode. but FSCK saw 0
+inconsistency was ignored|left inconsistent|^RG .* count inconsistent|statfs|^(blocks|free|dinodes):" /run/findings
+"""
+
 DRBD = Workload(
     "drbd-filesystem",
     prepare=f"""
@@ -71,5 +81,5 @@ GFS2 = Workload(
     """,
     format="mkfs.gfs2 -q -O -K -p lock_dlm -t lab:data -j 2 /dev/mapper/shared",
     is_ready=f"mountpoint -q {MOUNTPOINT}",
-    fsck="fsck.gfs2 -n /dev/mapper/shared",
+    fsck=_CHECK_GFS2,
 )

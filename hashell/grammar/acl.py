@@ -1,4 +1,4 @@
-"""Access control: roles with their permissions and the shortcuts for common XPaths, and old-style users."""
+"""Grammar of the ACL statements `role` and `user`, including shortcuts for common XPaths."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from hashell.grammar.terminals import (
 )
 from hashell.grammar.tree import Elem
 
-#: shortcut -> (template with {0} for the first argument, suffix with {0} for the second or only optional one).
+# Shortcut -> (number of required arguments, XPath template, suffix template for the optional argument).
 _SHORTCUTS: dict[str, tuple[int, str, str]] = {
     "meta": (1, "//primitive[@id='{0}']/meta_attributes", "/nvpair[@name='{0}']"),
     "params": (1, "//primitive[@id='{0}']/instance_attributes", "/nvpair[@name='{0}']"),
@@ -48,7 +48,7 @@ _SPECS = {
 
 
 def expand_shortcut(words: list[str]) -> str | None:
-    """The XPath of `meta:R:N` and its kin, split at colons; None if arguments are missing or too many."""
+    """Return the XPath for a shortcut such as `meta:R:N`, split at its colons; None for a wrong argument count."""
     required, base, suffix = _SHORTCUTS[words[0]]
     arguments = words[1:]
     if len(arguments) < required or len(arguments) > required + (1 if suffix else 0):
@@ -60,7 +60,7 @@ def expand_shortcut(words: list[str]) -> str | None:
 
 
 def shortcut_of(xpath: str) -> str | None:
-    """The shortcut an XPath is shown as, or None."""
+    """Return the ACL shortcut that is equivalent to an XPath, or None."""
     for name, (required, base, suffix) in _SHORTCUTS.items():
         pattern = re.escape(base)
         if required:
@@ -133,7 +133,7 @@ def role() -> Parser:
 
 
 def user() -> Parser:
-    """Old-style users: accepted as text, refused by schemas since pacemaker-2.0."""
+    """Build the parser for the legacy `user` statement, which schemas since pacemaker-2.0 reject."""
     by_role = word(rf"role:[^{SEP}]+", "role:ID").set_parse_action(lambda t: Elem("role_ref", {"id": t[0][5:]}))
 
     def action(tokens: Any) -> Elem:

@@ -1,4 +1,4 @@
-"""What the language needs to know of resource agents: an interface that the caller fills, and an empty one."""
+"""Resource agent metadata for the configure language, and the interface through which it is looked up."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ _FENCE_PATTERN = re.compile(r"pcmk_\w+_(action|timeout|retries)\Z")
 
 
 def is_for_the_fencer(name: str) -> bool:
-    """Whether every fence device has a parameter, whatever its agent says."""
+    """Return whether the fencer handles this parameter itself, which makes it valid for every fence agent."""
     return name in _FENCE_ONLY or _FENCE_PATTERN.match(name) is not None
 
 
 @dataclass(frozen=True)
 class Parameter:
-    """One parameter of an agent. `former` is another name under which it may be given."""
+    """An agent parameter. `former` is a deprecated name that is also accepted."""
 
     name: str
     required: bool = False
@@ -33,10 +33,10 @@ class Parameter:
     kind: str = "string"
     former: str = ""
     choices: tuple[str, ...] = ()  #: all values of a `select`
-    means: str = ""  #: what a string is more exactly, a word of `valuekinds.KINDS` or `secret`
-    text: str = ""  #: all that the agent says of it
-    common: bool = False  #: most people set it
-    group: str = ""  #: parameters that are unique together have this in common
+    means: str = ""  # more specific type of a string: a key of `valuekinds.KINDS`, or `secret`
+    text: str = ""  # long description
+    common: bool = False  # set in most configurations
+    group: str = ""  # shared by parameters whose combined values must be unique
 
 
 @dataclass(frozen=True)
@@ -51,16 +51,16 @@ class Action:
 
 @dataclass(frozen=True)
 class AgentInfo:
-    """An agent's metadata as far as configuration needs it."""
+    """The part of an agent's metadata that is needed to configure a resource."""
 
     parameters: Mapping[str, Parameter] = field(default_factory=dict)
     actions: tuple[Action, ...] = ()
     short: str = ""
-    text: str = ""  #: all that it says of itself
+    text: str = ""  # long description
     partial: bool = False  #: only known by name: its parameters and actions cannot be checked
-    fault: str = ""  #: it is here and cannot be used: why
-    remedy: str = ""  #: and what helps
-    recorded: bool = False  #: not installed here: what is known of it was recorded elsewhere
+    fault: str = ""  # why the agent is unusable although it is installed
+    remedy: str = ""  # how to fix `fault`
+    recorded: bool = False  # not installed locally; the metadata was recorded elsewhere
 
     @property
     def promotable(self) -> bool:
@@ -68,35 +68,35 @@ class AgentInfo:
         return "promote" in names and "demote" in names
 
     def action(self, name: str, role: str = "") -> Action | None:
-        """The advertised action of that name, preferring the one for `role`."""
+        """Return the advertised action with this name, preferring the one for `role`."""
         found = [a for a in self.actions if a.name == name]
         return next((a for a in found if role and a.role == role), found[0] if found else None)
 
 
 class AgentDirectory(Protocol):
-    """Where agents are looked up."""
+    """Interface for looking up agents and the nodes' network addresses."""
 
     def providers(self, agent: str) -> list[str]:
-        """Providers of the OCF agent of that name."""
+        """Return the providers that have an OCF agent with this name."""
 
     def info(self, standard: str, provider: str, agent: str) -> AgentInfo | None:
-        """Metadata of an agent, or None if there is no such agent."""
+        """Return an agent's metadata, or None if the agent does not exist."""
 
     def holders(self, standard: str, provider: str, agent: str) -> list[str] | None:
-        """The nodes that have an agent which is not installed here; None where there are no nodes to ask."""
+        """Return the nodes that have an agent which is missing locally, or None if there are no nodes to query."""
 
     def near(self, standard: str, agent: str) -> str:
-        """The full name of a known agent of that class whose own name is much like this one; "" without one."""
+        """Return the full name of a similarly named agent of the same class, or "" if there is none."""
 
     def has_network(self, address: str) -> bool | None:
-        """Whether a node is in a network that an address belongs to; None where that is not known."""
+        """Return whether any node is in a subnet that contains the address, or None if unknown."""
 
     def owner_of(self, address: str) -> str:
-        """The node that has an address for itself, whatever the cluster does; "" where none is known to."""
+        """Return the node that has this address configured outside the cluster, or "" if none is known."""
 
 
 class NoAgents:
-    """A directory that knows nothing: every lookup fails."""
+    """An empty agent directory, in which every lookup finds nothing."""
 
     def providers(self, agent: str) -> list[str]:
         return []
@@ -118,28 +118,31 @@ class NoAgents:
 
 
 def nearest(standard: str, agent: str, names: Iterable[str]) -> str:
-    """The one of these full names that `AgentDirectory.near` is asked for."""
+    """Return the full name in `names` that has this class and is most similar to `agent`, or "" if none is close."""
     own = {name.rpartition(":")[2].lower(): name for name in names if name.startswith(f"{standard}:")}
     return own.get(misspelt.nearest(agent.lower(), own, 0.75), "")
 
 
-#: Which packages of Debian bring the agents of a class and provider.
+# Debian package that contains the agents of each class and provider.
 _PACKAGES = {
     "ocf:heartbeat": "resource-agents",
     "ocf:pacemaker": "pacemaker-resource-agents",
     "ocf:linbit": "drbd-utils",
     "ocf:ceph": "ceph-resource-agents",
-    "stonith": "fence-agents",  # Debian 12 has no other; in 13 it brings all agents
+    "stonith": "fence-agents",  # the only package in Debian 12; in 13 it pulls in all agents
 }
 
 
 def package_of(standard: str, provider: str) -> str:
-    """The package that brings agents of that kind, "" for one that is not known."""
+    """Return the Debian package for agents of this class and provider, or "" if unknown."""
     return _PACKAGES.get(f"{standard}:{provider}" if provider else standard, "")
 
 
 def resolve_provider(agents: AgentDirectory, agent: str) -> str:
-    """The provider a bare agent name means: heartbeat, pacemaker, the first that has it, else heartbeat."""
+    """Return the provider for an unqualified agent name.
+
+    Among the providers that have the agent, heartbeat is preferred, then pacemaker. The fallback is heartbeat.
+    """
     found = agents.providers(agent)
     for provider in ("heartbeat", "pacemaker"):
         if provider in found:
@@ -148,7 +151,7 @@ def resolve_provider(agents: AgentDirectory, agent: str) -> str:
 
 
 def agent_attributes(spec: str) -> dict[str, str]:
-    """`class:provider:type` as attributes; a provider that has to be looked up is ''."""
+    """Split `class:provider:type` into XML attributes. An omitted OCF provider is returned as ''."""
     parts = spec.split(":")
     if len(parts) == 3:
         return {"class": parts[0], "provider": parts[1], "type": parts[2]}
@@ -162,7 +165,7 @@ def agent_attributes(spec: str) -> dict[str, str]:
 
 
 def named_agent(agents: AgentDirectory, name: str) -> tuple[str, str, str]:
-    """Class, provider and type of an agent's name, whose first parts may be left out."""
+    """Return (class, provider, type) for an agent name that may omit the class and provider."""
     found = agent_attributes(name)
     kind, provider = found["type"], found.get("provider", "")
     return found["class"], provider or (resolve_provider(agents, kind) if found["class"] == "ocf" else ""), kind

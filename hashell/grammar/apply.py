@@ -1,7 +1,7 @@
-"""Statements applied to a working copy: creation, update, containers and the redirection of constraints (3.1, 5.1).
+"""Application of parsed statements to a working copy of the configuration.
 
-Text mode updates existing objects; token mode creates, and adds what a user at the prompt expects
-(docs/reference/crm-language.md 0, fact 1).
+Statements from a file (text mode) update existing objects. Statements typed at the prompt (token mode) create objects
+and receive interactive defaults. See docs/reference/crm-language.md 0 (fact 1), 3.1 and 5.1.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ _SAME_RANK = {
 
 
 class Mode(StrEnum):
-    """How statements meet objects that exist."""
+    """How a statement is applied when its object already exists."""
 
     CREATE = "create"  #: token mode: an error, except for nodes and property-like sets, which merge
     UPDATE = "update"  #: replaced whole; property-like sets merge
@@ -69,9 +69,9 @@ def creation_rank(statement: Statement) -> int:
 def apply_statements(
     config: Configuration, statements: Iterable[Statement], mode: Mode, previous: Element | None = None
 ) -> None:
-    """Apply all or nothing; side effects are noted in the configuration. Raises HashellError.
+    """Apply the statements atomically, and record side effects in `config.notes`. Raises HashellError.
 
-    previous: the document that is being replaced; references to its sets keep their meaning.
+    previous: the CIB being replaced, used to resolve references to its attribute sets.
     """
     with config.attempt():
         _Applier(config, mode, previous).apply(statements)
@@ -250,7 +250,7 @@ class _Applier:
         if any(level.get("index") == "" for level in levels):
             for level in levels:
                 element.remove(level)
-            alone = (NodeKind.MEMBER, NodeKind.REMOTE)  # the others are no machines of their own
+            alone = (NodeKind.MEMBER, NodeKind.REMOTE)  # guest and bundle nodes are not separate hosts
             for node in [name for name in self.config.node_names() if self.config.node_kind(name) in alone]:
                 for index, level in enumerate(levels, 1):
                     etree.SubElement(
@@ -305,7 +305,7 @@ class _Applier:
         return element
 
     def _may_become(self, old: Element, keyword: str) -> bool:
-        """Whether a new definition replaces the object: of the same kind, or of another kind in the same section."""
+        """Return whether a `keyword` statement may replace `old`: same type, or a compatible one in its section."""
         if keyword_of(old) == keyword:
             return True
         if (
@@ -317,7 +317,7 @@ class _Applier:
         return SECTIONS[keyword_of(old)][1] == SECTIONS[keyword][1]
 
     def _release_members(self, statements: list[Statement]) -> None:
-        """Members of containers that are defined anew go back to the end of `resources`."""
+        """Move the members of containers whose member list is being redefined to the end of `resources`."""
         containers = [each for each in statements if each.keyword in ("group", "clone", "ms", "bundle")]
         there = self.config.by_name() if containers else {}
         for statement in containers:
@@ -360,7 +360,7 @@ class _Applier:
             substitute(ref, child)
 
     def _redirect(self, container: Element) -> None:
-        """Constraints on a new container's members now mean the container; self-references are dropped."""
+        """Point constraints on a new container's members at the container, and drop resulting self-references."""
         name = container.get("id", "")
         members = [c.get("id", "") for c in container if c.tag in ("primitive", "group")]
         if self._constrained.isdisjoint(members):
@@ -412,7 +412,7 @@ class _Applier:
     # -- references ----------------------------------------------------------------------------------------
 
     def _resolve_references(self, made: list[Element]) -> None:
-        """`$id-ref=OBJECT` becomes a reference to that object's set; references to nothing are errors."""
+        """Resolve each `$id-ref=OBJECT` to that object's set. Raises HashellError for a dangling reference."""
         for top in made:
             for element in top.iter(etree.Element):
                 ref = element.get("id-ref")
@@ -434,7 +434,10 @@ class _Applier:
                 element.set("id-ref", inner[0].get("id", ""))
 
     def _revived(self, tag: str, ref: str) -> bool:
-        """Give the set its id back that it had in the replaced document: `show` leaves out ids of parameter sets."""
+        """Restore the id that a referenced set had in the replaced CIB, and return whether that succeeded.
+
+        This is needed because `show` omits the ids of parameter sets.
+        """
         found = (
             next((e for e in self.previous.iterfind(f"configuration//{tag}") if e.get("id") == ref), None)
             if self.previous is not None
@@ -455,7 +458,7 @@ class _Applier:
 
 
 def comment_text(text: str) -> str:
-    """A `#` line as an XML comment can hold it: without `--`, which `show` puts back, and no `-` at the end."""
+    """Escape a `#` line for an XML comment, which cannot contain `--` or end in `-`. `show` restores the `--`."""
     text = xml_safe(encode_text(text).decode("utf-8", "replace"))
     while "--" in text:
         text = text.replace("--", "- -")

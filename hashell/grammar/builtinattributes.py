@@ -1,7 +1,7 @@
-"""Node attributes that the cluster itself sets, as rules name them: `#kind`, `#uname` and their like.
+"""Detection of typos in rules that use built-in node attributes such as `#kind` and `#uname`.
 
-A rule about an attribute that no node has is no error for the cluster: it is false everywhere, or true everywhere with
-`ne`. So one wrong letter can stop a service on all nodes.
+The cluster accepts a rule on an undefined attribute: it is false on every node, or true with `ne`. One typo can
+therefore stop a resource on all nodes.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Any
 from hashell.lightclass import dataclass
 from hashell.model.misspelt import nearest
 
-#: With the values that they can have, none for any.
+# Possible values of each attribute; empty if any value is possible.
 _VALUES: dict[str, tuple[str, ...]] = {
     "#uname": (),
     "#id": (),
@@ -28,12 +28,12 @@ _VALUES: dict[str, tuple[str, ...]] = {
     "#digests-secure": (),
     "#health": (),
 }
-_HEALTH = "#health"  #: what begins so is an attribute of node health, whatever follows
+_HEALTH = "#health"  # prefix of all node health attributes
 
 
 @dataclass(frozen=True, slots=True)
 class RuleFault:
-    """`word` is the name or value that cannot be meant."""
+    """An error in a rule. `word` is the invalid attribute name or value."""
 
     word: str
     text: str
@@ -41,9 +41,9 @@ class RuleFault:
 
 
 def rule_faults(element: Any, others: Collection[str] = ()) -> Iterator[RuleFault]:
-    """What the rules in an object say of these attributes that can never be so.
+    """Yield an error for each misspelt built-in attribute, or impossible value of one, in an object's rules.
 
-    others: attributes that some node has, which may begin with the same mark.
+    others: attributes that are set on some node, and so are valid even if they start with `#`.
     """
     for expression in element.iter("expression"):
         name, value = expression.get("attribute") or "", expression.get("value")

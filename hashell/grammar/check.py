@@ -63,12 +63,12 @@ _INTERNAL_PROPERTIES = frozenset({"cluster-infrastructure", "dc-version", "last-
 
 
 def check(config: Configuration, elements: list[Element]) -> list[Diagnostic]:
-    """Findings about the given objects and about the cluster as a whole."""
+    """Return the errors and warnings for the given objects, plus those of the cluster-wide checks."""
     return [*check_objects(config, elements), *_unique_parameters(config), *without_fencing(config)]
 
 
 def check_objects(config: Configuration, elements: list[Element]) -> list[Diagnostic]:
-    """Findings about the given objects alone."""
+    """Return the errors and warnings for the given objects, without the cluster-wide checks."""
     found: list[Diagnostic] = []
     list_nodes = cache(config.node_names)
     for element in elements:
@@ -106,7 +106,7 @@ def check_objects(config: Configuration, elements: list[Element]) -> list[Diagno
 
 
 def unusable_values(config: Configuration, element: Element) -> Iterator[Diagnostic]:
-    """Values that the cluster or the agent cannot read, without those that the schema refuses."""
+    """Yield diagnostics for values that the cluster or agent cannot parse, except those that the schema rejects."""
     faults = [f for f in attribute_faults(element) if not f.refused]
     faults += default_faults(element, keyword_of(element))
     if element.tag in ("primitive", "template"):
@@ -121,7 +121,7 @@ def unusable_values(config: Configuration, element: Element) -> Iterator[Diagnos
 
 
 def _hidden_values(element: Element) -> Iterator[Diagnostic]:
-    """Secrets that were copied from where they are not shown."""
+    """Yield an error for each secret whose value is a placeholder copied from redacted output."""
     for pair in element.iter("nvpair"):
         name = pair.get("name", "")
         if stands_for_secret(name, value := pair.get("value", "")):
@@ -129,7 +129,7 @@ def _hidden_values(element: Element) -> Iterator[Diagnostic]:
 
 
 def _attributes(config: Configuration) -> set[str]:
-    """The node attributes that somebody has set."""
+    """Return the names of all permanent and transient node attributes."""
     pairs = config.root.iterfind("status/node_state/transient_attributes//nvpair")
     return {pair.get("name", "") for pair in (*config.section("nodes").iter("nvpair"), *pairs)}
 
@@ -151,7 +151,7 @@ def _resource(config: Configuration, element: Element) -> Iterator[Diagnostic]:
     if info is not None and info.fault:
         yield _error(element, info.fault, f"{info.remedy}; `configure commit force` takes it as it is")
         return
-    if not agent.is_remote:  # the controllers themselves answer for it
+    if not agent.is_remote:  # implemented by the controller
         yield from _missing(config, element, agent, info)
     if info is not None:
         yield from _parameters(config, element, agent, info)
@@ -168,7 +168,7 @@ def _resource(config: Configuration, element: Element) -> Iterator[Diagnostic]:
 
 
 def _missing(config: Configuration, element: Element, agent: Agent, info: AgentInfo | None) -> Iterator[Diagnostic]:
-    """What there is to say when the agent is not installed here, or nowhere."""
+    """Yield a diagnostic if the resource's agent is missing on this host or on all nodes."""
     here = info is not None and not info.recorded
     holders = None if here else config.agents.holders(*agent)
     near = config.agents.near(agent.klass, agent.type) if info is None else ""
@@ -208,7 +208,7 @@ def _parameters(config: Configuration, element: Element, agent: Agent, info: Age
             continue
         if agent.is_fencing and is_for_the_fencer(name):
             continue
-        # Fence agents differ from release to release: what was recorded of one that is not here holds nobody up.
+        # Fence agent parameters vary between releases, so recorded metadata must not block a commit.
         yield (_warning if info.recorded and agent.is_fencing else _error)(
             element,
             f'parameter "{name}" is not known',
@@ -217,7 +217,7 @@ def _parameters(config: Configuration, element: Element, agent: Agent, info: Age
 
 
 def _missing_parameters(config: Configuration, element: Element, agent: Agent, info: AgentInfo) -> list[Parameter]:
-    """Those that the agent has to be given, and that the resource neither sets nor inherits."""
+    """Return the required parameters that the resource neither sets nor inherits."""
     exempt = _EXEMPT if agent.is_fencing else ()
     required = [p for p in info.parameters.values() if p.required and p.name not in exempt]
     given = set(config.query.parameters(element) if required else ())
@@ -248,7 +248,7 @@ def _operations(element: Element, agent: Agent, info: AgentInfo) -> Iterator[Dia
 
 
 def _operation_attributes(element: Element, info: AgentInfo | None) -> Iterator[Diagnostic]:
-    """Words of an operation that are none of its attributes are given to the agent, which may know them."""
+    """Warn about operation settings that are neither operation attributes nor agent parameters."""
     known = {*(info.parameters if info is not None else ()), "trace_ra", "trace_dir"}
     for op in element.findall("operations/op"):
         for pair in op.findall("instance_attributes/nvpair"):
@@ -262,7 +262,7 @@ def _operation_attributes(element: Element, info: AgentInfo | None) -> Iterator[
 
 
 def _unwatched(config: Configuration, elements: list[Element]) -> Iterator[Diagnostic]:
-    """Resources that nobody looks at once they run."""
+    """Warn about primitives, other than fence devices, that have no recurring monitor."""
     names = []
     for element in elements:
         watched = any(
@@ -314,7 +314,7 @@ def _meta(config: Configuration, element: Element) -> Iterator[Diagnostic]:
 
 
 def _near(name: str, known: Iterable[str]) -> str:
-    """The remedy for a name that is like a known one, else ''."""
+    """Return a "did you mean" hint if the name resembles a known one, else ''."""
     near = nearest(name, sorted(known), 0.75)
     return f"did you mean '{near}'?" if near else ""
 
@@ -373,7 +373,7 @@ def _constraint(config: Configuration, element: Element, list_nodes: Callable[[]
 def unknown_nodes(
     config: Configuration, element: Element, list_nodes: Callable[[], list[str]] | None = None
 ) -> Iterator[UnknownNode]:
-    """The nodes that a constraint names and that are none, nor will be started by a resource."""
+    """Warn about each node in a constraint that is neither a cluster node nor defined by a resource."""
     named = [element.get("node", "")] if element.get("node") else []
     compared = (
         e
@@ -383,7 +383,7 @@ def unknown_nodes(
     )
     literal = (e for e in compared if e.get("value-source", "literal") == "literal")
     named += [e.get("value", "") for e in literal if e.get("operation") in ("eq", "ne")]
-    if not named or set(named) <= set(config.member_names()):  # for other nodes all resources have to be read
+    if not named or set(named) <= set(config.member_names()):  # avoids scanning all resources for remote nodes
         return
     nodes = {name.lower() for name in (list_nodes or config.node_names)()}
     for node in named:
@@ -393,9 +393,10 @@ def unknown_nodes(
 
 
 def _unresolved(element: Element, name: str, outermost: Element) -> Iterator[Diagnostic]:
-    """The cluster knows what is inside a clone or bundle by its own name only once that has run somewhere.
+    """Yield an error if a constraint refers to a resource inside a clone or bundle.
 
-    So whether it runs now is not asked: the same configuration would be another one after a restart.
+    The scheduler resolves such a name only after the resource has run somewhere. Its current state is ignored here,
+    because the constraint would stop working after a cluster restart.
     """
     if outermost.tag in ("clone", "master", "bundle") and outermost.get("id") != name:
         yield _error(
@@ -455,7 +456,7 @@ def _unique_parameters(config: Configuration) -> Iterator[Diagnostic]:
 
 
 def _unique_values(info: AgentInfo, given: Mapping[str, str]) -> Iterator[tuple[tuple[str, str], ...]]:
-    """What no other resource may have, too: the values of parameters that are unique together."""
+    """Yield each group of (name, value) pairs that must be unique among resources of this agent."""
     for name in given:
         parameter = info.parameters.get(name)
         if parameter is not None and parameter.unique:

@@ -1,4 +1,4 @@
-"""The semantic check of servers and their addresses: that the address is there, first, and is the one that is used."""
+"""Checks of virtual IPs and the servers that use them: subnet, colocation, start order and listen address."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from hashell.grammar.configuration import Configuration
 
 Element = etree._Element
-#: The parameters that say where an agent's server listens, or for an address that it needs, by type of agent.
+# Agent type -> parameter with the address that the server listens on or requires.
 _NEEDED = {
     "IPsrcaddr": "ipaddress",
     "iSCSITarget": "portals",
@@ -29,23 +29,23 @@ _NEEDED = {
     "varnish": "listen_address",
     "webserver": "listenaddress",
 }
-#: Where a server listens of which nothing is said, for agents of which that is this machine only.
+# Default listen address of the agents that bind to loopback by default.
 _USUAL = {"webserver": "127.0.0.1"}
-#: Other agents whose server has to find its address when it starts, as a rule.
+# Other agents whose server usually needs its address to exist at start.
 _SERVERS = ("apache", "nginx", "haproxy", "mysql", "mariadb", "named", "slapd", "squid", "tomcat", "vsftpd")
 _BRINGING = ("IPaddr2", "IPaddr")
 _BITS = 32  #: of an IPv4 address
-#: Agents that make a network card so begin.
+# Name prefix of the agents that create a network interface.
 _CARDS = "iface-"
 
 
 def listens_by(kind: str) -> str:
-    """The parameter with the address of such a server, if that would listen on its own node only without it."""
+    """Return the agent's listen address parameter if it binds to loopback by default, else ''."""
     return _NEEDED[kind] if kind in _USUAL else ""
 
 
 def brought_addresses(config: Cib) -> dict[str, str]:
-    """The floating addresses, by the ids of the resources that bring them."""
+    """Return the configured virtual IPs, keyed by resource id."""
     found = {
         e.get("id", ""): _value(config, e, "ip") for e in config.query.primitives() if _kind(config, e) in _BRINGING
     }
@@ -53,7 +53,7 @@ def brought_addresses(config: Cib) -> dict[str, str]:
 
 
 def unconnected(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Servers that no floating address leads to though there is one, or that may start before theirs."""
+    """Warn about servers that would be unreachable through a configured virtual IP, or may start before it."""
     addresses = brought_addresses(config)
     if not addresses:
         return
@@ -107,7 +107,7 @@ def _unreached(server: Element, where: str, name: str, address: str, parameter: 
 
 
 def _wildcards(address: str) -> tuple[str, ...]:
-    """A server that listens at one of these is reached at the address, once its node has that."""
+    """Return the wildcard listen addresses that accept connections to `address`."""
     return ("::",) if ":" in address else ("*", "0.0.0.0", "::")
 
 
@@ -122,13 +122,16 @@ def _everywhere(server: Element, name: str, address: str, parameter: str) -> Che
 
 
 def _astray(server: Element, name: str, near: str, pair: str) -> CheckWarning:
-    """near: what brings the server's own address, which it has with `pair`."""
+    """Return the warning for a server that listens on the virtual IP `name` but is colocated with `near`.
+
+    pair: the name=value setting that corrects it.
+    """
     message = f"listens on the address of {name}, and runs with {near}"
     return CheckWarning(owner=server.get("id", ""), message=message, hint=f"{pair} is the address of {near}")
 
 
 def _group_of(element: Element) -> str:
-    """The group that it is in, or ''."""
+    """Return the id of the resource's group, or ''."""
     above = element.getparent()
     return above.get("id", "") if above is not None and above.tag == "group" else ""
 
@@ -156,18 +159,18 @@ def _early(server: Element, name: str) -> CheckWarning:
 
 
 def _is_free(address: set[str], links: Iterable[Link]) -> bool:
-    """Whether nothing else belongs to an address."""
+    """Return whether a virtual IP is in no group or clone and has none of the given constraints."""
     return len(address) == 1 and not any({link.first, link.then} & address for link in links)
 
 
 def _follows_only(links: Iterable[Link], address: set[str], server: set[str]) -> bool:
-    """Whether a server goes where its address is, and nothing says which of them is first."""
+    """Return whether a server is colocated with its virtual IP but not ordered relative to it."""
     is_ordered = address & server or leads(links, "after", address, server) or leads(links, "after", server, address)
     return not is_ordered and leads(links, "with", address, server)
 
 
 def _company(config: Cib, links: Iterable[Link]) -> dict[str, set[str]]:
-    """What is always on one node, by whatever is between them: for each name, all of them."""
+    """Map each resource to all resources that share its node through groups and colocations, transitively."""
     pairs = [{link.first, link.then} for link in links]
     for group in config.section("resources").iter("group"):
         pairs.append({object_id(group), *map(object_id, group.iterfind("primitive"))})
@@ -179,7 +182,7 @@ def _company(config: Cib, links: Iterable[Link]) -> dict[str, set[str]]:
 
 
 def _kind(config: Cib, element: Element) -> str:
-    """The type of its agent; "" for what has none."""
+    """Return a primitive's agent type, or "" for any other element."""
     return config.query.agent(element).type if element.tag == "primitive" else ""
 
 
@@ -188,7 +191,7 @@ def _value(config: Cib, element: Element, name: str) -> str:
 
 
 def unbrought(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Those of the elements that would not find their address."""
+    """Warn about resources that need an IP address which no other resource provides."""
     needed = {e.get("id", ""): list(_addresses(config, e)) for e in elements if e.tag == "primitive"}
     if not any(needed.values()):
         return
@@ -206,13 +209,13 @@ def unbrought(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
 
 
 def _addresses(config: Cib, element: Element) -> Iterator[str]:
-    """The addresses that a server needs, without those that every node has."""
+    """Yield the IP addresses that a server needs, except loopback and wildcard addresses."""
     if needed := _NEEDED.get(_kind(config, element)):
         yield from filter(None, map(_address, _value(config, element, needed).split()))
 
 
 def _address(word: str) -> str:
-    """The address in a word that may have a port, too; "" for a name, and for what every node has."""
+    """Return the IP address in `HOST[:PORT]`, or "" for a host name, loopback or wildcard address."""
     host = word.rpartition(":")[0] if word.count(":") == 1 or "]:" in word else word
     try:
         address = ipaddress.ip_address(host.strip("[]"))
@@ -222,14 +225,14 @@ def _address(word: str) -> str:
 
 
 def may_get_cards(config: Cib) -> bool:
-    """Whether a resource makes a network card, or there are nodes that nobody has asked for theirs."""
+    """Return whether unknown network interfaces may exist: a resource creates one, or there are remote nodes."""
     return any(remote_nodes(config.configuration)) or any(
         _kind(config, e).startswith(_CARDS) for e in config.query.primitives()
     )
 
 
 def outside(config: Configuration, elements: list[Element]) -> Iterator[NoNetwork]:
-    """Floating addresses for which no node has a network. Nothing is said where one may come later, or elsewhere."""
+    """Warn about virtual IPs that are outside every node's subnets, unless unknown interfaces may exist."""
     found = [e for e in elements if _kind(config, e) in _BRINGING and not _value(config, e, "nic")]
     if not found or may_get_cards(config):
         return
@@ -245,7 +248,7 @@ def outside(config: Configuration, elements: list[Element]) -> Iterator[NoNetwor
 
 
 def mismasked(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Floating addresses of IPv4 with a network that only IPv6 can have."""
+    """Warn about IPv4 virtual IPs with a prefix length above 32."""
     for element in elements:
         mask = _value(config, element, "cidr_netmask") if _kind(config, element) in _BRINGING else ""
         if mask.isdecimal() and int(mask) > _BITS and ":" not in _value(config, element, "ip"):
@@ -254,9 +257,9 @@ def mismasked(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
 
 
 def borrowed(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Floating addresses that are a node's own: it would lose them with the resource, and with them its network.
+    """Warn about virtual IPs that are a node's own address: stopping the resource would cut the node off.
 
-    What has been started before is on a node because of that.
+    Resources with an operation history are skipped, because the cluster may have added the address itself.
     """
     histories = config.root.iterfind("status/node_state/lrm/lrm_resources/lrm_resource")
     started = {each.get("id", "").partition(":")[0] for each in histories if len(each)}
@@ -270,7 +273,7 @@ def borrowed(config: Configuration, elements: list[Element]) -> Iterator[CheckWa
 
 
 def _network(config: Cib, element: Element) -> ipaddress.IPv4Network | ipaddress.IPv6Network | None:
-    """The network that an address brings with it."""
+    """Return the subnet that a virtual IP with an explicit `nic` adds to its node, else None."""
     if _kind(config, element) not in _BRINGING or not _value(config, element, "nic"):
         return None
     try:

@@ -1,4 +1,4 @@
-"""The semantic check of clones: some things can be on one node only, and do harm on several at once."""
+"""Check for clones of resources that are unsafe to run on several nodes at once."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ from hashell.model.values import boolean
 
 Element = etree._Element
 _CLONES = ("clone", "master")
-#: Parameters by which an agent is told that each node is to have it.
+# Agent parameters which show that cloning is intended.
 _MEANT = {
     "IPaddr2": ("clusterip_hash", "unique_clone_address", "lvs_support"),
     "IPaddr": (),
     "Filesystem": ("force_clones",),
 }
-#: File systems that one machine alone may write to.
+# File systems that only one host may mount read-write.
 _LOCAL = ("ext2", "ext3", "ext4", "xfs", "btrfs", "reiserfs", "jfs", "vfat")
 
 
 def doubled(config: Cib, elements: list[Element]) -> Iterator[OneNodeOnly]:
-    """Addresses and file systems in clones, as far as they or the clone are among the elements."""
+    """Yield an error for each cloned virtual IP or local file system that involves one of the elements."""
     asked = {each.get("id", "") for each in elements}
     for primitive in config.section("resources").iter("primitive"):
         clone = next(primitive.iterancestors(*_CLONES), None)

@@ -1,4 +1,4 @@
-"""The semantic check of fencing: that there is a device, that it can be reached, and that its levels name it."""
+"""Checks of fence devices, watchdog fencing and the fencing topology."""
 
 from __future__ import annotations
 
@@ -26,25 +26,25 @@ from hashell.model.selffencing import waiting_ms
 from hashell.model.values import boolean, is_true
 
 Element = etree._Element
-#: Where a device is; and what says that the node itself is asked, wherever it is.
+# The device address parameter, and the flag that uses the target's port name as the address instead.
 _WHERE, _ITSELF = "ip", "port_as_ip"
-#: What says which nodes a device is for.
+# Parameters that list the nodes a device can fence.
 _FOR = ("pcmk_host_list", "pcmk_host_map")
 
 
 def unreachable(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Devices that nobody can reach: their agents leave the address open, since there are two ways to say it."""
+    """Warn about fence devices that set neither `ip` nor `port_as_ip`; agents mark neither as required."""
     for device, info in _devices(config, elements):
         address = info.parameters.get(_WHERE)
         if address is None or address.required:
-            continue  # what is required is asked for already
+            continue  # missing required parameters are reported elsewhere
         if not device.params.keys() & {_WHERE, address.former} and not is_true(device.params.get(_ITSELF)):
             message = "has no ip, so that it reaches no device and fences nobody"
             yield CheckWarning(owner=device.id, message=message, hint=f"add params {_WHERE}=…")
 
 
 def nameless(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Devices that are in one machine each, and do not say in which: another one would be switched off."""
+    """Warn about single-host fence devices without a host list, which could power off the wrong node."""
     if len(config.node_names()) == 1:
         return
     for device, info in _devices(config, elements):
@@ -57,7 +57,10 @@ def nameless(config: Configuration, elements: list[Element]) -> Iterator[CheckWa
 
 
 def misspelt_targets(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Names in a device's list that are nearly those of nodes without one. Others may be of machines to come."""
+    """Warn about fencing targets that resemble the name of a node that no device lists.
+
+    Other unknown names are accepted, because those nodes may be added later.
+    """
     hosts = {device.id: _hosts(device) for device in find_fence_devices(config.query)}
     changed = [name for element in elements if hosts.get(name := object_id(element))]
     nodes = config.node_names() if changed else []
@@ -74,7 +77,7 @@ def _hosts(device: FenceDevice) -> list[str]:
 
 
 def _devices(config: Configuration, elements: list[Element]) -> Iterator[tuple[FenceDevice, AgentInfo]]:
-    """Those of the elements that are devices of a known agent."""
+    """Yield the fence devices among the elements whose agent is known, each with its metadata."""
     names = {object_id(element) for element in elements}
     for device in find_fence_devices(config.query):
         info = config.agents.info("stonith", "", device.agent) if device.id in names else None
@@ -83,7 +86,7 @@ def _devices(config: Configuration, elements: list[Element]) -> Iterator[tuple[F
 
 
 def self_fencing(config: Configuration, elements: list[Element]) -> Iterator[Diagnostic]:
-    """The option by which nodes fence themselves ends each node of Pacemaker at once on which no sbd runs."""
+    """Report stonith-watchdog-timeout set without a watchdog, which shuts down Pacemaker on nodes without sbd."""
     sets = (each for each in elements if keyword_of(each) == "property")
     setting = next((each for each in sets if waiting_ms(config.query.children(each, "nvpair"))), None)
     if setting is None or boolean(config.query.options().get("have-watchdog")) is not False:
@@ -103,7 +106,7 @@ def self_fencing(config: Configuration, elements: list[Element]) -> Iterator[Dia
 
 
 def unknown_in_topology(config: Configuration, element: Element) -> Iterator[Diagnostic]:
-    """Nodes and devices that its levels name, and that there are not."""
+    """Warn about fencing levels that refer to unknown nodes or devices."""
     nodes = config.node_names()
     for level in element.findall("fencing-level"):
         target = level.get("target")
@@ -121,7 +124,7 @@ def unknown_in_topology(config: Configuration, element: Element) -> Iterator[Dia
 
 
 def without_fencing(config: Configuration) -> Iterator[Diagnostic]:
-    """Services that would not run, or that are to be protected, without any fencing."""
+    """Yield errors if fencing is enabled without a device, or disabled although a ticket constraint needs it."""
     fencing = is_fencing_enabled(config.query)
     if fencing and not has_fencing_method(config.query):
         yield CheckError(

@@ -1,4 +1,4 @@
-"""The semantic check of what the nodes need: files and cards that services do not start without, alerts' programs."""
+"""Checks that the files, network interfaces and alert agents in the configuration exist on the nodes."""
 
 from __future__ import annotations
 
@@ -12,20 +12,20 @@ from hashell.grammar.cib import object_id
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.diagnostics import AbsentFile, NoNetwork
 
-#: The parameters that name them, by type of agent. Without such a file these agents do not start.
+# Agent type -> parameter with a path that must exist for the agent to start.
 _NEEDED = {"apache": "configfile", "haproxy": "conffile", "nginx": "configfile", "webserver": "docroot"}
-#: Parameters of resources that bring a folder with all that is in it.
+# Parameters with a directory tree that the resource provides.
 _BRINGING = ("directory", "mountpoint")
 
 
-#: Where Linux has a folder for each network card.
+# Contains one directory per network interface.
 _CARDS = "/sys/class/net"
 
 
 def absent_cards(
     config: Configuration, elements: Iterable[etree._Element], has: Callable[[str, bool], bool | None]
 ) -> Iterator[NoNetwork]:
-    """Floating addresses for a network card that no node has, and no resource makes. has: as for files."""
+    """Warn about virtual IPs on an interface that no node has and no resource creates. has: see `absent_files`."""
     if may_get_cards(config):
         return
     for element in elements:
@@ -39,9 +39,9 @@ def absent_cards(
 def absent_files(
     config: Configuration, elements: Iterable[etree._Element], has: Callable[[str, bool], bool | None]
 ) -> Iterator[AbsentFile]:
-    """Those of the elements that would not find what they need, nor get it with a file system.
+    """Warn about required files that no node has and no file system resource provides.
 
-    has: whether a node has a file, and can run it if that is asked, too; None where that is not known.
+    has(path, executable): returns whether any node has such a file, or None if unknown.
     """
     parameters = map(config.query.parameters, config.query.primitives())
     brought = [PurePath(value) for given in parameters for name in _BRINGING for value in given.possible(name)]

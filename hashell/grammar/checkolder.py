@@ -1,7 +1,7 @@
-"""Values that nodes of Pacemaker 2.1.5 cannot pass on, where one is in the cluster or may come back.
+"""Check for values that Pacemaker 2.1.5 corrupts, in clusters that such a node is in or may rejoin.
 
-They write `&`, `<` and `"` as they are behind a letter outside ASCII, so that nobody can read what they say, and tabs
-and line ends as other characters. Then they no longer follow the configuration.
+That release does not escape `&`, `<` and `"` after a non-ASCII character, which produces unparsable XML, and it alters
+tabs and line breaks. Its CIB then falls out of sync.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ _CONTROL = re.compile(r"[\t\n\r]")
 
 
 def unwritable(config: Configuration, element: etree._Element) -> Iterator[Diagnostic]:
-    """The findings about one object."""
+    """Yield an error for each value in the object that Pacemaker 2.1.5 cannot serialize."""
     feature_set = config.root.get("crm_feature_set") or ""
     if not feature_set or knows(feature_set, _BETTER_SINCE):
         return

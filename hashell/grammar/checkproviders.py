@@ -1,4 +1,4 @@
-"""The semantic check that what a resource needs is there first: a mounted file system, a volume group, a target."""
+"""Check that file systems, volume groups and other storage start before the resources that use them."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from hashell.grammar.startorder import around, is_first
 
 Element = etree._Element
 _MAPPED = "/dev/mapper/"
-#: What agents bring, by their type: the parameter that names it, and the places that come with it. Others name a place,
-#: or something below it, where they need it.
+# Agent type -> (parameter that names the storage, templates of the paths that it provides). A resource depends on the
+# storage if one of its parameters is such a path or lies below it.
 _BROUGHT = {
     "Filesystem": ("directory", ("{}",)),
     "LVM": ("volgrpname", ("/dev/{}", f"{_MAPPED}{{}}-")),
@@ -28,11 +28,11 @@ _BROUGHT = {
 
 
 def late_providers(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Resources that always start before what they need, so that they fail. elements: those that are looked at."""
+    """Warn about resources that are ordered before the storage they use, if either is among the elements."""
     primitives = list(config.section("resources").iter("primitive"))
     places = [(place, each) for each in primitives for place in _places(config, each)]
     often = Counter(place for place, _ in places)
-    brought = {place: each for place, each in places if often[place] == 1}  # else nobody knows whose is meant
+    brought = {place: each for place, each in places if often[place] == 1}  # otherwise the provider is ambiguous
     if not brought:
         return
     links = [link for link in links_in(config.configuration)[0] if link.firm]
@@ -60,14 +60,14 @@ def _late(element: Element, provider: str, needed: str) -> CheckWarning:
 
 
 def _places(config: Configuration, element: Element) -> tuple[str, ...]:
-    """What a resource brings."""
+    """Return the paths or target names that a storage resource provides."""
     parameter, places = _BROUGHT.get(config.query.agent(element).type, ("", ()))
     value = config.query.parameters(element).get(parameter, "").rstrip("/") if parameter else ""
     return tuple(place.format(value) for place in places) if value else ()
 
 
 def _values(config: Configuration, element: Element) -> Iterator[str]:
-    """The values of all parameters, those that are not set included."""
+    """Yield the values of all parameters of a resource, including the agent's defaults."""
     given = config.query.parameters(element)
     yield from given.values()
     info = config.agents.info(*config.query.agent(element))
@@ -77,7 +77,7 @@ def _values(config: Configuration, element: Element) -> Iterator[str]:
 
 
 def _above(value: str) -> set[str]:
-    """The places that a value may be in: itself, the folders above it, and the volume group of a mapped device."""
+    """Return a path, its parent directories and, for a device-mapper path, its possible volume group prefixes."""
     parts = value.split("/")
     found = {value, *("/".join(parts[:n]) for n in range(2, len(parts)))}
     if value.startswith(_MAPPED):

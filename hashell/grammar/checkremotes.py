@@ -1,4 +1,4 @@
-"""The semantic check of remote nodes and guests: each needs a name and an address that nothing else has."""
+"""Check that remote and guest nodes have unique names and addresses."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ Element = etree._Element
 
 
 def clashes(config: Configuration, elements: list[Element]) -> Iterator[Diagnostic]:
-    """Two of one name or one address, as far as one of them is among the elements."""
+    """Yield an error for each duplicate remote node name or address that involves one of the elements."""
     checked = {element.get("id") for element in elements}
     nodes = list(remote_nodes(config.configuration))
     members = config.member_names()
@@ -44,7 +44,10 @@ def _name_fault(node: RemoteNode, members: list[str], resources: set[str]) -> Ch
 
 
 def _shared(nodes: list[RemoteNode], checked: set[str | None]) -> Iterator[CheckError]:
-    """The daemon of a remote node serves one connection: a second one drops the first, and the node is fenced."""
+    """Yield an error for each pair of remote nodes with the same name, or the same address and port.
+
+    The remote daemon serves one connection: a second one drops the first, and the node is fenced.
+    """
     addresses: dict[tuple[str, str], RemoteNode] = {}
     names: dict[str, RemoteNode] = {}
     for node in nodes:

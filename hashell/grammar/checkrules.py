@@ -1,4 +1,4 @@
-"""Rules that cannot hold together, or have no effect: the cluster says nothing of it."""
+"""Checks for contradictory or ineffective constraints, which the cluster accepts silently."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _NEVER = ("-INFINITY", "-1000000")
 
 
 def contradictions(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Pairs of rules of which one is among the elements, and that leave no place to a resource."""
+    """Warn about colocations that contradict other colocations or a group, if one of the elements is involved."""
     checked = {element.get("id") for element in elements}
     rules = [rule for rule in cib.section("constraints") if isinstance(rule.tag, str)]
     for rule, others in _torn_apart(cib, rules):
@@ -39,7 +39,7 @@ def contradictions(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
 
 
 def without_effect(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
-    """Orders among the elements that are about the promotion of what cannot be promoted: nobody waits for anybody."""
+    """Warn about order constraints on the promotion or demotion of a resource that is not promotable."""
     for rule in elements:
         for name, action in _ordered(cib, rule) if rule.tag == "rsc_order" else ():
             resource = cib.find(name)
@@ -55,7 +55,7 @@ def without_effect(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
 
 
 def _ordered(cib: Cib, rule: Element) -> Iterator[tuple[str, str]]:
-    """What an order names, and the action of each."""
+    """Yield (resource id, action) for each resource in an order constraint."""
     first = rule.get("first-action") or "start"
     yield rule.get("first") or "", first
     yield rule.get("then") or "", rule.get("then-action") or first
@@ -64,7 +64,7 @@ def _ordered(cib: Cib, rule: Element) -> Iterator[tuple[str, str]]:
 
 
 def _against_groups(cib: Cib, rules: list[Element]) -> Iterator[tuple[Element, str]]:
-    """Rules that keep two members of a group apart, and the group."""
+    """Yield each anti-colocation between two members of one group, with the group's id."""
     holders = {each.get("id"): group for group in cib.section("resources").iter("group") for each in group}
     for rule in rules:
         if rule.tag == "rsc_colocation" and rule.get("score") in _NEVER:
@@ -74,7 +74,10 @@ def _against_groups(cib: Cib, rules: list[Element]) -> Iterator[tuple[Element, s
 
 
 def _torn_apart(cib: Cib, rules: list[Element]) -> Iterator[tuple[Element, list[Element]]]:
-    """Resources that must run together by some rules, and apart by another one. Clones run in more than one place."""
+    """Yield each mandatory anti-colocation with the chain of mandatory colocations that contradicts it.
+
+    Clones are skipped, because they run on several nodes.
+    """
     pairs = [rule for rule in rules if rule.tag == "rsc_colocation" and _is_plain(rule, "rsc", "with-rsc")]
     if not pairs:
         return
@@ -94,13 +97,13 @@ def _torn_apart(cib: Cib, rules: list[Element]) -> Iterator[tuple[Element, list[
 
 
 def _is_plain(rule: Element, *ends: str) -> bool:
-    """Whether it is about two resources as such: not about a role or nodes that are as one."""
+    """Return whether a colocation names two resources without a role, instance or node attribute."""
     special = ("rsc-role", "with-rsc-role", "node-attribute", "rsc-instance", "with-rsc-instance")
     return all(rule.get(end) for end in ends) and not any(rule.get(name) for name in special)
 
 
 def _way(links: Mapping[str, list[tuple[str, Element]]], start: str, end: str) -> list[Element]:
-    """The rules that lead from one resource to another, fewest first; [] if none do."""
+    """Return the shortest chain of constraints between two resources, or [] if there is none."""
     ways: dict[str, list[Element]] = {start: []}
     waiting = [start]
     while waiting and end not in ways:

@@ -1,4 +1,4 @@
-"""A CIB that is looked at or changed: its sections, and its objects by name."""
+"""Access to the sections and objects of a CIB, with atomic changes."""
 
 from __future__ import annotations
 
@@ -22,17 +22,17 @@ Element = etree._Element
 
 
 def fault(message: str, hint: str = "") -> HashellError:
-    """The error of a change that does not fit the configuration."""
+    """Return the error for a change that cannot be applied to the configuration."""
     return HashellError(ObjectFault(message=message, hint=hint))
 
 
 def no_node(name: str, helps: str) -> HashellError:
-    """The error of whoever names a node that the CIB does not have."""
+    """Return the error for an unknown node name, with `helps` as its hint."""
     return HashellError(NoNode(node=name, message=f"node {name} does not exist", hint=helps))
 
 
 def object_id(element: Element) -> str:
-    """The name an object is addressed by: uname of a node, `fencing_topology`, otherwise its id."""
+    """Return the name by which commands refer to an object: a node's uname, `fencing_topology`, or the id."""
     if element.tag == "node":
         return element.get("uname") or element.get("id") or ""
     if element.tag == "fencing-topology":
@@ -41,14 +41,14 @@ def object_id(element: Element) -> str:
 
 
 class Cib:
-    """`root` is the whole `<cib>` element, status included. `notes` is what a change has to tell the user."""
+    """An editable CIB. `root` is the whole `<cib>` element; `notes` collects messages about changes for the user."""
 
     def __init__(self, root: Element) -> None:
         self.root = root
         self._query = CibQuery(root)
         self.notes: list[Diagnostic] = []
-        self._before: Element | None = None  #: the document before the present attempt
-        self._seen: dict[str, Element] = {}  # found before; checked on use, because objects come and go
+        self._before: Element | None = None  # the document before the current attempt
+        self._seen: dict[str, Element] = {}  # lookup cache; validated on use, because objects can be removed
 
     @property
     def query(self) -> CibQuery:
@@ -62,9 +62,9 @@ class Cib:
 
     @contextlib.contextmanager
     def attempt(self) -> Iterator[Element]:
-        """Changes that are made as a whole: when one of them fails, all is as before. Gives the document before them.
+        """Roll back all changes made in the block if it raises. Yields the document as it was before the block.
 
-        That document stays as it is, because the changes are made to a copy. An attempt inside another is a part of it.
+        Changes are made to a copy, so the yielded document stays intact. A nested attempt joins the outer one.
         """
         if self._before is not None:
             yield self._before
@@ -88,7 +88,7 @@ class Cib:
         return found if found is not None else etree.SubElement(self.root, "configuration")
 
     def section(self, name: str) -> Element:
-        """The section element, made at the end of `configuration` if missing."""
+        """Return a configuration section, appending it if it is missing."""
         if name == "configuration":
             return self.configuration
         found = self.configuration.find(name)
@@ -106,11 +106,11 @@ class Cib:
 
     @property
     def has_legacy_roles(self) -> bool:
-        """Schemas before 3.7 have the roles Master and Slave only."""
+        """Whether the schema is older than 3.7, and so uses Master and Slave for promotable roles."""
         return self.schema_version < (3, 7)
 
     def ids(self) -> IdStore:
-        """Every id in use outside the node list and the status."""
+        """Return the ids in use in the configuration, except node ids."""
         store = IdStore()
         for section in self.configuration:
             for element in section.iter(etree.Element):
@@ -121,7 +121,7 @@ class Cib:
     # -- objects -------------------------------------------------------------------------------------------
 
     def objects(self) -> list[Element]:
-        """Every object in document order, members of containers after their container."""
+        """Return all objects in document order, each container followed by its members."""
         out: list[Element] = []
         for section in self.configuration:
             if not isinstance(section.tag, str):
@@ -143,7 +143,7 @@ class Cib:
         return out
 
     def find(self, name: str) -> Element | None:
-        """The object of that id; objects other than nodes come first."""
+        """Return the object with this name, or None. Other objects take precedence over a node of the same name."""
         if name == "fencing_topology":
             return self.configuration.find("fencing-topology")
         known = self._seen.get(name)
@@ -153,23 +153,23 @@ class Cib:
         return self._seen.get(name)
 
     def by_name(self) -> dict[str, Element]:
-        """What `find` would give for each name, in one search: for who asks for many that may be missing."""
+        """Return all objects keyed by name. This is faster than `find` for many names that may be missing."""
         objects = sorted(self.objects(), key=lambda element: element.tag == "node")
         return {object_id(element): element for element in reversed(objects)}
 
     def _holds(self, element: Element) -> bool:
-        """Whether the element is still in the tree."""
+        """Return whether the element is still in the document."""
         above: Element | None = element
         while above is not None and above is not self.root:
             above = above.getparent()
         return above is not None
 
     def remember(self, element: Element) -> None:
-        """Let `find` know a new object, so that it does not have to look for it."""
+        """Add a new object to the lookup cache of `find`."""
         self._seen[object_id(element)] = element
 
     def get(self, name: str) -> Element:
-        """The object of that id. Raises HashellError(NoSuchObject)."""
+        """Return the object with this name. Raises HashellError(NoSuchObject)."""
         element = self.find(name)
         if element is None:
             near = nearest(name, map(object_id, self.objects()))
@@ -187,9 +187,9 @@ class Cib:
         return None
 
     def node(self, name: str) -> Element:
-        """The entry of the node of that name or id. Raises HashellError.
+        """Return the `<node>` element with this name or id. Raises HashellError.
 
-        One that came with a resource may have no entry yet: then it is an empty one, which is not in the configuration.
+        For a remote or guest node that has no entry yet, return an empty element that is not attached to the CIB.
         """
         found = self.find_node(name, name)
         if found is not None:
@@ -199,30 +199,30 @@ class Cib:
         return etree.Element("node", id=name, type="remote", uname=name)
 
     def remote_node(self, name: str) -> RemoteNode | None:
-        """What the configuration says of a node that comes with a resource; None for a member and what is no node."""
+        """Return the definition of a remote, guest or bundle node, or None for any other name."""
         return next((node for node in remote_nodes(self.configuration) if node.name == name), None)
 
     def node_kind(self, name: str) -> NodeKind:
-        """Raises HashellError when there is no such node."""
+        """Return the type of a node. Raises HashellError if the node does not exist."""
         remote = self.remote_node(name)
         if remote is not None:
             return remote.kind
         return NodeKind.REMOTE if self.node(name).get("type") == "remote" else NodeKind.MEMBER
 
     def node_names(self) -> list[str]:
-        """Every node: the members, then those that come with a resource. A remote one may have an entry as well."""
+        """Return all node names without duplicates: cluster nodes first, then nodes defined by resources."""
         listed = [n.get("uname", "") for n in self.section("nodes") if n.tag == "node"]
         remote = [node.name for node in remote_nodes(self.configuration)]
         return list(dict.fromkeys([*(name for name in listed if name not in remote), *remote]))
 
     def member_names(self) -> list[str]:
-        """The nodes that are in the ring."""
+        """Return the names of the cluster nodes, excluding remote nodes."""
         return [n.get("uname", "") for n in self.section("nodes") if n.tag == "node" and n.get("type") != "remote"]
 
     # -- resources -----------------------------------------------------------------------------------------
 
     def resource(self, name: str) -> Element:
-        """The resource of that id. Raises HashellError."""
+        """Return the resource with this id. Raises HashellError."""
         known: list[str] = []
         for element in self.section("resources").iter(*RESOURCES):
             if element.get("id") == name:
@@ -233,7 +233,7 @@ class Cib:
         raise HashellError(NoResource(message=f"resource {name} does not exist", hint=hint))
 
     def untagged(self, names: list[str]) -> list[str]:
-        """The names with those of tags replaced by the resources that have the tag, each once."""
+        """Replace tag names with the ids of the tagged resources, and remove duplicates."""
         found: list[str] = []
         for name in names:
             tag = next((t for t in self.root.iterfind("configuration/tags/tag") if t.get("id") == name), None)
@@ -241,9 +241,10 @@ class Cib:
         return list(dict.fromkeys(found))
 
     def acted_on(self, name: str) -> Element:
-        """What a command for a resource changes: the clone or bundle that is made of it, else the resource itself.
+        """Return the element that a resource command applies to: the parent clone or bundle, else the resource.
 
-        A member of a group is itself, cloned or not: the rest of its group is not meant. Raises HashellError.
+        A group member is returned itself even if the group is cloned, so that the other members are unaffected. Raises
+        HashellError.
         """
         element = self.resource(name)
         parent = element.getparent()
@@ -251,11 +252,11 @@ class Cib:
 
     @staticmethod
     def container_of(element: Element) -> Element | None:
-        """The group, clone or bundle that a resource is a member of."""
+        """Return the group, clone or bundle that directly contains a resource, or None."""
         parent = element.getparent()
         return parent if parent is not None and parent.tag in CONTAINERS else None
 
     @staticmethod
     def top_of(element: Element, kinds: Collection[str] = CONTAINERS) -> Element:
-        """The outermost container of a resource, or the resource itself."""
+        """Return the outermost container of a resource, or the resource itself."""
         return [element, *element.iterancestors(*kinds)][-1]

@@ -55,7 +55,7 @@ _DEFAULTS = {
 
 
 class Configuration(Cib):
-    """A CIB in the words of the language: its objects as text, and what agents say of them."""
+    """A CIB that can render its objects as crm statements and look up their agents."""
 
     def __init__(self, cib: Element, agents: AgentDirectory | None = None, parser: CrmParser | None = None) -> None:
         super().__init__(cib)
@@ -67,20 +67,20 @@ class Configuration(Cib):
             self.section(name)
 
     def resources(self) -> list[Element]:
-        """Resource elements, templates excluded."""
+        """Return all resource elements except templates."""
         return [e for e in self.objects() if SECTIONS[keyword_of(e)][1] == "resources" and e.tag != "template"]
 
     # -- text ----------------------------------------------------------------------------------------------
 
     def style(self, reveal: bool = False) -> Style:
-        """How to render now; `reveal` shows values that are hidden otherwise."""
+        """Return the rendering options for the current document. `reveal` turns off the redaction of secrets."""
         referenced = frozenset(
             e.get("id-ref", "") for e in self.configuration.iter(etree.Element) if e.get("id-ref") is not None
         )
         return Style(obscure=() if reveal else self.obscure, referenced=referenced, complete=reveal)
 
     def text_of(self, element: Element, style: Style | None = None, one_line: bool = False) -> str:
-        """One object as statement text, or as `xml …` if the language cannot say all of it."""
+        """Render an object as a statement, or as `xml …` if the crm language cannot express it fully."""
         style = style or self.style()
         bare = self.normalised(element)
         keyword = keyword_of(element)
@@ -89,9 +89,9 @@ class Configuration(Cib):
         if not self._faithful(element, bare, keyword, style):
             whole = self.normalised(element, members=True)
             for comment in [c for c in whole if not one_line and isinstance(c, etree._Comment)]:
-                whole.remove(comment)  # they stand above, as the text form has them
+                whole.remove(comment)  # printed above the statement instead
             if keyword != keyword_of_xml(whole, keyword):
-                section = etree.Element(keyword)  # nothing in the set says where it stands
+                section = etree.Element(keyword)  # the set alone does not identify its section
                 section.append(whole)
                 whole = section
             for pair in whole.iterfind(".//nvpair[@value]"):
@@ -110,7 +110,7 @@ class Configuration(Cib):
             rendered.head = rendered.head.removesuffix(kind) + f"ocf:heartbeat:{kind}"
 
     def normalised(self, element: Element, members: bool = False) -> Element:
-        """A copy without default attributes, members of containers last and (unless `members`) as references."""
+        """Return a copy without default attributes, with members last and, unless `members`, as references."""
         bare = copy.deepcopy(element)
         bare.tail = None
         for inner in bare.iter(etree.Element):
@@ -124,7 +124,7 @@ class Configuration(Cib):
         return bare
 
     def _faithful(self, element: Element, bare: Element, keyword: str, style: Style) -> bool:
-        """Whether the text form, read again against the same object, gives the object."""
+        """Return whether rendering an object and parsing the text reproduces the object."""
         if b"&#13;" in etree.tostring(bare):  # only XML can escape a carriage return
             return False
         if not style.referenced and says_all(bare):
@@ -156,7 +156,7 @@ class Configuration(Cib):
     # -- show ----------------------------------------------------------------------------------------------
 
     def sorted(self, elements: list[Element]) -> list[Element]:
-        """Elements in the order of `show`."""
+        """Return the elements in the order in which `show` prints them."""
 
         def key(element: Element) -> tuple[int, str]:
             rank = _SHOW_ORDER.get(keyword_of(element), 99)
@@ -166,13 +166,13 @@ class Configuration(Cib):
         return sorted(elements, key=key)
 
     def show(self, elements: list[Element] | None = None, *, reveal: bool = False, one_line: bool = False) -> str:
-        """Text of the elements (all by default), one statement after the other, without trailing newline."""
+        """Render the elements (all by default) as statements, without a trailing newline."""
         chosen = self.objects() if elements is None else elements
         style = self.style(reveal)
         return "\n".join(self.text_of(e, style, one_line) for e in self.sorted(chosen))
 
     def show_xml(self, elements: list[Element] | None = None) -> Element:
-        """A <cib> without status that holds only the elements, every mandatory section present."""
+        """Return a <cib> that has only the given elements and the mandatory sections, and no status."""
         out = copy.deepcopy(self.root)
         status = out.find("status")
         if status is not None:
@@ -199,7 +199,7 @@ class Configuration(Cib):
 
 
 def render_in_place(bare: Element, element: Element, style: Style, keyword: str) -> Rendered:
-    """Render a detached copy; fencing levels need the node list, so they are rendered where they are."""
+    """Render the normalized copy `bare`, or the attached `element` for a fencing topology, which needs the nodes."""
     return render(element if keyword == "fencing_topology" else bare, style, keyword)
 
 
@@ -211,7 +211,7 @@ def _attributes(element: Element, ignore_id: bool) -> dict[str, str]:
 
 
 def _same(one: Element, other: Element, ignore_id: bool = False) -> bool:
-    """Equal trees: attributes exact, children in any order except in resource sets."""
+    """Return whether two trees are equal, ignoring the order of children except in resource sets."""
     if one.tag != other.tag or _attributes(one, ignore_id) != _attributes(other, ignore_id):
         return False
     left = [c for c in one if isinstance(c.tag, str)]

@@ -35,14 +35,14 @@ _OPEN, _CLOSE = {"(": ")", "[": "]"}, {")": "(", "]": "["}
 
 
 def boolean(text: str, loc: int, value: str) -> str:
-    """`true` or `false` for any accepted spelling; refuses others."""
+    """Normalize a boolean to `true` or `false`, or raise a parse error."""
     if parse_boolean(value) is None:
         raise fail(text, loc, f"true or false instead of '{value}'")
     return "true" if is_true(value) else "false"
 
 
 def set_tokens() -> Parser:
-    """The words of resource sets, brackets separated from the names that stick to them."""
+    """Build the parser for one resource set token: a name or a bracket, even if no space separates them."""
     pattern = rf"[()\[\]]|[^{SEP}()\[\]{{}}]+"
     token = pp.Regex(pattern).set_whitespace_chars(SEP).set_name("a resource, ( ) or [ ]")
     return token.set_parse_action(lambda s, loc, t: Token(t[0], loc))
@@ -124,7 +124,7 @@ class _SetBuilder:
 
 
 def split_member(text: str, token: Token, attribute: str) -> tuple[str, str]:
-    """`RSC[:QUALIFIER]` as name and canonical qualifier ('' if none); refuses unknown roles and actions."""
+    """Split `RSC[:QUALIFIER]` into name and canonical qualifier ('' if none). Reject unknown roles and actions."""
     name, colon, qualifier = token.text.partition(":")
     if not colon or not qualifier:
         return name, ""

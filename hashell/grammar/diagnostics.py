@@ -1,4 +1,4 @@
-"""What the configure language says about its input: syntax errors and warnings with place, caret and remedy (H2xx)."""
+"""Errors and warnings of the configure language (H2xx), with source location and remedy."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ from hashell.model.diagnostics import Diagnostic, Place, Severity, printable
 from hashell.model.inputlimits import MAX_ERRORS
 from hashell.model.secrets import cover_secret_argument, covered
 
-#: Characters of a very long line that are shown around the place.
+# Number of characters shown around the error position in a very long line.
 _EXCERPT = 160
 
 
 class SourceDiagnostic(Diagnostic):
-    """A message about one place of the input; `source` is the physical line the place is in, or ''."""
+    """A diagnostic with a source location. `source` is the physical input line, or ''."""
 
     source: str = ""
     width: int = 1
@@ -33,7 +33,7 @@ class SourceDiagnostic(Diagnostic):
 
 
 class SyntaxFault(SourceDiagnostic):
-    """A word that the grammar does not allow where it stands."""
+    """A statement has a syntax error."""
 
     code: ClassVar[str] = "H201"
     statement: str = ""
@@ -48,7 +48,7 @@ class SyntaxFault(SourceDiagnostic):
 
 
 class StatementFault(SourceDiagnostic):
-    """A statement whose words are in order but whose meaning is not allowed."""
+    """A statement is syntactically correct but invalid."""
 
     code: ClassVar[str] = "H202"
     statement: str = ""
@@ -61,13 +61,13 @@ class StatementFault(SourceDiagnostic):
 
 
 class UnusableMember(StatementFault):
-    """A container names a resource that does not exist or cannot be in it."""
+    """A group, clone or bundle names a resource that does not exist or cannot be a member."""
 
     code: ClassVar[str] = "H206"
 
 
 class UnknownStatement(SourceDiagnostic):
-    """A line that begins with no statement of the language."""
+    """A line does not start with a statement keyword of the configure language."""
 
     code: ClassVar[str] = "H203"
     word: str = ""
@@ -101,7 +101,7 @@ class XmlFault(SourceDiagnostic):
 
 
 class WordedFault(SourceDiagnostic):
-    """Base of what is worded where it is found: `message` says what is wrong, `hint` what helps."""
+    """Base class for errors whose `message` and `hint` are supplied by the code that raises them."""
 
     message: str = ""
     hint: str = ""
@@ -110,13 +110,13 @@ class WordedFault(SourceDiagnostic):
 
 
 class ObjectFault(WordedFault):
-    """An operation on configuration objects that cannot be done."""
+    """An operation on configuration objects is not possible."""
 
     code: ClassVar[str] = "H210"
 
 
 class NoNode(ObjectFault):
-    """A node is named that the CIB does not have."""
+    """The node does not exist in the CIB."""
 
     node: str
 
@@ -125,14 +125,14 @@ class NoNode(ObjectFault):
 
 
 class NoResource(ObjectFault):
-    """A resource is named that the CIB does not have."""
+    """The resource does not exist in the CIB."""
 
     def stable_reason(self) -> str:
         return "no-such-resource"
 
 
 class NoSuchObject(SourceDiagnostic):
-    """An id that no object of the configuration has."""
+    """No configuration object has this id."""
 
     code: ClassVar[str] = "H211"
     name: str = ""
@@ -159,7 +159,7 @@ class DuplicateObject(SourceDiagnostic):
 
 
 class BrokenReference(SourceDiagnostic):
-    """`$id-ref=X` or `@X` where nothing has that id."""
+    """`$id-ref=X` or `@X` refers to an id that does not exist."""
 
     code: ClassVar[str] = "H213"
     owner: str = ""
@@ -169,7 +169,7 @@ class BrokenReference(SourceDiagnostic):
 
 
 class CheckError(Diagnostic):
-    """A finding of the semantic check that keeps a commit from being made."""
+    """Validation found an error that blocks the commit."""
 
     code: ClassVar[str] = "H220"
     owner: str = ""
@@ -183,13 +183,13 @@ class CheckError(Diagnostic):
 
 
 class UnusableValue(CheckError):
-    """A value that the cluster or the agent cannot read. One that a cluster has already is only warned of."""
+    """The cluster or the agent cannot parse a value. If it is already committed, this is only a warning."""
 
     code: ClassVar[str] = "H224"
 
 
 class OneNodeOnly(CheckError):
-    """A clone of what does harm on several nodes at once. One that a cluster has already is only warned of."""
+    """A cloned resource is unsafe to run on several nodes. If it is already committed, this is only a warning."""
 
     code: ClassVar[str] = "H229"
 
@@ -202,26 +202,26 @@ class OrderCycle(CheckError):
 
 
 class CheckWarning(CheckError):
-    """A finding of the semantic check that does not keep a commit from being made."""
+    """Validation found a problem that does not block the commit."""
 
     code: ClassVar[str] = "H221"
     severity: ClassVar[Severity] = Severity.WARNING
 
 
 class AbsentAgent(CheckError):
-    """The agent of a resource is installed on no node, so that it cannot start."""
+    """A resource cannot start because its agent is not installed on any node."""
 
     code: ClassVar[str] = "H226"
 
 
 class NoNetwork(CheckWarning):
-    """No node is in a network of a floating address, so that it cannot start."""
+    """A virtual IP cannot start because no node has its subnet or interface."""
 
     code: ClassVar[str] = "H227"
 
 
 class AbsentFile(CheckWarning):
-    """No node has a file that a resource needs, so that it cannot start."""
+    """A resource cannot start because a required file does not exist on any node."""
 
     code: ClassVar[str] = "H228"
 
@@ -236,7 +236,7 @@ class UnknownNode(CheckWarning):
 
 
 class ChangeNote(Diagnostic):
-    """Something that was changed along with what was asked for."""
+    """The requested change caused an additional change."""
 
     code: ClassVar[str] = "H230"
     severity: ClassVar[Severity] = Severity.NOTE

@@ -1,4 +1,4 @@
-"""The configuration as a drawing in the language of Graphviz: resources, what holds them, and constraints."""
+"""Graphviz export of the resources, containers and constraints in a configuration."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ _MEMBERS = ("primitive", "group", "clone", "master", "bundle")
 
 
 def dot_of(config: Configuration) -> str:
-    """The text of a dot file. Orders are solid arrows, colocations dashed, locations dotted, with their scores."""
+    """Return the configuration as a dot graph. Orders are solid arrows, colocations dashed, locations dotted."""
     lines = ["digraph configuration {", "\tcompound=true; rankdir=LR;", "\tnode [shape=box, style=rounded];"]
     for element in config.section("resources"):
         lines += _resource(config, element, 1)
@@ -49,7 +49,7 @@ def _resource(config: Configuration, element: Element, depth: int) -> list[str]:
 
 
 def _anchor(config: Configuration, name: str) -> tuple[str, str]:
-    """The node that stands for a resource in an edge, and the cluster to clip the edge at ('' for a primitive)."""
+    """Return the graph node for a resource's edges, and the subgraph to clip them at ('' for a primitive)."""
     element = config.find(name)
     if element is None or element.tag == "primitive":
         return name, ""

@@ -8,11 +8,11 @@ from hashell.model.fencehosts import parse_host_map
 from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
 
 _DELAYS = ("pcmk_delay_base", "pcmk_delay_max", "delay")
-#: With these no node switches another one off.
+# Agents with which one node does not power off another.
 _NO_SWITCH = ("fence_watchdog", "fence_lease", "fence_kdump", "fence_scsi", "fence_mpath")
 
 
-#: What is said where `fence_at_once`, and what helps.
+# Warning and hint for when `fence_at_once` is true.
 RACE = (
     "no fencing device has a delay: two nodes that lose each other may switch each other off",
     "`resource param DEVICE set pcmk_delay_base 10s` lets the node survive that DEVICE is for",
@@ -20,7 +20,7 @@ RACE = (
 
 
 def fence_at_once(cib: Cib) -> bool:
-    """Whether devices are at work of which none waits: two nodes that lose each other then switch each other off."""
+    """Return whether power fencing is active without any delay, so that two nodes could fence each other."""
     devices = [
         device for device in find_fence_devices(cib.query) if not device.stopped and device.agent not in _NO_SWITCH
     ]

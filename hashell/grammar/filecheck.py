@@ -1,6 +1,6 @@
-"""Checking a file of statements: syntax, structure, schema and meaning, all with places.
+"""Validation of a configuration file (syntax, schema and semantics), with source locations.
 
-On its own, what a file leaves to the cluster it is loaded into (nodes, resources of other files) is a warning.
+When a file is checked without a CIB, references to nodes and resources that it does not define are only warnings.
 """
 
 from __future__ import annotations
@@ -39,13 +39,13 @@ _EMPTY = (
 
 
 class FileFinding(WordedFault):
-    """A fault of meaning at one place of a file."""
+    """A configuration file has a semantic error."""
 
     code: ClassVar[str] = "H222"
 
 
 class FileWarning(FileFinding):
-    """The same, for what may be intended."""
+    """A configuration file has a questionable setting that may be intended."""
 
     code: ClassVar[str] = "H223"
     severity: ClassVar[Severity] = Severity.WARNING
@@ -59,9 +59,9 @@ def check_text(
     parser: CrmParser | None = None,
     into: etree._Element | None = None,
 ) -> list[Diagnostic]:
-    """Every finding about the text, in the order of the places. Never raises for bad text.
+    """Return all diagnostics for configuration text, sorted by location. Never raises for invalid text.
 
-    into: the CIB that it is to be loaded into; the text is applied to a copy.
+    into: the CIB that the text will be loaded into; the text is applied to a copy.
     """
     parser = parser or CrmParser()
     outcome = parser.parse_text(text, file)
@@ -97,13 +97,13 @@ def _order(finding: Diagnostic) -> tuple[int, int]:
 
 
 def _distinct(statements: Sequence[Statement]) -> list[Statement]:
-    """Without second definitions, which are already reported."""
+    """Return the statements without duplicate definitions, which the parser has already reported."""
     seen: dict[tuple[bool, str], Statement] = {}
     return [s for s in statements if not s.id or seen.setdefault((s.is_node, s.id), s) is s]
 
 
 def _apply(config: Configuration, statements: list[Statement], found: list[Diagnostic]) -> list[Statement]:
-    """Apply as many as possible; each that cannot be is reported and left out. What was applied."""
+    """Apply as many statements as possible and return them. Errors of the others are added to `found`."""
     known = {*config.by_name(), *(s.id for s in statements)}
     left = [s for s in statements if s.element.tag not in CONSTRAINTS or known.issuperset(_names(s.element))]
     while left:
@@ -130,7 +130,7 @@ def _covers(statement: Statement, place: object) -> bool:
 
 
 def _unknown_names(statements: list[Statement], before: Cib, *, alone: bool) -> list[Diagnostic]:
-    """Members and constraint targets that are not defined; members that are missing are made up."""
+    """Return diagnostics for undefined members and constraint targets, and drop those members from `statements`."""
     known = {s.id for s in statements if s.id and not s.is_node} | {object_id(e) for e in before.objects()}
     nodes = [s.id for s in statements if s.is_node] + before.node_names()
     found: list[Diagnostic] = []
@@ -182,7 +182,7 @@ def _unknown(statement: Statement, name: str, known: Collection[str], kind: str,
 
 
 def _word_of(statement: Statement, text: str) -> Word | None:
-    """The word of the statement that is, or begins with, the text."""
+    """Return the word of the statement that is `text` or has it as its name, value or list item, or None."""
     for test in (
         lambda w: w == text,
         lambda w: re.split(r"[=:]", w, maxsplit=1)[0] == text,
@@ -196,19 +196,19 @@ def _word_of(statement: Statement, text: str) -> Word | None:
     return None
 
 
-# -- places of findings ------------------------------------------------------------------------------------------
+# -- source locations ---------------------------------------------------------------------------------------------
 
 
 def _located(
     finding: Diagnostic, places: dict[tuple[bool, str], Statement], config: Configuration
 ) -> Diagnostic | None:
-    """The finding with the place of what it is about; None for one that only a whole cluster can have."""
+    """Add a source location to a diagnostic. Return None if it does not apply to a single file."""
     if not isinstance(finding, CheckError):
         return _structural(finding, places.values())
     if not finding.owner:
         return finding if finding.severity is Severity.WARNING else None
     if _ELSEWHERE.match(finding.message):
-        return None  # nodes are the cluster's, and the rest was looked at before
+        return None  # the cluster defines the nodes, and other names were already checked
     statement = _statement_of(finding.owner, places, config)
     if statement is None:
         return finding
@@ -227,7 +227,7 @@ def _located(
 
 
 def _said_at(kind: type[FileFinding], statement: Statement, word: Word | None, message: str, hint: str) -> FileFinding:
-    """A finding about one word of a statement, or about the whole of it."""
+    """Create a diagnostic that points at `word`, or at the statement if `word` is None."""
     return kind(
         place=word.place if word else statement.place,
         source=word.source if word else statement.source,
@@ -251,7 +251,7 @@ def _statement_of(owner: str, places: dict[tuple[bool, str], Statement], config:
 
 
 def _structural(finding: Diagnostic, statements: Collection[Statement]) -> Diagnostic:
-    """A fault of the document, at the last word with the id that is to blame."""
+    """Locate an invalid or duplicate id error at the last statement that contains the id."""
     if isinstance(finding, BadId | DuplicateId):
         for statement in reversed(list(statements)):
             if (word := _word_of(statement, finding.ident)) is not None:

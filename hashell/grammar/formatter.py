@@ -1,7 +1,7 @@
-"""Rewriting configure text in its usual form: one keyword a line, tabs, plain quoting; comments and blank lines stay.
+"""Formatter for configuration files: one clause per line, tab indentation and minimal quoting.
 
-The rewriting works on words, never on meaning: a statement whose rewritten form would be read differently, or that
-cannot be read at all, is left exactly as it was.
+Comments and blank lines are kept. A statement is left unchanged if it cannot be parsed, or if its formatted form would
+parse differently.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ _SAFE = re.compile(r"[^\s\"'\\]+\Z")
 
 
 def format_text(text: str, parser: CrmParser | None = None) -> str:
-    """The whole text in its usual form. Nothing is lost and nothing changes its meaning; formatting is idempotent."""
+    """Return configuration text in canonical layout. Formatting preserves the meaning and is idempotent."""
     parser = parser or CrmParser()
     raw = text.split("\n")
     out: list[str] = []
@@ -50,7 +50,7 @@ def format_text(text: str, parser: CrmParser | None = None) -> str:
 
 
 def _between(raw: list[str], start: int, end: int, out: list[str]) -> None:
-    """Comments and blank lines; several blank lines become one."""
+    """Copy the comments and blank lines between statements to `out`, collapsing repeated blank lines."""
     for line in raw[start - 1 : end - 1]:
         stripped = line.strip()
         if stripped or (out and out[-1]):
@@ -78,7 +78,7 @@ def _same(one: Statement, other: Statement) -> bool:
 
 
 def layout(keyword: str, words: list[Word]) -> list[str]:
-    """The physical lines of a statement, continued with a backslash and indented with tabs."""
+    """Split a statement into physical lines, continued with a backslash and indented with tabs."""
     breaks, deeper = _BREAKS.get(keyword, ()), _DEEPER.get(keyword, ())
     rows: list[list[str]] = [[KEYWORDS.get(words[0].text.lower(), words[0].text)]]
     if words[0].text.lower() == "master":
@@ -118,7 +118,7 @@ def _joined(rows: list[list[str]], keyword: str) -> list[str]:
 
 
 def _in_rule(row: list[str]) -> bool:
-    """Whether a name=value word would belong to the date expression of a rule in this row."""
+    """Return whether a name=value word would belong to the date expression of a rule in this row."""
     return bool(row) and row[0] == "rule" and any(w in ("date", "in", "in_range", "spec", "date_spec") for w in row)
 
 

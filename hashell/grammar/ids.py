@@ -1,4 +1,4 @@
-"""Automatic ids: how an element without one gets it (docs/reference/crm-language.md 3.2)."""
+"""Generation of ids for XML elements that have none (docs/reference/crm-language.md 3.2)."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ _KEYS: dict[str, tuple[str, ...]] = {
 
 
 class IdStore:
-    """The ids in use. Node ids are a space of their own and are not kept here."""
+    """The set of ids in use. Node ids have a separate namespace and are not included."""
 
     def __init__(self, ids: Iterable[str] = ()) -> None:
         self._used = dict.fromkeys(ids)
@@ -44,7 +44,7 @@ class IdStore:
 
     @classmethod
     def of(cls, root: etree._Element) -> IdStore:
-        """Every id below `root`."""
+        """Create a store with all ids in the tree under `root`."""
         return cls(e.get("id", "") for e in root.iter(etree.Element) if e.get("id"))
 
     def __contains__(self, ident: str) -> bool:
@@ -54,7 +54,7 @@ class IdStore:
         self._used[ident] = None
 
     def reserve(self, ident: str) -> None:
-        """Keep generated ids off an id that is going to be given by hand."""
+        """Prevent generated ids from taking an id that a later statement sets explicitly."""
         self._reserved[ident] = None
 
     def _taken(self, ident: str) -> bool:
@@ -66,7 +66,7 @@ class IdStore:
             self._used.pop(inner.get("id", ""), None)
 
     def new(self, wanted: str) -> str:
-        """`wanted`, or the first of `wanted`-0 … `wanted`-98 that is free; recorded as used."""
+        """Allocate `wanted`, or if it is taken, the first free id from `wanted`-0 to `wanted`-98."""
         wanted = wanted.replace("#", ".")
         candidate = wanted
         if self._taken(candidate):

@@ -1,7 +1,7 @@
-"""From characters to words: continuation lines, comments and shell word splitting, with the place of every word.
+"""Tokenizer for continuation lines, comments and shell-style words, with source locations.
 
-Rules of docs/reference/crm-language.md 1.1 (text mode) and 1.2 (token mode). The places survive joining of
-continuation lines, so that a message can point at the physical line a word stands in.
+Follows docs/reference/crm-language.md 1.1 (text mode) and 1.2 (token mode). Locations are preserved when lines are
+joined, so that a diagnostic can point at the physical line.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from hashell.model.inputlimits import MAX_STATEMENT_LENGTH
 
 
 class Word:
-    """One word after quote removal. Where it stands is worked out when somebody asks, which is in messages."""
+    """A word after quote removal. Its location is computed on demand, because only diagnostics need it."""
 
     __slots__ = ("text", "width", "offset", "_line")
 
@@ -30,12 +30,12 @@ class Word:
 
     @property
     def place(self) -> Place:
-        """The place of its first character."""
+        """The source location of the word's first character."""
         return self._line.place(self.offset)
 
     @property
     def source(self) -> str:
-        """The physical line it stands in."""
+        """The physical line that contains the word."""
         return self._line.source(self.offset)
 
     @property
@@ -44,11 +44,11 @@ class Word:
         return self._line.text[self.offset : self.offset + self.width]
 
     def place_at(self, offset: int) -> Place:
-        """Return the place of a character of `typed`."""
+        """Return the source location of a character of `typed`."""
         return self._line.place(self.offset + offset)
 
     def named(self, text: str) -> Word:
-        """Another word at the same place."""
+        """Return a word with different text at the same location."""
         return Word(text, self._line, self.offset, self.width)
 
     def __repr__(self) -> str:
@@ -57,9 +57,9 @@ class Word:
 
 @dataclass
 class LogicalLine:
-    """A statement's characters, where they stand, and the comments that stood before it.
+    """The text of one statement, with its source locations and preceding comments.
 
-    pieces: for each physical line where its part of `text` begins, the line's number, and the column of that character.
+    pieces: (offset in `text`, line number, column) of the start of each physical line.
     """
 
     text: str
@@ -69,12 +69,12 @@ class LogicalLine:
     sources: dict[int, str] = field(default_factory=dict)
 
     def place(self, offset: int) -> Place:
-        """The place of a character. Typed text has no file, and then no line number either."""
+        """Return the source location of a character. Interactive input has no file or line number."""
         line, column = self.position(offset)
         return Place(file=self.file, line=line if self.file else 0, column=column)
 
     def position(self, offset: int) -> tuple[int, int]:
-        """Line and column of a character, those after the last one for any offset beyond it."""
+        """Return the line and column of a character. An offset past the end maps to the end of the text."""
         offset = min(offset, len(self.text))
         begin, line, column = next(piece for piece in reversed(self.pieces) if piece[0] <= offset)
         return line, column + offset - begin
@@ -129,7 +129,7 @@ def check_length(line: LogicalLine) -> None:
 
 
 def split_words(line: LogicalLine) -> list[Word]:
-    """POSIX shell words of a logical line. Raises HashellError for an open quote or an overlong line."""
+    """Split a logical line into POSIX shell words. Raises HashellError for an open quote or an overlong line."""
     check_length(line)
     text = line.text
     if "'" not in text and '"' not in text and "\\" not in text:
@@ -150,7 +150,7 @@ def split_words(line: LogicalLine) -> list[Word]:
 
 
 _BARE = re.compile(r"\S+")
-#: White space and then characters that mean themselves.
+# White space followed by characters other than quotes and backslashes.
 _PLAIN = re.compile(r"""\s*([^\s'"\\]*)""")
 
 
@@ -187,7 +187,7 @@ def _quoted(line: LogicalLine, i: int) -> tuple[str, int]:
 
 
 def quote_word(word: str) -> str:
-    """The word as it has to be typed to come back as one word."""
+    """Quote a word, if necessary, so that it parses as a single word."""
     if word and not any(c.isspace() or c in "'\"\\" for c in word):
         return word
     if '"' in word and "'" not in word:

@@ -1,4 +1,4 @@
-"""What a user leaves out of a statement: the agent's provider, units, present names of roles, defaults of clones."""
+"""Defaults and normalization for statements: agent provider, time units, role names and clone options."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def _use_legacy_roles(element: Element) -> None:
 
 
 def name_parameters(config: Configuration, element: Element) -> None:
-    """`foo-bar` becomes `foo_bar` where that is what the agent calls it."""
+    """Rename a parameter `foo-bar` to `foo_bar` if the agent knows only the latter."""
     if element.tag not in ("primitive", "template") or not config.query.agent(element).type:
         return
     info = config.agents.info(*config.query.agent(element))
@@ -70,7 +70,7 @@ def name_parameters(config: Configuration, element: Element) -> None:
 
 
 def add_clone_defaults(config: Configuration, element: Element, store: IdStore) -> None:
-    """A clone of a primitive typed at the prompt is interleaved, and promotable if its agent is."""
+    """Default a clone of a primitive to interleave=true, and to promotable=true if its agent supports promotion."""
     child = next((c for c in element if c.tag in ("primitive", "group")), None)
     if child is None or child.tag != "primitive":
         return
@@ -84,7 +84,7 @@ def add_clone_defaults(config: Configuration, element: Element, store: IdStore) 
     sets = element.findall("meta_attributes")
     target = next((s for s in sets if s.get("id-ref") is None), None)
     if target is None and sets:
-        return  # the set that is referred to says what shall hold
+        return  # the referenced set determines the options
     if target is None:
         target = etree.SubElement(element, "meta_attributes")
         target.set("id", store.new(f"{element.get('id')}-meta_attributes"))

@@ -57,7 +57,7 @@ def _property(tag: str) -> Any:
 
 
 def property_set(tag: str) -> Parser:
-    """property, rsc_defaults, op_defaults: `[ID:|$id=ID] {rule} {name=value}`."""
+    """Build the parser for property, rsc_defaults and op_defaults: `[ID:|$id=ID] {rule} {name=value}`."""
     colon = word(r"[\w.-]+:", "ID:").set_parse_action(lambda t: Mark("id", t[0][:-1]))
     head = pp.Opt(id_words() | idref_words() | colon)
     body = head + pp.ZeroOrMore(rule()) + pp.ZeroOrMore(nvpair())
@@ -76,7 +76,7 @@ def tag() -> Parser:
 
 
 def _target_attrs(target: str) -> tuple[str, dict[str, str]]:
-    """Counter key and attributes of a fencing target word."""
+    """Return the key under which a fencing target's levels are numbered, and the target's XML attributes."""
     if target.startswith("attr:"):
         name, _, value = target[5:].partition("=")
         return f"attr:{name}", {"target-attribute": name, "target-value": value}
@@ -110,7 +110,7 @@ def _topology(text: str, loc: int, tokens: Any) -> Elem:
 
 
 def fencing_topology() -> Parser:
-    """Levels; those without a target (index '') stand for every node and are expanded on application."""
+    """Build the fencing_topology parser. Levels without a target get index '' and are later expanded per node."""
     target = word(rf"attr:[^{SEP}=]+=[^{SEP}]+|pattern:[^{SEP}]+|[^{SEP}:]+:", "NODE:, attr:NAME=VALUE or pattern:RE")
     target.set_parse_action(lambda t: Mark("target", t[0]))
     devices = word(rf"[A-Za-z_][^{SEP}:=]*", "fencing devices").set_parse_action(lambda t: Mark("devices", t[0]))
@@ -118,7 +118,7 @@ def fencing_topology() -> Parser:
 
 
 def acl_members(tag_: str) -> Parser:
-    """acl_target and acl_group: an id and role names."""
+    """Build the parser for acl_target and acl_group: an id followed by role names."""
     role = identifier("the id of a role").set_parse_action(lambda t: Elem("role", {"id": t[0]}))
     name = mark("name", identifier("the id"))
 

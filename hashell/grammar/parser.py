@@ -1,6 +1,6 @@
-"""The parser: text or words to statements, every error with its place, the rest of the input still checked.
+"""Parser for configure statements. It reports each error with its location and continues with the next statement.
 
-The first word selects the grammar (built on first use); see docs/reference/crm-language.md 2.
+The first word selects the grammar, which is built on first use. See docs/reference/crm-language.md 2.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ _CHILDREN_OF = {
 
 @dataclass
 class Outcome:
-    """What a text amounted to: the statements that parsed and everything there is to say about it."""
+    """The result of parsing a text: the valid statements and all diagnostics."""
 
     statements: list[Statement] = field(default_factory=list)
     diagnostics: list[Diagnostic] = field(default_factory=list)
@@ -62,7 +62,7 @@ class Outcome:
         return not any(d.severity == "error" for d in self.diagnostics)
 
     def check(self) -> list[Statement]:
-        """The statements, or HashellError with every diagnostic if one is an error."""
+        """Return the statements, or raise HashellError with all diagnostics if any is an error."""
         if not self.ok:
             raise HashellError(*self.diagnostics)
         return self.statements
@@ -75,7 +75,7 @@ class CrmParser:
         self._grammars: dict[str, Any] = {}
 
     def parse_text(self, text: str, file: str = "") -> Outcome:
-        """Text mode (load, edit, filter): every statement of `text`; nothing is applied here."""
+        """Parse all statements in `text` without applying them, as for load, edit and filter."""
         outcome = Outcome()
         seen: dict[tuple[bool, str], Statement] = {}
         for line in iter_lines(text, file):
@@ -100,7 +100,7 @@ class CrmParser:
         return outcome
 
     def parse_line(self, line: LogicalLine) -> Statement:
-        """One logical line. Raises HashellError with the diagnostics of the line."""
+        """Parse one logical line. Raises HashellError."""
         if line.text[:3].lower() == "xml" and (len(line.text) == 3 or line.text[3].isspace()):
             check_length(line)
             whole = Word(line.text, line, 0, len(line.text))
@@ -114,7 +114,7 @@ class CrmParser:
         return self.parse_words(split_words(line), line.comments)
 
     def parse_words(self, words: list[Word], comments: list[str] | None = None) -> Statement:
-        """One statement given as words (token mode, or a split line). Raises HashellError."""
+        """Parse one statement that is already split into words. Raises HashellError."""
         warnings = check_characters(words)
         statement = self._parse_statement(words, comments)
         statement.warnings = warnings
@@ -203,7 +203,7 @@ class CrmParser:
 
 
 def _monitor(words: list[Word], comments: list[str] | None) -> Statement:
-    """`monitor RESOURCE[:ROLE] INTERVAL[:TIMEOUT]`: an operation to be added to a resource."""
+    """Parse `monitor RESOURCE[:ROLE] INTERVAL[:TIMEOUT]`, which adds an operation to a resource."""
     head = words[0]
     if len(words) != 3:
         where = words[3] if len(words) > 3 else head
@@ -226,7 +226,7 @@ def _monitor(words: list[Word], comments: list[str] | None) -> Statement:
 
 
 def _xml_object(element: etree._Element) -> tuple[etree._Element, str]:
-    """The object in an `xml` statement and its statement word; defaults come inside their section."""
+    """Return the object in an `xml` statement and its keyword, unwrapping rsc_defaults and op_defaults."""
     if element.tag in ("op_defaults", "rsc_defaults") and len(element) == 1:
         return element[0], element.tag
     keyword = next((word for word, (tag, _) in SECTIONS.items() if element.tag == tag), "")
@@ -242,7 +242,7 @@ def _xml_object(element: etree._Element) -> tuple[etree._Element, str]:
 
 
 def _syntax_fault(keyword: str, head: Word, rest: list[Word], texts: list[str], error: Any) -> SyntaxFault:
-    """The diagnostic for a pyparsing failure: the word at its offset, and what was expected there."""
+    """Convert a pyparsing error into a diagnostic that names the offending word and what was expected."""
     offset, index = error.loc, 0
     for index, text in enumerate(texts):  # noqa: B007
         if offset < len(text) + 1:
@@ -272,7 +272,7 @@ def _syntax_fault(keyword: str, head: Word, rest: list[Word], texts: list[str], 
 
 
 def _meant(found: str, expected: str) -> str:
-    """The remedy for a word that looks like one that could stand there."""
+    """Return a "did you mean" hint if the word resembles an expected one, else ''."""
     if expected.startswith(("<score>:", "<ticket>:")) and re.fullmatch(r"[\w+-]+", found) and "rule" not in expected:
         return f"did you mean '{found}:'?"
     name, equals, _ = found.partition("=")

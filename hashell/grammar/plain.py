@@ -1,8 +1,8 @@
-"""Reading the plainest statements without the parser library: what most lines of most configurations are.
+"""Fast parser for simple statements that consist only of ids and name=value words.
 
-A configuration of a thousand resources is a thousand statements of ids and name=value words. Those are read here, in a
-hundredth of the time; whatever has a rule, a score, a reference, an id of its own or anything out of place is left to
-the grammar (`read` returns None), which alone says what is wrong. A test holds that both give the same element.
+Most statements are of this kind, and are parsed here about 100 times faster than by pyparsing. For rules, scores,
+references, explicit ids and invalid input, `read` returns None, and the full grammar parses the statement and reports
+any error. A test verifies that both parsers produce the same element.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _LABEL = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*:\Z")
 
 
 def read(keyword: str, words: list[str]) -> Elem | None:
-    """The element of a statement's words after the keyword; None if it is not one of the plainest."""
+    """Parse the words after a statement's keyword, or return None if the full grammar is needed."""
     if keyword == "primitive":
         return _primitive(words)
     if keyword in ("group", "clone"):
@@ -49,7 +49,7 @@ def read(keyword: str, words: list[str]) -> Elem | None:
 
 
 def _pairs(words: list[str], start: int) -> tuple[list[Elem], int] | None:
-    """The name=value words from `start` and where they end; None for one that only the grammar can read."""
+    """Parse name=value words from `start`. Return them with the next index, or None if the full grammar is needed."""
     found: list[Elem] = []
     while start < len(words):
         name, equals, value = words[start].partition("=")
@@ -63,7 +63,7 @@ def _pairs(words: list[str], start: int) -> tuple[list[Elem], int] | None:
 
 
 def _sets(words: list[str], index: int, known: dict[str, str]) -> tuple[list[Elem], int] | None:
-    """Sets with their keywords from `index` on, up to a word that is neither."""
+    """Parse consecutive attribute sets from `index`. Return them with the next index, or None if not simple."""
     out: list[Elem] = []
     while index < len(words) and words[index] in known:
         pairs = _pairs(words, index + 1)
@@ -162,7 +162,7 @@ def _node(words: list[str]) -> Elem | None:
     return Elem("node", {**({"id": words[0][:-1]} if numbered else {}), "uname": words[-1]})
 
 
-# -- the other way -----------------------------------------------------------------------------------------------
+# -- round-trip check ---------------------------------------------------------------------------------------------
 
 _VALUE = re.compile(r"[ !#-&(-\[\]-~]*\Z")
 _OWN = {
@@ -173,9 +173,9 @@ _OWN = {
 
 
 def says_all(element: Any) -> bool:
-    """Whether the text form of an object surely gives the object again, without trying it.
+    """Return True if an object is simple enough to be certain to survive rendering and parsing unchanged.
 
-    True only for what `read` reads: plain sets of plain pairs. False says nothing.
+    This holds for the objects that `read` handles. False means unknown.
     """
     own = _OWN.get(element.tag)
     if own is None or not own.issuperset(element.keys()) or not _ID.match(element.get("id", "") or "-"):

@@ -1,4 +1,4 @@
-"""When a value needs quotation marks on output (docs/reference/crm-language.md 1.4)."""
+"""Quoting of values in rendered statements (docs/reference/crm-language.md 1.4)."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ _BARE = re.compile(r"[\w.-]+\Z")
 
 
 def quote(value: str) -> str:
-    """The value bare if it is a simple word, else between double quotes."""
+    """Return the value in double quotes, unless it is a simple word."""
     if _BARE.match(value):
         return value
     return always_quote(value)

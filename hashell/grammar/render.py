@@ -1,4 +1,4 @@
-"""From CIB elements to text: one-line and many-line forms of every statement (docs/reference/crm-language.md 4)."""
+"""Rendering of CIB elements as single-line or multi-line statements (docs/reference/crm-language.md 4)."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ Element = etree._Element
 
 
 def agent_text(element: Element) -> str:
-    """`@template` or the agent, the provider heartbeat left out."""
+    """Return a resource's `@template` or agent name, omitting the `ocf:heartbeat:` prefix."""
     if element.get("template"):
         return f"@{element.get('template')}"
     parts = [element.get("class", ""), element.get("provider", ""), element.get("type", "")]
@@ -137,11 +137,11 @@ def _user(keyword: str, element: Element, style: Style) -> Rendered:
 
 
 def permission_text(element: Element) -> str:
-    """`read|write|deny …`: one right of a role."""
+    """Render one ACL permission as `read|write|deny …`."""
     words = [element.get("kind", ""), *description(element)]
     xpath = element.get("xpath")
     if xpath is not None:
-        # The module brings the parser library with it, which nothing else here needs.
+        # Imported late because it loads pyparsing, which nothing else here needs.
         from hashell.grammar.acl import shortcut_of
 
         words.append(shortcut_of(xpath) or f"xpath:{quote(xpath)}")
@@ -193,7 +193,7 @@ def _selected(element: Element) -> str:
 
 
 def renderers() -> dict[str, Callable[[str, Element, Style], Rendered]]:
-    """Statement word -> renderer."""
+    """Return the render function for each statement keyword."""
     return {
         "node": _node,
         "primitive": _primitive,
@@ -220,7 +220,7 @@ def renderers() -> dict[str, Callable[[str, Element, Style], Rendered]]:
 
 
 def render(element: Element, style: Style, keyword: str = "") -> Rendered:
-    """The text form of one object element; it may lose what the language cannot say (see `faithful`)."""
+    """Render an object as a statement. Details that the crm language cannot express are lost."""
     keyword = keyword or keyword_of(element)
     rendered = renderers()[keyword](keyword, element, style)
     rendered.comments = comments_of(element)
@@ -228,7 +228,7 @@ def render(element: Element, style: Style, keyword: str = "") -> Rendered:
 
 
 def xml_text(element: Element) -> str:
-    """`xml <…>` over several lines, as an object is shown that the language has no words for."""
+    """Render an object as a multi-line `xml <…>` statement, for objects that the crm language cannot express."""
     from hashell.model.xmltext import pretty
 
     return " \\\n".join(("xml " + pretty(element).rstrip("\n")).split("\n"))

@@ -20,7 +20,7 @@ def _member(name: str, qualifier: str | None) -> str:
 
 
 def resource_words(element: Element) -> list[str]:
-    """The members of a resource set, in its brackets."""
+    """Return the words of a resource set: its members and any brackets."""
     qualifier = element.get("action") or element.get("role")
     words = [_member(ref.get("id", ""), qualifier) for ref in children(element)]
     sequential, require_all = element.get("sequential", "true"), element.get("require-all", "true")
@@ -115,7 +115,7 @@ def _index(level: Element) -> int:
 
 
 def fencing_topology(keyword: str, element: Element, style: Style) -> Rendered:
-    """One line of devices if every known node has the same levels, else one line per target."""
+    """Render a fencing topology: one line if all nodes have the same levels, else one line per target."""
     targets: dict[str, list[Element]] = {}
     for level in children(element):
         targets.setdefault(_target(level), []).append(level)

@@ -1,4 +1,4 @@
-"""What statements are made of as text: sets of values, rules, scores, comments (docs/reference/crm-language.md 4)."""
+"""Rendering of attribute sets, rules, scores and comments (docs/reference/crm-language.md 4)."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ from hashell.model.secrets import HIDDEN
 
 Element = etree._Element
 
-#: Separates the parts of one line that stand below each other, indented twice, in the many-line form.
+# Marks a line break with double indentation in the multi-line form.
 INNER = "\x1e"
 
 
 @dataclass
 class Style:
-    """How to render: which values to hide, which set ids are referred to, how the agent is written."""
+    """Rendering options: which values to redact, and which ids are referenced and must be shown."""
 
     obscure: tuple[str, ...] = ()
     referenced: frozenset[str] = frozenset()
-    complete: bool = False  #: write the ids of all sets and values that are referred to, not only those `show` has
+    complete: bool = False  # include the ids of all referenced sets and values, even those that `show` omits
 
     def hides(self, name: str) -> bool:
         """Return whether values of this name are redacted."""
@@ -37,7 +37,7 @@ class Style:
 
 @dataclass
 class Rendered:
-    """One statement as text: the head, then one entry per line of the many-line form."""
+    """A rendered statement: its first line, continuation lines and comments."""
 
     head: str
     lines: list[str] = field(default_factory=list)
@@ -56,7 +56,7 @@ def children(element: Element) -> list[Element]:
 
 
 def comments_of(element: Element) -> list[str]:
-    """The comments inside an object as `#` lines."""
+    """Return an object's XML comments as `#` lines."""
     found = [(c.text or "").strip().replace("- -", "--") for c in element if isinstance(c, etree._Comment)]
     return [c if c.startswith("#") else f"# {c}" for text in found for c in text.splitlines()]
 
@@ -104,7 +104,7 @@ def _expression(element: Element) -> str:
 
 
 def rule_text(element: Element, style: Style) -> str:
-    """`rule …` of a <rule>."""
+    """Render a <rule> element as a `rule …` clause."""
     if element.get("id-ref"):
         return f"rule $id-ref={element.get('id-ref')}"
     words = ["rule"]
@@ -134,7 +134,7 @@ def nvpair_text(element: Element, style: Style) -> str:
 
 
 def set_words(element: Element, style: Style, show_id: bool = True) -> list[str]:
-    """The words of an attribute set after its keyword."""
+    """Return the words of an attribute set, without its keyword."""
     if element.get("id-ref"):
         return [f"$id-ref={element.get('id-ref')}"]
     words = []

@@ -67,7 +67,7 @@ def _operations(tokens: Any) -> Elem:
 
 
 def _gather(text: str, loc: int, elements: list[Elem]) -> list[Elem]:
-    """Loose <op> elements collected in one <operations> where the first of them stood."""
+    """Collect all <op> elements into one <operations> element, at the position of the first."""
     out: list[Elem] = []
     operations: Elem | None = None
     for element in elements:
@@ -153,7 +153,7 @@ def _container(tag: str) -> Any:
 
 
 def container(tag: str) -> Parser:
-    """group (several children), clone and master (one)."""
+    """Build the parser for a group (several children), or a clone or master (one child)."""
     one_rule = rule()
     stop = rf"(?!(?:params|meta)(?:{SEP}|\Z))"
     child = mark("child", word(rf"{stop}[A-Za-z_#$][^{SEP}=:]*", "the id of a resource"))

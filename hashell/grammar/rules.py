@@ -26,7 +26,7 @@ from hashell.grammar.terminals import (
 )
 from hashell.grammar.tree import Elem
 
-#: Others (`days`, `moon`, …) have no words in the language: objects with them are shown and loaded as XML.
+# The language cannot express other parts (`days`, `moon`, …); objects that use them are shown and loaded as XML.
 DATE_PARTS = ("hours", "monthdays", "weekdays", "yearsdays", "months", "weeks", "years", "weekyears")
 _BINARY = "lt|gt|lte|gte|eq|ne"
 
@@ -115,7 +115,7 @@ def _rule(text: str, loc: int, tokens: Any) -> Elem:
 
 
 def rule() -> Parser:
-    """`rule [$id=] [$role=] [SCORE:] EXPR`, an Elem."""
+    """Build the parser for `rule [$id=] [$role=] [SCORE:] EXPR`."""
     role = word(rf"\$?role=[^{SEP}]+", "role=ROLE").set_parse_action(lambda t: Mark("role", t[0].split("=", 1)[1]))
     boolean = word("and|or", "and, or").set_parse_action(lambda s, loc, t: Mark("bool", f"{t[0]}@{loc}"))
     expression = _expression()
@@ -139,7 +139,7 @@ def _set(tag: str) -> Any:
 
 
 def set_body(tag: str, one_rule: Parser, first: bool = False) -> Parser:
-    """The words of one attribute set as an Elem `tag`; `first`: the implicit set, which cannot be empty."""
+    """Build the parser for an attribute set's contents. `first` selects the implicit set, which cannot be empty."""
     pair = nvpair()
     prefix = pp.Opt(id_words()) + pp.Opt(mark("score", score_word()))
     body = prefix + pp.ZeroOrMore(one_rule) + pp.ZeroOrMore(pair)
@@ -152,5 +152,5 @@ def set_body(tag: str, one_rule: Parser, first: bool = False) -> Parser:
 
 
 def keyword_set(name: str, tag: str, one_rule: Parser) -> Parser:
-    """`NAME …` with its set."""
+    """Build the parser for an attribute set that is introduced by the keyword `name`."""
     return keyword(name) - set_body(tag, one_rule)

@@ -1,6 +1,6 @@
-"""What the CIB schemas of Pacemaker refuse or call deprecated, as far as the configure language can produce it.
+"""Checks for constructs that the configure language can produce but Pacemaker's CIB schemas reject.
 
-These faults cannot be forced: a cluster would not take such a CIB (docs/reference/crm-language.md 0 and 6).
+These errors cannot be forced, because the cluster would reject the CIB (docs/reference/crm-language.md 0 and 6).
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _DISCOVERY = ("always", "never", "exclusive")
 
 
 def schema_faults(config: Configuration) -> list[Diagnostic]:
-    """Everything the schema refuses, in document order."""
+    """Return all schema violations in document order."""
     found: list[Diagnostic] = list(_structure(config))
     version = config.schema_version
     named: list[str] = []
@@ -43,7 +43,7 @@ def schema_faults(config: Configuration) -> list[Diagnostic]:
 
 
 def _owner(element: Element) -> str:
-    """The name of the object that an element belongs to."""
+    """Return the name of the configuration object that contains an element."""
     above: Element | None = element
     while above is not None and not keyword_of(above):
         above = above.getparent()
@@ -77,7 +77,7 @@ def _object_faults(element: Element, version: tuple[int, int]) -> Iterator[tuple
 
 
 def _own(element: Element) -> Iterator[Element]:
-    """The element and all below that is not an object of its own."""
+    """Yield the element and its descendants, except nested resources."""
     yield element
     for child in element:
         if isinstance(child.tag, str) and child.tag not in ("primitive", "group"):

@@ -1,4 +1,4 @@
-"""Which objects `show`, `edit` and `save` mean: ids, globs, type:, tag:, related:, changed, and/or.
+"""Object selectors for `show`, `edit` and `save`: ids, globs, type:, tag:, related:, changed, and/or.
 
 See docs/reference/crm-language.md 5.2.
 """
@@ -21,7 +21,7 @@ Element = etree._Element
 
 
 def select(config: Configuration, specs: list[str], original: Configuration | None = None) -> list[Element] | None:
-    """The objects the specs mean, None if they name none (then all are meant). Raises HashellError."""
+    """Return the objects that match the selectors, or None (meaning all) if none is given. Raises HashellError."""
     groups: list[list[list[Element]]] = []
     joined = False
     for spec in specs:
@@ -80,7 +80,7 @@ def _one(config: Configuration, spec: str, original: Configuration | None) -> li
 
 
 def related(config: Configuration, name: str) -> list[Element]:
-    """The object, its containers, and the constraints and tags that name it; or resources by agent."""
+    """Return an object with its containers, constraints and tags; if no object has the name, match agent names."""
     objects = config.objects()
     target = config.find(name)
     if target is None:
@@ -103,7 +103,7 @@ def related(config: Configuration, name: str) -> list[Element]:
 
 
 def changed_statements(config: Configuration, original: Configuration) -> list[str]:
-    """Names of objects that are new, gone, or said in other words: a group is not changed by a change of a member."""
+    """Return the names of added, removed or modified objects. A change to a member does not count for its group."""
     names = [object_id(element) for element in [*changed(config, original), *changed(original, config)]]
     now, before = _render_statements(config, names), _render_statements(original, names)
     return [name for name in dict.fromkeys(names) if now.get(name) != before.get(name)]
@@ -115,13 +115,13 @@ def _render_statements(config: Configuration, names: list[str]) -> dict[str, str
 
 
 def changed(config: Configuration, original: Configuration) -> list[Element]:
-    """Objects that are new or differ from the original."""
+    """Return the objects that are new or differ from the original."""
     before = original.by_name()
     return [element for element in config.objects() if not same(before.get(object_id(element)), element)]
 
 
 def left_alone(config: Configuration, original: Configuration) -> list[Element]:
-    """Resources that did not change, of which a container or a constraint has changed or is gone."""
+    """Return the unchanged resources whose container or constraint was modified or removed."""
     names: dict[str, None] = {}
     for element in changed(original, config):
         names |= dict.fromkeys(object_id(each) for each in element.iter("primitive", "group"))

@@ -1,4 +1,4 @@
-"""Which of two resources starts first, by their group or by constraints."""
+"""Start order of resources, derived from groups and constraints."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from hashell.grammar.sentences.links import Link
 
 
 def around(element: etree._Element) -> set[str]:
-    """The ids of a resource and of what it is in."""
+    """Return the ids of a resource and of the group and clone that contain it."""
     return {each.get("id", "") for each in (element, *element.iterancestors("group", "clone", "master"))}
 
 
 def is_first(one: etree._Element, other: etree._Element, links: Iterable[Link]) -> bool:
-    """Whether a resource has always started before the other one does."""
+    """Return whether `one` always starts before `other`."""
     group = one.getparent()
     if group is not None and group.tag == "group" and group is other.getparent():
         return group.index(one) < group.index(other)
@@ -23,7 +23,7 @@ def is_first(one: etree._Element, other: etree._Element, links: Iterable[Link]) 
 
 
 def leads(links: Iterable[Link], relation: str, first: set[str], then: set[str]) -> bool:
-    """Whether one follows the other, perhaps by others between them."""
+    """Return whether a chain of `relation` constraints leads from a resource in `first` to one in `then`."""
     following = [link for link in links if link.relation == relation]
     reached, new = set(first), set(first)
     while new:

@@ -23,7 +23,7 @@ _END = rf"(?=[{SEP}]|\Z)"
 
 @dataclass(frozen=True)
 class Mark:
-    """A parsed piece that is not an element: the kind of piece and its value."""
+    """A labelled parse result that is not an XML element, such as an id or a score."""
 
     kind: str
     value: str
@@ -41,22 +41,22 @@ Parser = pp.ParserElement
 
 
 def word(pattern: str, name: str, flags: int = re.IGNORECASE) -> Parser:
-    """A terminal that matches one whole word."""
+    """Build a terminal that matches one whole word."""
     return pp.Regex(f"(?:{pattern}){_END}", flags).set_whitespace_chars(SEP).set_name(name)
 
 
 def keyword(name: str, *aliases: str) -> Parser:
-    """A keyword in any case; yields nothing."""
+    """Build a terminal that matches a keyword case-insensitively and produces no token."""
     return word("|".join(re.escape(n) for n in (name, *aliases)), name).suppress()
 
 
 def mark(kind: str, parser: Parser, change: Callable[[str], str] = str) -> Parser:
-    """`parser`'s word as a Mark."""
+    """Make `parser` return its word as a Mark of the given kind."""
     return parser.add_parse_action(lambda t: Mark(kind, change(t[0])))
 
 
 def fail(text: str, loc: int, message: str) -> Exception:
-    """The exception for a parse action that refuses its input for good."""
+    """Return a fatal parse exception, which prevents backtracking."""
     return pp.ParseFatalException(text, loc, message)
 
 
@@ -73,12 +73,12 @@ def anything(name: str) -> Parser:
 
 
 def score_word() -> Parser:
-    """`inf:`, `100:`, `ATTR:`; the text without the colon."""
+    """Build the parser for a score such as `inf:`, `100:` or `ATTR:`. The result omits the colon."""
     return word(rf"[^{SEP}:]+:", "<score>:").set_parse_action(lambda t: t[0][:-1])
 
 
 def id_words() -> Parser:
-    """`$id=X`, the leading form of a set's id."""
+    """Build the parser for `$id=X` at the start of a set."""
     return word(rf"\$id=[^{SEP}]+", "$id=ID").set_parse_action(lambda t: Mark("id", t[0][4:]))
 
 
@@ -96,7 +96,7 @@ _SCORE = re.compile(r"([+-]?)(inf|infinity|INF|INFINITY|\d+)\Z", re.ASCII)
 
 
 def score_attribute(text: str) -> tuple[str, str]:
-    """A score word as the attribute it becomes: ('score', normal form) or ('score-attribute', name)."""
+    """Convert a score word to an XML attribute: ('score', normalized value) or ('score-attribute', name)."""
     lowered = text.lower()
     if lowered == "advisory":
         return "score", "0"
@@ -127,9 +127,9 @@ def _nvpair(tokens: Any) -> Elem:
 
 
 def nvpair() -> Parser:
-    """One name=value word, a reference `@id`, or an explicit id `$id:name=value`.
+    """Build the parser for `name=value`, a reference `@id`, or `$id:name=value`.
 
-    A name alone is not accepted: every schema since 3.0 refuses a value-less pair, and it mostly is a misspelt keyword.
+    A name without a value is rejected: schemas since 3.0 forbid it, and it is usually a misspelt keyword.
     """
     forms = [
         rf"@[^{SEP}=:]+(?::[^{SEP}=]+)?",
@@ -140,13 +140,13 @@ def nvpair() -> Parser:
 
 
 def attribute_pair() -> Parser:
-    """name=value that becomes an attribute of an element: the name has to be one in XML."""
+    """Build the parser for a name=value word whose name must be a valid XML attribute name."""
     pattern = rf"[A-Za-z_][\w.\-]*=[^{SEP}]*"
     return word(pattern, "name=value", re.IGNORECASE | re.ASCII).set_parse_action(_nvpair)
 
 
 def split_marks(tokens: Any) -> tuple[dict[str, str], list[Elem]]:
-    """Marks as a dictionary (the first of a kind wins) and elements in order."""
+    """Split parse results into a dictionary of marks (the first of each kind wins) and a list of elements."""
     marks: dict[str, str] = {}
     elements: list[Elem] = []
     for token in tokens:
@@ -158,11 +158,11 @@ def split_marks(tokens: Any) -> tuple[dict[str, str], list[Elem]]:
 
 
 def described(marks: Mapping[str, str], **attributes: str) -> dict[str, str]:
-    """The attributes of an element that may have a description."""
+    """Return `attributes`, plus the parsed description if there is one."""
     return {**attributes, "description": marks["description"]} if "description" in marks else attributes
 
 
 def whole(parser: Parser, leftover: str) -> Parser:
-    """`parser` up to the end of the statement; `leftover` names what else could have stood there."""
+    """Require `parser` to consume the whole statement. `leftover` is the "expected" text if words remain."""
     end = pp.Regex(rf"[{SEP}]*\Z").set_whitespace_chars("").set_name(leftover)
     return parser + end.suppress()

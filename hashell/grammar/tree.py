@@ -1,4 +1,4 @@
-"""The objects of the language: a light element tree without generated ids, and the statement that made it."""
+"""Syntax tree of the configure language, and the mapping between statement keywords and CIB elements."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from hashell.grammar.lines import Word
 from hashell.lightclass import dataclass, field
 from hashell.model.diagnostics import Diagnostic, Place
 
-#: Stands in a container for a child that is defined by a statement of its own.
+# Placeholder in a container for a member that is defined by a separate statement.
 CHILD_REF = "child-ref"
 
 
 @dataclass
 class Elem:
-    """An element to be: attributes in the order they were set, children in the order typed."""
+    """A lightweight XML element produced by the parser. Attributes and children keep their order."""
 
     tag: str
     attrs: dict[str, str]
@@ -45,7 +45,7 @@ class Elem:
 
 
 def xml_safe(value: str) -> str:
-    """The value without characters that XML cannot carry (control characters other than tab and newlines)."""
+    """Remove the characters that XML cannot store, such as control characters other than tab and line breaks."""
     return _UNFIT.sub("", value)
 
 
@@ -121,7 +121,7 @@ DEFAULT_SET_IDS = {"property": "cib-bootstrap-options", "rsc_defaults": "rsc-opt
 
 
 def attributes(element: etree._Element) -> list[tuple[str, str]]:
-    """The attributes of an element in document order."""
+    """Return an element's attributes in document order."""
     return [(str(name), str(value)) for name, value in element.items()]
 
 
@@ -133,7 +133,7 @@ def detach(element: etree._Element) -> None:
 
 
 def substitute(old: etree._Element, new: etree._Element) -> None:
-    """Put `new` where `old` is."""
+    """Replace `old` with `new` in its parent element."""
     parent = old.getparent()
     if parent is None:
         raise ValueError(f"<{old.tag}> has no parent")
@@ -141,7 +141,7 @@ def substitute(old: etree._Element, new: etree._Element) -> None:
 
 
 def keyword_of(element: etree._Element) -> str:
-    """The statement word an element is shown as, or '' if the language has none."""
+    """Return the statement keyword for an element, or '' if there is none."""
     if element.tag != "meta_attributes":
         return _BY_TAG.get(element.tag, "")
     parent = element.getparent()
@@ -150,7 +150,7 @@ def keyword_of(element: etree._Element) -> str:
 
 
 def keyword_of_xml(element: etree._Element, keyword: str) -> str:
-    """The statement word that an `xml` statement without its section is read as; `keyword` is that of its tag."""
+    """Return the keyword for an `xml` statement that omits its section. `keyword` is the default for its tag."""
     if element.tag != "meta_attributes":
         return keyword
     return "op_defaults" if element.xpath(".//op_expression") else "rsc_defaults"

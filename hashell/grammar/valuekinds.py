@@ -1,4 +1,4 @@
-"""The kinds of values that there are, and what a value of each has to be: options, parameters of agents, forms."""
+"""Value types and their validators, for options, agent parameters and form fields."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ _FORMER_ROLES = {"master": "promoted", "slave": "unpromoted"}
 
 @dataclass(frozen=True, slots=True)
 class ValueType:
-    """What a value has to be: `test` tells, `wanted` says it to a user."""
+    """A value type: `test` validates a value, and `wanted` describes the valid values to the user."""
 
     test: Callable[[str], bool]
     wanted: str
 
 
 def one_of(*words: str) -> ValueType:
-    """One of the words, in upper or lower case; roles also by their former names."""
+    """Return a type that accepts the given words case-insensitively, including legacy role names."""
     lowered = {word.lower() for word in words}
     return ValueType(
         lambda value: _FORMER_ROLES.get(value.lower(), value.lower()) in lowered,
@@ -42,7 +42,7 @@ def _is_address(value: str) -> bool:
 
 
 def _is_netmask(value: str) -> bool:
-    """A number of network bits; IPv4 may have it written out, 255.255.255.0."""
+    """Return whether the value is a prefix length or a dotted IPv4 netmask such as 255.255.255.0."""
     if value.isdecimal():
         return int(value) <= 128
     try:
@@ -59,14 +59,14 @@ def _is_port(value: str) -> bool:
 def _are_pairs(value: str) -> bool:
     try:
         return all(re.match(r"[^\s=]+=", word) for word in shlex.split(value))
-    except ValueError:  # a quotation mark without its second
+    except ValueError:  # unbalanced quote
         return False
 
 
 _WHOLE = re.compile(r"\s*[+-]?\d+\s*", re.ASCII)
 _INFINITE = ("INFINITY", "+INFINITY", "-INFINITY")
 _ID = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*\Z")
-#: A number as agents take them: with a fraction, a unit of time or size, in hexadecimal, and several of them.
+# Numbers that agents accept: fractions, time or size units, hexadecimal, and lists of these.
 _NUMBER = (
     r"(0x[0-9a-f]+|[+-]?(\d+(\.\d*)?|\.\d+)\s*"
     r"(us|ms|s|secs?|seconds?|m|min|mins|minutes?|h|hours?|d|days?|w|weeks?|b|[kmgt]i?b?|%)?|[+-]?inf(inity)?)"
@@ -74,7 +74,7 @@ _NUMBER = (
 _NUMBERS = re.compile(rf"\s*{_NUMBER}([\s,;:/-]+{_NUMBER})*\s*", re.ASCII | re.IGNORECASE)
 
 ANYTHING = ValueType(lambda value: True, "")
-#: By the word for the kind; values of other kinds may be anything.
+# Types by name. Types that are not listed accept any value.
 KINDS: Mapping[str, ValueType] = {
     "boolean": ValueType(lambda value: boolean(value) is not None, "it is true or false"),
     "interval": ValueType(lambda value: parse_interval(value) is not None, "it is a time such as 10s or 2min"),
@@ -97,5 +97,5 @@ KINDS: Mapping[str, ValueType] = {
 
 
 def type_of(option: Option) -> ValueType:
-    """What an option of the cluster, a resource or an operation may be."""
+    """Return the value type of a cluster, resource or operation option."""
     return one_of(*option.choices) if option.choices else KINDS.get(option.kind, ANYTHING)

@@ -1,8 +1,8 @@
-"""Values that cannot be meant: of operation and meta attributes by their types, of parameters by the agent's metadata.
+"""Type checks for operation attributes, meta attributes and agent parameters.
 
-The cluster falls back to a default where it cannot read a value, mostly without a word: a monitor whose interval is no
-time is never run. Agents in the field sometimes state a wrong type, so a parameter is held up only where the agent's
-own default vouches for the type, and anything that could be a number counts as one (`5s`, `512M`, `80,443`).
+The cluster replaces an unparsable value with a default, usually silently: a monitor with an invalid interval never
+runs. Some agents declare wrong types, so a parameter blocks a commit only if the agent's own default matches the type,
+and anything number-like counts as a number (`5s`, `512M`, `80,443`).
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ Element = etree._Element
 OPERATION: Mapping[str, ValueType] = {o.name: type_of(o) for o in OPERATION_OPTIONS}
 
 _FLAG = ValueType(lambda value: value in ("true", "false", "0", "1"), "it is true or false")
-#: The schema knows these of an `op` itself, and is stricter: no `yes`, and upper and lower case as they are.
+# The schema validates these `op` attributes more strictly: they are case-sensitive, and `yes` is invalid.
 _IN_SCHEMA: Mapping[str, ValueType] = {
     "enabled": _FLAG,
     "record-pending": _FLAG,
@@ -48,9 +48,9 @@ META: Mapping[str, ValueType] = {
 
 @dataclass(frozen=True, slots=True)
 class ValueFault:
-    """`name` cannot be `value`. `subject` is the name with what it belongs to.
+    """An invalid `value` for the setting `name`. `subject` is the name with its context, for messages.
 
-    sure: nothing can come of it. refused: the schema does not allow it either.
+    sure: the value certainly does not work. refused: the schema rejects it too.
     """
 
     name: str
@@ -65,7 +65,7 @@ class ValueFault:
 
 
 def attribute_faults(element: Element) -> Iterator[ValueFault]:
-    """Those of the operations and meta attributes of a resource, a container or a `monitor` statement."""
+    """Yield the invalid operation and meta attribute values of a resource, container or `monitor` statement."""
     for op in element.findall("operations/op"):
         about = f" of its {op.get('name')} operation"
         given = [(str(name), str(value)) for name, value in op.items()]
@@ -78,7 +78,7 @@ def attribute_faults(element: Element) -> Iterator[ValueFault]:
 
 
 def default_faults(element: Element, keyword: str) -> Iterator[ValueFault]:
-    """Those of a set of rsc_defaults or op_defaults."""
+    """Yield the invalid values in an rsc_defaults or op_defaults set."""
     types = {"rsc_defaults": META, "op_defaults": OPERATION}.get(keyword, {})
     yield from _faults([(p.get("name", ""), p.get("value", "")) for p in element.findall("nvpair")], types)
 
@@ -96,11 +96,11 @@ def _faults(given: list[tuple[str, str]], types: Mapping[str, ValueType], about:
 
 # -- parameters of agents ----------------------------------------------------------------------------------------
 
-_ELSEWHERE = re.compile(r"lrm://|.*[$%]", re.DOTALL)  #: a secret's place, or something that is filled in later
+_ELSEWHERE = re.compile(r"lrm://|.*[$%]", re.DOTALL)  # a secret reference, or a value that is expanded later
 
 
 def parameter_faults(element: Element, parameters: Mapping[str, Parameter]) -> Iterator[ValueFault]:
-    """Those of the parameters of a resource, by what its agent says of them."""
+    """Yield the parameter values of a resource that do not match the types in its agent's metadata."""
     for name, value in _pairs(element, "instance_attributes"):
         parameter = parameters.get(name) or parameters.get(name.replace("-", "_"))
         wanted = _type_of(parameter) if parameter is not None else ANYTHING
@@ -108,8 +108,8 @@ def parameter_faults(element: Element, parameters: Mapping[str, Parameter]) -> I
             continue
         default = parameter.default
         if default and not wanted.test(default):
-            continue  # the agent does not keep to its own type
-        sure = bool(default) and parameter.kind != "boolean"  # what is not true is false to most agents
+            continue  # the agent's own default violates the declared type
+        sure = bool(default) and parameter.kind != "boolean"  # most agents treat unrecognized booleans as false
         yield ValueFault(name, value, wanted.wanted, f"parameter {name}", sure)
 
 
@@ -120,5 +120,5 @@ def _type_of(parameter: Parameter) -> ValueType:
 
 
 def kind_of(parameter: Parameter) -> str:
-    """The kind of value that an agent means; agents are less strict than the cluster with numbers and flags."""
+    """Return the KINDS key for an agent parameter. Agents parse numbers and flags more leniently than the cluster."""
     return parameter.means or {"integer": "number", "boolean": "flag"}.get(parameter.kind, "")

@@ -1,1 +1,1 @@
-"""Changes of a CIB, each kind once: what commands, wizards and the monitor do to a configuration. Pure."""
+"""CIB editing operations shared by commands, wizards and the monitor. They perform no I/O."""

@@ -1,4 +1,4 @@
-"""Nodes: their attributes, and removing one."""
+"""Editing of node attributes, and removal of nodes."""
 
 from __future__ import annotations
 
@@ -26,25 +26,25 @@ def set_node_attribute(
 
 
 def begin_node_attribute(cib: Cib, name: str, attribute: str) -> None:
-    """Switch an attribute of a node on, in the place of one that was to last until the node restarts and may say no.
+    """Set a permanent node attribute to "on", and remove any transient value that could override it.
 
-    A running cluster takes the latter from its attribute manager alone: `hashell.client.nodeattributes` tells it.
+    In a live cluster only the attribute manager can remove the transient value: see `hashell.client.nodeattributes`.
     """
     set_node_attribute(cib, name, attribute, "on")
     set_transient(cib.root, name, attribute, None)
 
 
 def end_node_attribute(cib: Cib, name: str, attribute: str) -> None:
-    """Delete an attribute of a node, also one that was to last until the node restarts.
+    """Delete both the permanent and the transient value of a node attribute.
 
-    A running cluster takes the latter from its attribute manager alone: `hashell.client.nodeattributes` tells it.
+    In a live cluster only the attribute manager can remove the transient value: see `hashell.client.nodeattributes`.
     """
     set_node_attribute(cib, name, attribute, None)
     set_transient(cib.root, name, attribute, None)
 
 
 def set_transient(cib: Element, name: str, attribute: str, value: str | None) -> None:
-    """Leave the CIB as the attribute manager would, when it is told to set or (None) delete an attribute."""
+    """Set or (with None) delete a transient node attribute in the CIB, as the attribute manager would."""
     for pair in transient(cib, name, attribute):
         detach(pair)
     for state in _states(cib, name) if value is not None else ():
@@ -63,7 +63,7 @@ def _states(cib: Element, name: str) -> list[Element]:
 
 
 def transient(cib: Element, name: str, attribute: str) -> list[Element]:
-    """The pairs of an attribute that lasts until the node restarts."""
+    """Return the nvpair elements of a transient node attribute."""
     states = _states(cib, name)
     pairs = [pair for state in states for pair in state.iterfind("transient_attributes/instance_attributes/nvpair")]
     return [pair for pair in pairs if pair.get("name") == attribute]

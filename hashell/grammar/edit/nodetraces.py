@@ -1,4 +1,4 @@
-"""What a configuration says of a node that leaves: deleted where it is about nothing else, named where it is."""
+"""Lookup and cleanup of the fence devices and constraints that refer to a node being removed."""
 
 from __future__ import annotations
 
@@ -19,17 +19,17 @@ _PLUGS = ("port", "plug", "nodename")
 
 
 def only_about(cib: Cib, name: str) -> list[str]:
-    """The fence devices and constraints that are about that node and nothing else."""
+    """Return the ids of the fence devices and location constraints that refer only to this node."""
     return [object_id(element) for element in cib.objects() if _about(cib, element, name) is True]
 
 
 def also_about(cib: Cib, name: str) -> list[str]:
-    """The fence devices and constraints that name that node beside others."""
+    """Return the ids of the fence devices and location constraints that refer to this node among others."""
     return [object_id(element) for element in cib.objects() if _about(cib, element, name) is False]
 
 
 def delete_traces(cib: Cib, name: str) -> list[str]:
-    """Delete what is only about that node, its levels of fencing included; the names of the deleted objects."""
+    """Delete the objects and fencing levels that refer only to this node, and return the objects' ids."""
     gone = only_about(cib, name)
     delete(cib, gone)
     for level in list(cib.configuration.iterfind("fencing-topology/fencing-level")):
@@ -42,7 +42,7 @@ def delete_traces(cib: Cib, name: str) -> list[str]:
 
 
 def _about(cib: Cib, element: Element, name: str) -> bool | None:
-    """True: only about that node. False: about it and others. None: not about it."""
+    """Return True if an object refers only to the node, False if also to others, None if not to the node."""
     keyword = keyword_of(element)
     if cib.query.is_fence_device(element):
         nodes = set(fenced_nodes(cib.query.parameters(element)))
@@ -63,7 +63,7 @@ def fenced_nodes(given: Mapping[str, str]) -> Iterator[str]:
 
 
 def _placed(cib: Cib, constraint: Element) -> Iterator[str]:
-    """The nodes that a constraint names; "" for a condition that is more than `is this node`."""
+    """Yield the nodes that a location constraint names, and "" for each condition other than a plain name match."""
     if node := constraint.get("node"):
         yield node
     for rule in cib.query.rules(constraint):

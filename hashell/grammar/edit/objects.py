@@ -1,4 +1,4 @@
-"""Objects of the configuration: deleting and renaming them with all that refers to them, groups, and their order."""
+"""Deletion, renaming and reordering of configuration objects, and editing of group members."""
 
 from __future__ import annotations
 
@@ -19,10 +19,9 @@ _OPTIONAL_SECTIONS = ("rsc_defaults", "op_defaults", "acls", "alerts")
 
 
 def keep_order(cib: Cib, before: Element) -> None:
-    """Put sections and objects back into the order of an earlier document; what is new comes after them.
+    """Restore the order that sections and objects had in `before`, with new ones last.
 
-    For changes that come from a sorted text, whose order nobody chose: that of resources decides between equal
-    nodes, so that another one could move them.
+    Used after loading sorted text. Resource order breaks ties in placement, so reordering could move resources.
     """
     old = before.find("configuration")
     if old is None:
@@ -35,7 +34,7 @@ def keep_order(cib: Cib, before: Element) -> None:
 
 
 def _sort_like(parent: Element, earlier: Element) -> None:
-    """Sort the children as those of `earlier` are; not where comments stand between them, which belong to a place."""
+    """Sort the children into their order in `earlier`, unless that would displace comments between them."""
     if any(not isinstance(child.tag, str) for child in parent):
         return
     places = {(child.tag, child.get("id")): place for place, child in enumerate(earlier)}
@@ -48,7 +47,7 @@ def _sort_like(parent: Element, earlier: Element) -> None:
 
 
 def delete(cib: Cib, names: list[str]) -> None:
-    """Remove objects with everything that would hang in the air. Raises HashellError, nothing changed then."""
+    """Delete objects and anything left dangling by that. Raises HashellError before making any change."""
     for name in names:
         cib.get(name)
     for name in names:
@@ -69,7 +68,7 @@ def _delete(cib: Cib, element: Element) -> None:
     container = cib.container_of(element)
     if container is not None and [c for c in container if c.tag in ("primitive", "group")] == [element]:
         cib.note(f"hanging {container.tag}:{container.get('id')} deleted")
-        _delete(cib, container)  # first, so that its constraints go down to the member and on from there
+        _delete(cib, container)  # first, so that its constraints pass to the member and are handled with it
     heir = ""
     if element.tag in CONTAINERS:
         members = [c for c in element if c.tag in ("primitive", "group")]
@@ -109,7 +108,7 @@ def _drop_from_constraints(cib: Cib, name: str, heir: str) -> None:
 
 
 def _drop_from_constraint(constraint: Element, name: str, heir: str) -> bool:
-    """Take `name` out of a constraint, or put its heir there; False if nothing useful is left of it."""
+    """Remove `name` from a constraint or replace it with `heir`. Return whether the constraint still has an effect."""
     if heir:
         return not refer_to(constraint, name, heir) or merge_references(constraint, heir)
     return remove_references(constraint, name)
@@ -119,7 +118,7 @@ def _drop_from_constraint(constraint: Element, name: str, heir: str) -> bool:
 
 
 def rename(cib: Cib, old: str, new: str) -> None:
-    """Change an object's id and what refers to it: constraints, tags, fencing levels, access roles."""
+    """Change an object's id and update the references in constraints, tags, fencing levels and ACLs."""
     element = cib.get(old)
     if not re.fullmatch(r"[A-Za-z_][A-Za-z0-9_.-]*", new):
         raise fault(f"'{new}' is not a valid object id", "ids begin with a letter or _")
@@ -143,7 +142,7 @@ def rename(cib: Cib, old: str, new: str) -> None:
 
 
 def _permit(permission: Element, old: str, new: str) -> None:
-    """Let an access right be about the new name."""
+    """Replace a renamed id in the reference and XPath of an ACL permission."""
     if permission.get("reference") == old:
         permission.set("reference", new)
     if path := permission.get("xpath"):
@@ -156,7 +155,7 @@ def _permit(permission: Element, old: str, new: str) -> None:
 
 
 def modgroup(cib: Cib, name: str, verb: str, member: str, where: str = "", anchor: str = "") -> None:
-    """`add R [after|before M]` or `remove R`."""
+    """Add a member to a group, optionally before or after `anchor`, or remove a member."""
     group = cib.find(name)
     if group is None:
         raise fault(f"modgroup: group {name} does not exist")
@@ -190,7 +189,7 @@ def modgroup(cib: Cib, name: str, verb: str, member: str, where: str = "", ancho
 
 
 def erase(cib: Cib, nodes: bool = False) -> None:
-    """Everything but the nodes goes, or (nodes) the nodes alone."""
+    """Delete the whole configuration except the nodes, or only the nodes if `nodes` is set."""
     for section in list(cib.configuration):
         if not isinstance(section.tag, str) or (section.tag == "nodes") != nodes:
             continue

@@ -1,4 +1,4 @@
-"""Operations of resources: adding a monitor, changing values, and the timeouts that agents advise."""
+"""Editing of resource operations: adding monitors, setting values and applying advised timeouts."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _ROLES = {name.lower(): name for name in ("Stopped", "Started", "Promoted", "Unp
 
 
 def own_operations(element: Element, hint: str = "change them where they are defined") -> Element:
-    """The element that holds a resource's operations, made if missing. Raises HashellError for a reference."""
+    """Return a resource's <operations> element, creating it if missing. Raises HashellError if it is an id-ref."""
     operations = element.find("operations")
     if operations is None:
         return etree.SubElement(element, "operations")
@@ -48,7 +48,7 @@ def add_monitor(cib: Cib, target: str, interval: str, timeout: str = "", ids: Id
 
 
 def set_value(cib: Cib, path: str, value: str) -> None:
-    """`ID.NAME`, `ID.OP.NAME` or `ID.OP.INTERVAL.NAME`."""
+    """Set the value addressed by `ID.NAME`, `ID.OP.NAME` or `ID.OP.INTERVAL.NAME`."""
     parts = path.split(".")
     if len(parts) == 2:
         element = cib.get(parts[0])

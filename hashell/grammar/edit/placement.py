@@ -23,7 +23,7 @@ _DURATION = (
 
 
 def prefer(cib: Cib, name: str, node: str, lifetime: str = "", *, as_primary: bool = False) -> None:
-    """The constraint of `move`: cli-prefer-NAME. as_primary: it applies only to the promoted role."""
+    """Create the cli-prefer-NAME constraint for `move`. as_primary: apply it only to the promoted role."""
     cib.resource(name)
     cib.node(node)
     remove_constraints(cib, (f"cli-prefer-{name}", f"cli-ban-{name}-on-{node}"))
@@ -35,7 +35,7 @@ def prefer(cib: Cib, name: str, node: str, lifetime: str = "", *, as_primary: bo
 
 
 def ban(cib: Cib, name: str, node: str, lifetime: str = "", *, as_primary: bool = False) -> None:
-    """The constraint of `ban`: cli-ban-NAME-on-NODE. as_primary: it may go on running there, unpromoted."""
+    """Create the cli-ban-NAME-on-NODE constraint for `ban`. as_primary: ban only the promoted role."""
     cib.resource(name)
     cib.node(node)
     remove_constraints(cib, (f"cli-ban-{name}-on-{node}",))
@@ -48,13 +48,13 @@ def ban(cib: Cib, name: str, node: str, lifetime: str = "", *, as_primary: bool 
 
 
 def _limit_to_promoted(cib: Cib, location: Element) -> None:
-    # Where there is a rule, it is the role of the rule that counts.
+    # If the constraint has a rule, the scheduler uses the rule's role.
     for element in location.iter("rsc_location", "rule"):
         element.set("role", "Master" if cib.has_legacy_roles else "Promoted")
 
 
 def _note_whole_clone(cib: Cib, name: str) -> None:
-    """A constraint on a member of a clone is taken for the clone by the policy engine."""
+    """Add a note if the resource is inside a cloned group, because the constraint then applies to the whole clone."""
     element = cib.resource(name)
     whole = whole_clone(element)
     if whole is not element and whole is not cib.acted_on(name):
@@ -74,7 +74,7 @@ def _constrain(cib: Cib, ident: str, name: str, node: str, lifetime: str, *, sco
 
 
 def expiry(lifetime: str) -> str:
-    """The end of an ISO 8601 duration from now, in UTC. Raises HashellError."""
+    """Return the UTC time at which an ISO 8601 duration starting now ends. Raises HashellError."""
     units = re.fullmatch(_DURATION, lifetime.upper())
     now = from_epoch(int(datetime.now(UTC).timestamp()))
     end = add_units(now, units.groupdict().get) if units and units.lastgroup else None
@@ -84,14 +84,14 @@ def expiry(lifetime: str) -> str:
 
 
 def remove_constraints(cib: Cib, idents: Collection[str]) -> None:
-    """Remove the location constraints of these ids that there are."""
+    """Remove the location constraints with these ids, ignoring missing ones."""
     for element in cib.root.findall("configuration/constraints/rsc_location"):
         if element.get("id") in idents:
             detach(element)
 
 
 def clear(cib: Cib, name: str, node: str = "") -> None:
-    """Remove what move and ban made for a resource, on one node or all."""
+    """Remove a resource's move and ban constraints, for one node or all nodes."""
     owner = cib.acted_on(name)
     names = {name, owner.get("id", "")}
     if owner.tag in ("clone", "master", "bundle"):
@@ -118,6 +118,6 @@ def _node_of(location: Element) -> str:
 
 
 def _same_container(cib: Cib, name: str, element: Element) -> bool:
-    """Whether a resource of that name is in one outermost container with the element."""
+    """Return whether the named resource and the element have the same outermost container."""
     other = next((e for e in cib.section("resources").iter(*RESOURCES) if e.get("id") == name), None)
     return other is not None and cib.top_of(other) is cib.top_of(element)

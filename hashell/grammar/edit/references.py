@@ -16,7 +16,7 @@ _SIDES = {"rsc_colocation": ("rsc", "with-rsc"), "rsc_order": ("first", "then")}
 
 
 def refer_to(constraint: Element, old: str, new: str) -> bool:
-    """Let a constraint mean `new` where it meant `old`; whether it did."""
+    """Replace a constraint's references to `old` with `new`, and return whether there were any."""
     changed = False
     for name in REFERENCES:
         if constraint.get(name) == old:

@@ -1,4 +1,4 @@
-"""What the cluster shall do with a resource: run, stop, promote or leave it alone, by its meta attributes."""
+"""Editing of the meta attributes that start, stop, promote or unmanage a resource."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ Element = etree._Element
 
 _META = "meta_attributes"
 _COPYING = ("clone", "master", "bundle")
-#: The command by which a resource itself gets a meta attribute.
+# The command that sets each meta attribute value.
 _COMMANDS = {
     ("target-role", "Started"): "resource start {}",
     ("target-role", "Stopped"): "resource stop {}",
@@ -25,17 +25,17 @@ _COMMANDS = {
 
 
 def set_meta(cib: Cib, name: str, attribute: str, value: str, *, follow: bool = True) -> None:
-    """Set a meta attribute of what a command for `name` acts on.
+    """Set a meta attribute on a resource, or on its parent clone or bundle.
 
-    follow: members that say otherwise lose their own value, which would win; else a note names them.
+    follow: remove conflicting values from members, which would take precedence. Otherwise add a note about each.
     """
     owner = cib.acted_on(name)
     against = contradicting(cib, name, attribute, value)
     if owner.find(_META) is not None or owner.find("instance_attributes") is not None:
         for member in [c for c in owner if c.tag in RESOURCES]:
-            owner.append(member)  # behind the sets, where a container that is edited has them
+            owner.append(member)  # keep members after the attribute sets, as in an edited container
     set_pair(cib, owner, f"{owner.get('id')}-{_META}", attribute, value, tag=_META)
-    for block in owner.findall(_META):  # a rule may make any of them the one that counts
+    for block in owner.findall(_META):  # rules can make any of the sets effective
         pairs = [pair for pair in block.findall("nvpair") if pair.get("name") == attribute]
         for pair in pairs:
             pair.set("value", value)
@@ -56,9 +56,9 @@ def set_meta(cib: Cib, name: str, attribute: str, value: str, *, follow: bool = 
 
 
 def contradicting(cib: Cib, name: str, attribute: str, value: str, *, itself: bool = False) -> list[Element]:
-    """Members of what a command for `name` acts on whose own meta attribute is another: it would win.
+    """Return the members of a command's target resource that override a meta attribute with a different value.
 
-    itself: what is acted on is looked at as well.
+    itself: check the target resource too.
     """
     owner = cib.acted_on(name)
     return [
@@ -75,7 +75,7 @@ def _differs(cib: Cib, resource: Element, attribute: str, value: str) -> bool:
 
 
 def in_maintenance(cib: Cib) -> bool:
-    """Whether the whole cluster is."""
+    """Return whether the whole cluster is in maintenance mode."""
     return cib.query.is_enabled("maintenance-mode")
 
 
@@ -90,7 +90,7 @@ def set_target_role(cib: Cib, name: str, role: str, *, follow: bool = True) -> N
 
 
 def _stopped_above(cib: Cib, element: Element) -> str:
-    """The container that is to be stopped, "" if none is."""
+    """Return the id of an enclosing container whose target-role is Stopped, or "" if there is none."""
     for above in element.iterancestors(*RESOURCES):
         if "stopped" in map(str.lower, cib.query.attributes(above, _META).possible("target-role")):
             return above.get("id", "")
@@ -112,5 +112,5 @@ def set_promotion(cib: Cib, name: str, role: str) -> None:
 
 
 def whole_clone(element: Element) -> Element:
-    """The clone or bundle that a resource is in at whatever depth, else the resource itself."""
+    """Return the clone or bundle that contains a resource at any depth, else the resource itself."""
     return Cib.top_of(element, _COPYING)

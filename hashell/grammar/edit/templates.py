@@ -1,4 +1,4 @@
-"""A template made of what several primitives have in common."""
+"""Extraction of the settings that several primitives share into a resource template."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ _SETS = ("instance_attributes", "meta_attributes", "utilization")
 
 
 def primitives(cib: Cib, names: list[str]) -> list[Element]:
-    """Two or more primitives. Raises HashellError."""
+    """Return the named primitives. Raises HashellError unless all are primitives and there are at least two."""
     found = []
     for name in dict.fromkeys(names):
         element = cib.get(name)
@@ -25,7 +25,7 @@ def primitives(cib: Cib, names: list[str]) -> list[Element]:
 
 
 def free_id(cib: Cib, prefix: str) -> str:
-    """The prefix with the first number that makes it an id nobody has."""
+    """Return the first unused id that consists of the prefix and a number."""
     used = cib.ids()
     number = 1
     while f"{prefix}{number}" in used or cib.find(f"{prefix}{number}") is not None:
@@ -34,7 +34,7 @@ def free_id(cib: Cib, prefix: str) -> str:
 
 
 def make_template(cib: Cib, names: list[str]) -> str:
-    """Have the primitives refer to a new template with all that they share; its id."""
+    """Move the primitives' shared settings into a new template that they reference, and return its id."""
     chosen = primitives(cib, names)
     agents = {(e.get("class"), e.get("provider"), e.get("type")) for e in chosen}
     if len(agents) != 1 or any(e.get("template") for e in chosen):
@@ -57,7 +57,7 @@ def make_template(cib: Cib, names: list[str]) -> str:
 
 
 def _plain(element: Element, tag: str) -> Element | None:
-    """The one set of that kind without rules and references, None if it is not that simple."""
+    """Return the element's only set with this tag if it has no rule or id-ref, else None."""
     blocks = element.findall(tag)
     if len(blocks) != 1 or blocks[0].get("id-ref") or blocks[0].find("rule") is not None:
         return None

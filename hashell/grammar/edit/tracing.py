@@ -15,9 +15,9 @@ from hashell.model.durations import same_span
 
 Element = etree._Element
 
-#: Operations that are done without being configured.
+# Operations that the cluster runs even if they are not configured.
 _UNCONFIGURED = ("notify", "migrate_to", "migrate_from", "reload", "reload-agent")
-#: Where agents trace to that are told no folder.
+# Default trace directory of the agents.
 _TRACES = "/var/lib/heartbeat/trace_ra"
 _SHARED_HINT = "trace the resource in which they are defined"
 _TAG = "instance_attributes"
@@ -35,7 +35,7 @@ def _operations(cib: Cib, name: str, operation: str, interval: str) -> list[Elem
 
 
 def _probe(operation: str, interval: str) -> tuple[str, str]:
-    """The word `probe` as operation and interval; others as they are."""
+    """Return (operation, interval), translating `probe` to a monitor with interval 0."""
     return ("monitor", "0") if operation == "probe" else (operation, interval)
 
 
@@ -96,7 +96,7 @@ def untrace(cib: Cib, name: str, operation: str = "", interval: str = "") -> Non
 
 
 def _drop_bare(op: Element, name: str) -> None:
-    """Remove an operation that says nothing any more, as `trace` makes them."""
+    """Remove an operation that `trace` created, if it has no settings left."""
     bare = {"id": f"{name}-{op.get('name')}-0", "name": op.get("name"), "interval": "0"}
     holder = op.getparent()
     if len(op) or dict(op.items()) != bare or holder is None:

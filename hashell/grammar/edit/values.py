@@ -17,7 +17,7 @@ Element = etree._Element
 
 
 def find_pair(owner: Element, tag: str, name: str) -> Element | None:
-    """The first pair of that name in the owner's sets of that tag."""
+    """Return the first nvpair with this name in the owner's `tag` sets, or None."""
     return next((pair for pair in owner.iterfind(f"{tag}/nvpair") if pair.get("name") == name), None)
 
 
@@ -27,9 +27,9 @@ def add_pair(cib: Cib, block: Element, name: str, value: str) -> None:
 
 
 def set_pair(cib: Cib, owner: Element, set_id: str, name: str, value: str, *, tag: str, own_set: bool = False) -> None:
-    """Set one value, in the set of `set_id` if no other has it.
+    """Update an existing nvpair, or add one to a set without rules, creating the set `set_id` if needed.
 
-    own_set: a new pair goes into the set of that id only, as Pacemaker's crm_resource does it.
+    own_set: add a new pair only to the set `set_id`, as Pacemaker's crm_resource does.
     """
     sets = [block for block in owner.findall(tag) if block.get("id-ref") is None]
     pair = find_pair(owner, tag, name)
@@ -57,7 +57,7 @@ def _enforce(cib: Cib, owner: Element, set_id: str, name: str, value: str, tag: 
 
 
 def delete_pair(owner: Element, tag: str, name: str, *, keep: bool = False) -> bool:
-    """Whether there was one. keep: leave a set that has become empty."""
+    """Delete the nvpairs with this name, and return whether any existed. keep: do not remove emptied sets."""
     found = [pair for pair in owner.findall(f"{tag}/nvpair") if pair.get("name") == name]
     for pair in found:
         block = pair.getparent()
@@ -78,13 +78,13 @@ def set_parameter(cib: Cib, resource: str, name: str, value: str, *, tag: str = 
 def delete_parameter(
     cib: Cib, resource: str, name: str, *, tag: str = "instance_attributes", keep: bool = True
 ) -> None:
-    """Delete one; a set that has become empty stays, as Pacemaker's tools leave it, unless `keep` is off."""
+    """Delete a resource parameter. As with Pacemaker's tools, an emptied set remains unless `keep` is false."""
     if not delete_pair(cib.resource(resource), tag, name, keep=keep):
         raise fault(f"{name} of {resource} is not set")
 
 
 def set_option(cib: Cib, name: str, value: str) -> None:
-    """Set an option of the whole cluster."""
+    """Set a cluster property."""
     pair = cib.query.options().source(name)
     if pair is not None:
         pair.set("value", value)

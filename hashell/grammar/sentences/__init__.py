@@ -1,5 +1,5 @@
-"""Constraints as English sentences: one wording for screens, reviews and explanations.
+"""Constraints as English sentences, shared by the monitor, change reviews and explanations.
 
-`reading` takes a constraint apart into named values, `phrases` makes a sentence of them, and `writing` a statement of
-the language. `links` tells what a constraint ties together.
+A constraint is first flattened into named fields. These are then rendered as a sentence or a crm statement, or
+converted to dependencies between resources.
 """

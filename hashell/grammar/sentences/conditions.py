@@ -1,6 +1,6 @@
-"""The conditions of rules: as values, in English and in the language.
+"""Conversion of rule conditions to named fields, English text and crm syntax.
 
-A condition is an attribute of a node, a test and a value, or `date` with a test and a time.
+A condition is a node attribute, a test and a value, or `date` with a test and a time.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from hashell.grammar.tree import attributes
 Element = etree._Element
 
 DATE = "date"
-#: What a test is called; `defined` and `not_defined` have no value.
+# English wording of each test. `defined` and `not_defined` take no value.
 TESTS = {
     "eq": "is",
     "ne": "is not",
@@ -29,7 +29,7 @@ TESTS = {
     "not_defined": "is not set",
 }
 DATE_TESTS = {"lt": "is before", "gt": "is after", "in": "is", "spec": "is"}
-#: How a value is compared when the test says so: `version:lt`.
+# English wording of the type prefix in a test such as `version:lt`.
 TYPES = {"string": "the word", "integer": "the whole number", "number": "the number", "version": "version"}
 #: Attributes that every node has.
 BUILT_IN = {"#uname": "the name", "#kind": "the kind", "#site-name": "the site", "#cluster-name": "the cluster"}
@@ -39,12 +39,12 @@ _PAIR = re.compile(r'(\w+)=("[^"]*"|\S*)')
 
 
 def part_of(head: str, number: int) -> str:
-    """The part of a condition, counted from 1. head: what the parts of its rule begin with."""
+    """Return the field prefix of a rule's nth condition, counted from 1. head: the rule's field prefix."""
     return f"{head}if{number}"
 
 
 def parts_in(values: Values, head: str) -> Iterator[str]:
-    """The parts of the conditions that there are."""
+    """Yield the field prefix of each condition of a rule."""
     number = 1
     while key(part_of(head, number), "attribute") in values:
         yield part_of(head, number)
@@ -55,7 +55,7 @@ def parts_in(values: Values, head: str) -> Iterator[str]:
 
 
 def read_conditions(rule: Element, head: str = "") -> dict[str, str]:
-    """The values of a rule's conditions."""
+    """Return a rule's conditions as named fields."""
     found = {f"{head}join": rule.get("boolean-op") or "and"}
     for number, element in enumerate(rule.iterchildren("*"), start=1):
         attribute, test, value = _condition(element)
@@ -65,7 +65,7 @@ def read_conditions(rule: Element, head: str = "") -> dict[str, str]:
 
 
 def _condition(element: Element) -> tuple[str, str, str]:
-    """Attribute, test and value; what has no words in the language is a value alone."""
+    """Return a condition's (attribute, test, value). If crm syntax cannot express it, only the value is set."""
     if element.tag == "date_expression":
         return DATE, *_date(element)
     if element.tag != "expression":
@@ -105,7 +105,7 @@ def _other(element: Element) -> str:
 
 
 def condition_text(rule: Element) -> str:
-    """What a rule asks for, in words."""
+    """Describe a rule's conditions in English."""
     if rule.get("id-ref"):
         return f"the rule {rule.get('id-ref')} holds"
     return joined(condition_pieces(read_conditions(rule)))
@@ -121,7 +121,7 @@ def condition_pieces(values: Values, head: str = "") -> list[Piece]:
 
 
 def only_dates(values: Values, head: str) -> bool:
-    """Whether the conditions are about the time alone, and not about nodes."""
+    """Return whether all conditions of a rule are date expressions."""
     return all(values[key(part, "attribute")] == DATE for part in parts_in(values, head))
 
 
@@ -138,13 +138,13 @@ def _said(values: Values, part: str) -> list[Piece]:
 
 
 def test_text(test: str) -> str:
-    """`is at least version` for `version:gte`."""
+    """Return the English wording of a test, such as `is at least version` for `version:gte`."""
     kind, _, operation = test.rpartition(":")
     return " ".join(filter(None, [TESTS.get(operation, operation), TYPES.get(kind, kind)]))
 
 
 def _period(value: str) -> str:
-    """`start=… end=…`, or a duration in the place of one of them."""
+    """Describe a date range in English, given as `start=… end=…` or as one of them with a duration."""
     words = _named(value)
     start, end = words.pop("start", ""), words.pop("end", "")
     length = ", ".join(f"{number} {unit}" for unit, number in words.items())
@@ -154,7 +154,7 @@ def _period(value: str) -> str:
 
 
 def _calendar(value: str) -> str:
-    """`weekdays=1-5 hours=9-16`: the last hour is part of it."""
+    """Describe a date_spec such as `weekdays=1-5 hours=9-16` in English. Ranges include their last hour."""
     return ", ".join(_unit(name, wanted) for name, wanted in _named(value).items())
 
 

@@ -1,4 +1,4 @@
-"""What constraints tie together: who comes first, who follows, and what is said of one resource alone."""
+"""Dependencies between resources, and per-resource placement notes, derived from constraints."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ from hashell.grammar.tree import CONSTRAINTS
 from hashell.lightclass import dataclass
 from hashell.model.query import CibQuery
 
-#: One of several that are meant alike: the end of a set that is tied to the next one.
+# Modes of non-sequential sets, in which every member is linked to the adjacent set.
 _SEPARATE = ("any", "one")
 
 
 @dataclass(frozen=True)
 class Link:
-    """`then` follows `first`, or goes where it is, or keeps away from it. `relation`: after, with or apart.
+    """An ordering or colocation dependency of `then` on `first`. `relation` is after, with or apart.
 
-    promoted: it is about the promoted `first`. firm: it holds always.
+    promoted: it refers to the promoted role of `first`. firm: it is mandatory.
     """
 
     id: str
@@ -35,7 +35,10 @@ class Link:
 
 @dataclass(frozen=True)
 class Note:
-    """What a constraint says of one resource: `where` it is to run, or what it needs. against: to keep it off."""
+    """The effect of a location or ticket constraint on one resource.
+
+    where: the node, rule or ticket. against: the score is negative.
+    """
 
     id: str
     relation: str
@@ -45,7 +48,7 @@ class Note:
 
 
 def links_in(configuration: etree._Element) -> tuple[list[Link], list[Note]]:
-    """All that the constraints of a configuration say."""
+    """Return the dependencies and placement notes of all constraints in a configuration."""
     links: list[Link] = []
     notes: list[Note] = []
     query = CibQuery(configuration)
@@ -58,7 +61,7 @@ def links_in(configuration: etree._Element) -> tuple[list[Link], list[Note]]:
 
 
 def links_of(values: Values) -> Iterator[Link]:
-    """The links of a colocation or an order; of sets as many as show how they hang together."""
+    """Yield the dependencies of a colocation or order. For resource sets, only adjacent members are linked."""
     if values["keyword"] not in ("colocation", "order"):
         return
     ordered = values["keyword"] == "order"
@@ -87,7 +90,7 @@ def _link(values: Values, part: str, first: str, then: str) -> Link:
 
 
 def notes_of(values: Values) -> Iterator[Note]:
-    """What a location or a ticket says of each resource."""
+    """Yield a note for each resource in a location or ticket constraint."""
     if values["keyword"] == "rsc_ticket":
         for part in parts_of(values):
             for name in names_in(values, part):
@@ -104,6 +107,6 @@ def notes_of(values: Values) -> Iterator[Note]:
 
 
 def sentences_in(configuration: etree._Element) -> dict[str, str]:
-    """What each constraint says, by its id."""
+    """Return the English sentence for each constraint, keyed by id."""
     found = configuration.iterfind("constraints/*")
     return {element.get("id") or "": sentence(element) for element in found if element.tag in CONSTRAINTS}

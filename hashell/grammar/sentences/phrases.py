@@ -1,4 +1,4 @@
-"""The sentence of a constraint, made of its values."""
+"""Rendering of a constraint's fields as an English sentence."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from hashell.grammar.sentences.reading import (
     read,
 )
 
-#: What a relation is called after one thing.
+# Wording of each relation after a singular subject.
 RELATIONS = {
     PREFERS: "prefers",
     AVOIDS: "avoids",
@@ -44,7 +44,7 @@ DISCOVERY = {
     "never": "and is not looked for there",
     "exclusive": "and is looked for only there",
 }
-#: What the later one does, and what the earlier one has done by then.
+# Wording of an order constraint's then-action and first-action.
 THEN = {"start": "starts", "promote": "is promoted", "demote": "is demoted", "stop": "stops"}
 FIRST = {"start": "has started", "promote": "is promoted", "demote": "is demoted", "stop": "has stopped"}
 KINDS = {
@@ -77,12 +77,12 @@ HOW_TOGETHER = {
 
 
 def sentence(element: etree._Element) -> str:
-    """What a constraint says."""
+    """Describe a constraint in one English sentence."""
     return joined(pieces_of(read(element)))
 
 
 def pieces_of(values: Values) -> list[Piece]:
-    """The sentence with its slots."""
+    """Return a constraint's sentence as fragments, each linked to the field that it shows."""
     pieces = list(_MAKERS[values["keyword"]](values))
     return [*pieces, Piece(f"({values['also']})")] if values.get("also") else pieces
 
@@ -143,7 +143,7 @@ def _by(points: str) -> str:
 
 
 def parts_of(values: Values) -> list[str]:
-    """The parts of what is tied together."""
+    """Return the field prefixes ("1", "2", …) of a constraint's resources or resource sets."""
     found: list[str] = []
     while key(str(len(found) + 1), "resources") in values:
         found.append(str(len(found) + 1))
@@ -155,7 +155,7 @@ def names_in(values: Values, part: str) -> list[str]:
 
 
 def _party(values: Values, part: str, role: str, ways: dict[str, str]) -> Iterator[Piece]:
-    """The resources of one part. role: what is said of any role."""
+    """Yield the sentence fragments for one resource set. role: "when" or "where", the wording used for its role."""
     names, how = names_in(values, part), values.get(key(part, "how"), "")
     yield Piece(listed(names), key(part, "resources"))
     if len(names) > 1 or how:
@@ -192,7 +192,7 @@ def _colocation(values: Values) -> Iterator[Piece]:
 
 
 def is_pair(values: Values) -> bool:
-    """Whether two single resources are tied together."""
+    """Return whether a constraint relates exactly two individual resources."""
     parts = parts_of(values)
     return len(parts) == 2 and all(
         len(names_in(values, part)) < 2 and not values.get(key(part, "how")) for part in parts
@@ -211,7 +211,7 @@ def _order(values: Values) -> Iterator[Piece]:
 
 
 def then_action(values: Values) -> str:
-    """What the second part of an order does. Where nothing is said, one of a pair does what the first one does."""
+    """Return an order's then-action. It defaults to the first-action in the two-resource form, else to start."""
     usual = values.get("1.action") if is_pair(values) and not values.get("sets") else ""
     return values.get("2.action") or usual or "start"
 

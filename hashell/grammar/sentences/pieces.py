@@ -1,16 +1,16 @@
-"""What a sentence is made of: words, and the values that stand between them."""
+"""Sentence fragments: fixed words and the field values between them."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-#: What a constraint says, by names; those of its parts are `PART.NAME`.
+# A constraint's fields by name. Fields of a resource set or condition are named `PART.NAME`.
 Values = Mapping[str, str]
 
 
 class Piece(NamedTuple):
-    """slot: the name of the value that it shows; '' for words between. usual: it goes without saying."""
+    """A sentence fragment. slot: the field that it shows, or '' for fixed words. usual: it states a default."""
 
     text: str
     slot: str = ""
@@ -18,7 +18,7 @@ class Piece(NamedTuple):
 
 
 def joined(pieces: Iterable[Piece]) -> str:
-    """The sentence, without what goes without saying."""
+    """Join fragments into a sentence, omitting those that state defaults."""
     text = ""
     for piece in pieces:
         if piece.text and not piece.usual:
@@ -27,10 +27,10 @@ def joined(pieces: Iterable[Piece]) -> str:
 
 
 def key(part: str, name: str) -> str:
-    """The name of a value of a part; '' is the constraint itself."""
+    """Return the field name `PART.NAME`, or `NAME` if `part` is empty."""
     return f"{part}.{name}" if part else name
 
 
 def listed(names: Sequence[str]) -> str:
-    """`a, b and c`."""
+    """Join names as `a, b and c`."""
     return " and ".join(filter(None, [", ".join(names[:-1]), *names[-1:]]))

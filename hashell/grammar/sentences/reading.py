@@ -1,8 +1,8 @@
-"""From a constraint to the values that its sentence shows.
+"""Flattening of a constraint's XML into named fields.
 
-The names: `relation` and `points` are the sign and the size of its score. `1.resources`, `2.resources` … are what it
-ties together, in the order of the language, with their `role` or `action`, and `how` where they are several. `also` is
-what neither the sentence nor the language has words for.
+`relation` and `points` are the sign and magnitude of the score. `1.resources`, `2.resources` … are the resources or
+sets in statement order, each with a `role` or `action`, and for a set its mode `how`. `also` holds the settings that
+neither the sentence nor crm syntax can express.
 """
 
 from __future__ import annotations
@@ -19,9 +19,9 @@ from hashell.model.values import boolean
 Element = etree._Element
 
 INFINITY = "INFINITY"
-#: In the place of a node's name where a rule tells the nodes.
+# Replaces the node name when a rule selects the nodes.
 NODES_WHERE = "nodes where"
-#: What a score makes of a location, and of a colocation.
+# Relations derived from the score of a location or colocation.
 PREFERS, AVOIDS, NEVER, MAY = "prefers", "avoids", "never", "may"
 WITH, APART = "with", "apart"
 AFTER, NEEDS, BY_RULE = "after", "needs", "by-rule"
@@ -40,7 +40,7 @@ _SIDES = {
 
 
 def read(element: Element, query: CibQuery | None = None) -> dict[str, str]:
-    """The values of a constraint."""
+    """Return a constraint's settings as named fields."""
     values = {"keyword": keyword_of(element), "id": element.get("id") or ""}
     # Without a query, references stay as written, so that editing a constraint keeps them.
     sets = element.findall("resource_set") if query is None else query.children(element, "resource_set")
@@ -67,7 +67,7 @@ def _score(element: Element) -> str:
 
 
 def placing(score: str) -> tuple[str, str]:
-    """The relation and the points of a score in a location."""
+    """Split a location score into the `relation` and `points` fields."""
     if score == "0":
         return MAY, score
     if not score.startswith("-"):
@@ -80,7 +80,7 @@ def _colocated(score: str) -> tuple[str, str]:
 
 
 def score_of(values: Values, head: str = "") -> str:
-    """The score that relation and points stand for."""
+    """Combine the `relation` and `points` fields into a score."""
     relation, points = values.get(f"{head}relation", ""), values.get(f"{head}points", "")
     if relation == MAY:
         return "0"
@@ -93,7 +93,7 @@ def score_of(values: Values, head: str = "") -> str:
 
 
 def heads(values: Values) -> list[str]:
-    """What the names of each clause of a location begin with: it may have several rules."""
+    """Return the field prefix of each node preference or rule in a location constraint."""
     found = [""]
     while f"rule{len(found) + 1}.relation" in values:
         found.append(f"rule{len(found) + 1}.")
@@ -149,7 +149,7 @@ def _parties(element: Element, sets: list[Element]) -> dict[str, str]:
 
 
 def _how(resource_set: Element) -> str:
-    """How the members of a set belong together; '' is one after the other, as they stand."""
+    """Return a set's mode, derived from `sequential` and `require-all`; '' is the default sequential set."""
     sequential = boolean(resource_set.get("sequential")) is not False
     if boolean(resource_set.get("require-all")) is False:
         return "one-in-turn" if sequential else "one"
@@ -157,7 +157,7 @@ def _how(resource_set: Element) -> str:
 
 
 def _rest(element: Element) -> str:
-    """The attributes that no value shows."""
+    """Return, as text, the attributes and child tags of a constraint that no other field covers."""
     known = ["id", *_KNOWN[element.tag]]
     for side, qualifier in _SIDES.get(element.tag, ()):
         known += [side, f"{side}-{qualifier}", f"{side}-instance"]

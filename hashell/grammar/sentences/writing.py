@@ -1,4 +1,4 @@
-"""From the values of a constraint to its statement, as `configure show` writes it."""
+"""Rendering of a constraint's fields as the statement that `configure show` prints."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _BRACKETS = {"any": ("(", ")"), "one": ("[", "]"), "one-in-turn": ("[", "sequent
 
 
 def written(values: Values, referenced: Collection[str] = ()) -> str:
-    """The statement on one line. referenced: the ids of rules that others refer to, which it has to name."""
+    """Render constraint fields as a one-line statement. referenced: ids of rules whose `$id` must be included."""
     keyword = values["keyword"]
     words = [keyword, values.get("id", ""), *_WRITERS[keyword](values, referenced)]
     return " ".join(word for word in words if word)
@@ -52,7 +52,7 @@ def _member(name: str, qualifier: str) -> str:
 
 
 def _tied(values: Values, qualifier: str, least: int) -> list[str]:
-    """What is tied together: as a pair, or as sets. least: how many would be read as no set without a word for it."""
+    """Render a constraint's resources in plain or set syntax. least: the number of resources in the plain form."""
     parts = parts_of(values)
     single = len(parts) == 1 and len(names_in(values, "1")) == 1 and not values.get("1.how")
     if not values.get("sets") and (is_pair(values) if least > 1 else single):

@@ -1,1 +1,1 @@
-"""What a CIB is and what its values mean: the document, its versions and patchsets, rules, dates, scores. No I/O."""
+"""Data model of the CIB: the document, versions, patchsets, rules, dates and scores. It performs no I/O."""

@@ -1,7 +1,7 @@
-"""Access control lists: who may read and change which part of a CIB (docs/reference/daemons.md 2.8).
+"""Evaluation of ACLs for reading and changing the CIB (docs/reference/daemons.md 2.8).
 
-A permission flags the elements its XPath selects; flags add up. A check walks from an element to the root and the
-first level with an opinion decides, deny before everything; no opinion at all is a denial.
+Each permission flags the elements that its XPath selects, and flags accumulate. A check walks from an element to the
+root. The first level with a relevant flag decides, and deny takes precedence. Without one, access is denied.
 """
 
 from __future__ import annotations
@@ -17,31 +17,31 @@ from hashell.model.query import CibQuery
 from hashell.model.values import is_true
 from hashell.model.xmltext import representable
 
-#: Users whom ACLs do not bind.
+# Users who are exempt from ACLs.
 SUPERUSERS = ("root", "hacluster")
 
 Flags = dict[etree._Element, tuple[str, ...]]
 
 
 class Step(NamedTuple):
-    """One element on the way to a place of the CIB: its tag and, with `key`, which of them. A value of None is each."""
+    """One step of a CIB path: a tag, optionally filtered by the attribute `key`. A value of None matches all."""
 
     tag: str
     key: str = ""
     value: str | None = None
 
 
-#: The way to a place from the root, which is the empty one.
+# A path from the CIB root; the empty path is the root itself.
 Place = tuple[Step, ...]
 
 
 def enabled(crm_config: etree._Element) -> bool:
-    """True when the cluster's options switch access rules on."""
+    """Return whether the enable-acl property is true, or can become true through a rule."""
     return any(map(is_true, CibQuery(crm_config).options().possible("enable-acl")))
 
 
 def needed(cib: etree._Element, user: str | None) -> bool:
-    """True when requests of `user` are bound by ACLs."""
+    """Return whether requests from `user` are subject to ACLs."""
     if not user or user in SUPERUSERS:
         return False
     crm_config = cib.find("configuration/crm_config")
@@ -49,7 +49,7 @@ def needed(cib: etree._Element, user: str | None) -> bool:
 
 
 def permissions(cib: etree._Element, user: str, groups: Sequence[str]) -> list[tuple[str, str]]:
-    """(kind, XPath) of all permissions of the user, in document order, roles expanded."""
+    """Return (kind, XPath) for each of the user's permissions, in document order with roles expanded."""
     acls = cib.find("configuration/acls")
     result: list[tuple[str, str]] = []
     if acls is None:
@@ -62,7 +62,7 @@ def permissions(cib: etree._Element, user: str, groups: Sequence[str]) -> list[t
 
 
 def _entries(acls: etree._Element, holder: etree._Element, *, roles: bool = True) -> list[tuple[str, str]]:
-    """Those of a user or group and of its roles. A role has none itself: it could lead back to the first."""
+    """Return the permissions of a user or group and its roles. Nested roles are ignored, since they could loop."""
     result: list[tuple[str, str]] = []
     for child in holder.iterchildren(etree.Element):
         if child.tag == "role" and roles:
@@ -109,7 +109,7 @@ def _allowed(element: etree._Element, mode: str, flags: Flags, fresh: Flags | No
 
 
 def readable(cib: etree._Element, user: str, groups: Sequence[str]) -> etree._Element | None:
-    """A copy with only what the user may read, or None when that is nothing."""
+    """Return a copy of the CIB reduced to the parts that the user may read, or None if there are none."""
     copy = copy_tree(cib)
     flags = _flags(copy, permissions(cib, user, groups))
     for element in [e for e, own in flags.items() if "deny" in own]:
@@ -121,7 +121,7 @@ def readable(cib: etree._Element, user: str, groups: Sequence[str]) -> etree._El
 
 
 def sees_all(cib: etree._Element, user: str, groups: Sequence[str]) -> bool:
-    """True when the user may read everything in a CIB."""
+    """Return whether the user may read the entire CIB."""
     flags = _flags(cib, permissions(cib, user, groups))
     return _allowed(cib, "read", flags) and not any("deny" in own for own in flags.values())
 
@@ -146,9 +146,9 @@ def _purge(element: etree._Element, flags: Flags) -> bool:
 def may_change(
     old: etree._Element, new: etree._Element, found: Sequence[etree._Element], user: str, groups: Sequence[str]
 ) -> bool:
-    """True when the user may make all the changes (patchset `<change>` elements) from `old` to `new`.
+    """Return whether the user may make all the changes (patchset `<change>` elements) from `old` to `new`.
 
-    The permissions are those of `old`: nobody grants himself a right with the request that needs it.
+    Permissions are taken from `old`, so that a request cannot grant the permission that it needs.
     """
     entries = permissions(old, user, groups)
     old_flags, new_flags = _flags(old, entries), _flags(new, entries)
@@ -169,7 +169,7 @@ def may_change(
             target = find_path(new, path)
             if target is None or not _allowed(target, "write", new_flags):
                 return False
-            # A rule may name it by what is changed: under another name it must not become his.
+            # A permission may match on the changed attribute, so renaming an element must not gain access to it.
             former = find_path(old, path)
             if former is not None and not _allowed(former, "write", old_flags):
                 return False
@@ -186,9 +186,10 @@ def _may_create(element: etree._Element, flags: Flags) -> bool:
 
 
 def may_write(cib: etree._Element, user: str, groups: Sequence[str], place: Place) -> bool:
-    """True when the user may write a place of the CIB, whether it is there or would have to be made.
+    """Return whether the user may write the elements at a CIB path, whether or not they exist yet.
 
-    For what a daemon does for a user with rights of its own. Steps that name no single element mean all that there are.
+    Used when a daemon acts for a user with its own privileges. If a step matches several elements, all must be
+    writable.
     """
     copy = copy_tree(cib)
     found = [copy]

@@ -1,6 +1,7 @@
-"""Advice: what helps is the command of the shell that does it, between backticks; each face says how one does it there.
+"""Translation of the shell commands in remedy texts for each front end.
 
-The words around a command fit whatever stands in its place: `configure edit web` opens it, and so does a key.
+A remedy quotes a command in backticks, which a front end may replace, for example with a key binding. The surrounding
+words must fit either form, as in "`configure edit web` opens it".
 """
 
 from __future__ import annotations
@@ -12,10 +13,10 @@ _COMMAND = re.compile(r"`([^`]+)`")
 
 
 def commands_in(text: str) -> list[str]:
-    """The commands that a text advises."""
+    """Return the backtick-quoted commands in a text."""
     return _COMMAND.findall(text)
 
 
 def advised(text: str, called: Callable[[str], str]) -> str:
-    """The text with its commands as they are called where it is read."""
+    """Replace each backtick-quoted command in a text with `called(command)`."""
     return _COMMAND.sub(lambda found: called(found[1]), text)

@@ -1,6 +1,6 @@
-"""How an operation of an agent ended: execution status, OCF exit code, and the words for both.
+"""Execution statuses and OCF exit codes of agent operations, with their display names.
 
-Numbers are those of docs/reference/daemons.md 3.7 and 6.2; they stand in `op-status` and `rc-code` of a CIB.
+The CIB stores them as `op-status` and `rc-code` (docs/reference/daemons.md 3.7 and 6.2).
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from enum import IntEnum
 
 
 class ExecStatus(IntEnum):
-    """How an attempt to run an action ended, apart from what the agent returned."""
+    """The execution status of an action, independent of the agent's exit code."""
 
     UNKNOWN = -2
     PENDING = -1
@@ -46,10 +46,10 @@ class OcfCode(IntEnum):
     UNKNOWN = 193
 
 
-#: What an agent itself may exit with.
+# Exit codes that an agent may return.
 OCF_CODES = frozenset(int(code) for code in OcfCode) - {int(OcfCode.CONNECTION_DIED)}
 
-#: The agent ran to its end and returned a code, which says more than these.
+# Statuses for which the agent finished, so that its exit code is more informative.
 _RETURNED = (ExecStatus.DONE, ExecStatus.ERROR, ExecStatus.ERROR_HARD, ExecStatus.ERROR_FATAL)
 _ATTEMPT_WORDS = {
     -1: "Pending", 0: "Done", 1: "Cancelled", 2: "Timed out", 3: "Unsupported", 4: "Error", 5: "Hard error",
@@ -75,12 +75,12 @@ _EXIT_WORDS = {
 
 
 def attempt_words(status: int) -> str:
-    """An execution status as a status display names it: `Timed out`."""
+    """Return the display name of an execution status, such as `Timed out`."""
     return _ATTEMPT_WORDS.get(status, "UNKNOWN!")
 
 
 def exit_words(rc: int) -> str:
-    """An exit code as a status display names it: `Not running`."""
+    """Return the display name of an exit code, such as `Not running`."""
     text = _EXIT_WORDS.get(rc)
     if text is not None:
         return text
@@ -88,5 +88,5 @@ def exit_words(rc: int) -> str:
 
 
 def outcome_words(rc: int, status: int) -> str:
-    """How an operation ended: what the agent returned, or else why it did not come to that."""
+    """Describe an operation's result: by exit code if the agent finished, else by execution status."""
     return exit_words(rc) if status in _RETURNED else attempt_words(status)

@@ -1,8 +1,7 @@
-"""Agent metadata as data: what a resource or fence agent says about its parameters and actions.
+"""Parser for the metadata of resource agents (OCF 1.0 and 1.1) and fence agents.
 
-Both forms are read: the OCF 1.0/1.1 `<resource-agent>` and the fence agents' variant of it. Reading is lenient where
-agents in the field are sloppy (missing descriptions, unknown attributes) and strict where a wrong answer would harm:
-no root element, no name of a parameter or action.
+Common defects such as missing descriptions and unknown attributes are tolerated. A wrong root element, or a parameter
+or action without a name, is an error.
 """
 
 from __future__ import annotations
@@ -19,13 +18,13 @@ from hashell.model.xmltext import parse
 
 
 class BadAgentMetadata(Diagnostic):
-    """The agent answered meta-data with something that cannot be used."""
+    """The output of an agent's meta-data action is invalid."""
 
     code: ClassVar[str] = "H601"
     exit_code: ClassVar[ExitCode] = ExitCode.DATAERR
     agent: str
     problem: str
-    path: str = ""  #: its file, where it has one
+    path: str = ""  # the agent's file, if it has one
     says = "metadata of agent {agent} cannot be used: {problem}"
 
     def remedy(self) -> str:
@@ -65,7 +64,7 @@ class Action(Message):
 
 
 class AgentMetadata(Message):
-    """All an agent says about itself. `ocf_version` is the API it follows, '' when it does not say."""
+    """An agent's parsed metadata. `ocf_version` is the OCF API version that it declares, or ''."""
 
     name: str
     version: str = ""
@@ -79,7 +78,7 @@ class AgentMetadata(Message):
         return next((p for p in self.parameters if p.name == name), None)
 
     def action(self, name: str) -> Action | None:
-        """The first action of that name (an agent may list monitor once for each role)."""
+        """Return the first action with this name; an agent may list monitor once per role."""
         return next((a for a in self.actions if a.name == name), None)
 
     def supports(self, name: str) -> bool:
@@ -95,7 +94,7 @@ def _flag(value: str | None) -> bool:
 
 
 def _description(element: etree._Element, tag: str) -> str:
-    """The description in English or without a language, else the first one, white space at its ends dropped."""
+    """Return the stripped description text, preferring one in English or without a language."""
     found = element.findall(tag)
     best = next((d for d in found if (d.get("lang") or "en").startswith("en")), found[0] if found else None)
     return (best.text or "").strip() if best is not None else ""
@@ -142,9 +141,9 @@ def _action(element: etree._Element, agent: str) -> Action:
 
 
 def parse_metadata(text: str | bytes, agent: str) -> AgentMetadata:
-    """Read what `agent` (its name for messages, such as `ocf:heartbeat:IPaddr2`) printed for meta-data.
+    """Parse the output of a meta-data action. `agent` is the name for messages, such as `ocf:heartbeat:IPaddr2`.
 
-    Raises HashellError with BadAgentMetadata when it is not a usable `<resource-agent>` document.
+    Raises HashellError with BadAgentMetadata if the output is not a usable `<resource-agent>` document.
     """
     try:
         root = parse(text.strip())

@@ -1,4 +1,4 @@
-"""Alerts: which agents a CIB has told of what, and the environment they are told it in.
+"""Alert configuration, and the environment variables passed to alert agents.
 
 See docs/reference/daemons.md 6.6.
 """
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
 NODE, FENCING, RESOURCE, ATTRIBUTE = "node", "fencing", "resource", "attribute"
-#: What an alert without a selection is told of.
+# Event kinds that an alert without a <select> element receives.
 UNASKED = frozenset({NODE, FENCING, RESOURCE})
 TIMEOUT_MS = 30_000
 TIMESTAMP = "%H:%M:%S.%06N"
@@ -33,7 +33,7 @@ _VERSION = "3.0.0"
 
 @dataclass(frozen=True)
 class AlertEvent:
-    """Something that happened. `values` are those of its own kind, by the name after `CRM_alert_`."""
+    """An event for alert agents. `values` holds its kind-specific variables, without the `CRM_alert_` prefix."""
 
     kind: str
     values: Mapping[str, str]
@@ -41,7 +41,7 @@ class AlertEvent:
 
 @dataclass(frozen=True)
 class Alert:
-    """One agent to be run for one recipient ('' = without). `attributes` None means all."""
+    """An alert agent with one recipient ('' for none). `attributes` filters attribute events; None means all."""
 
     ident: str
     path: str
@@ -53,14 +53,14 @@ class Alert:
     params: Mapping[str, str] = field(default_factory=dict)
 
     def wants(self, event: AlertEvent) -> bool:
-        """Whether this agent is told of the event."""
+        """Return whether this alert selects the event."""
         if event.kind not in self.kinds:
             return False
         named = self.attributes is None or event.values.get("attribute_name") in self.attributes
         return event.kind != ATTRIBUTE or named
 
     def environment(self, event: AlertEvent, wall: float) -> dict[str, str]:
-        """The variables of one run; `wall` is when it happened, in seconds since the epoch."""
+        """Return the agent's environment variables for an event at time `wall` (epoch seconds)."""
         microseconds = int(wall * 1_000_000)
         told = {
             "kind": event.kind,
@@ -76,14 +76,14 @@ class Alert:
 
 
 def timestamp(pattern: str, microseconds: int) -> str:
-    """strftime in local time, with `%N` (`%02N`, `%3N`) for the first digits of the second's fraction."""
+    """Format a local time like strftime, with `%N` (`%02N`, `%3N`) for fractional seconds."""
     fraction = f"{microseconds % 1_000_000:06}"
     filled = _FRACTION.sub(lambda match: fraction[: int(match[1] or 6)].ljust(int(match[1] or 6), "0"), pattern)
     return datetime.datetime.fromtimestamp(microseconds // 1_000_000).strftime(filled)
 
 
 def read_alerts(alerts: _Element | None, now: DateTime) -> list[Alert]:
-    """All agents and recipients of the section `alerts`; `now` is for rules of their attributes."""
+    """Return an Alert for each enabled agent and recipient in the `alerts` section, evaluating rules at `now`."""
     found: list[Alert] = []
     for element in alerts.iterchildren("alert") if alerts is not None else ():
         kinds, attributes = _selection(element)
@@ -119,7 +119,7 @@ def _selection(element: _Element) -> tuple[frozenset[str], frozenset[str] | None
 
 
 def _pairs(tag: str, recipient: _Element | None, alert: _Element, now: DateTime) -> dict[str, str]:
-    """A recipient's own values before those of its alert."""
+    """Merge the attributes of a recipient and its alert; the recipient's take precedence."""
     table: dict[str, str] = {}
     for holder in (recipient, alert):
         if holder is not None:

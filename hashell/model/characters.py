@@ -1,4 +1,4 @@
-"""Detection of characters that pasted text brings along and that the user cannot see or tell from ASCII."""
+"""Detection of invisible and look-alike characters, which usually come from pasted text."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def find_suspects(text: str) -> Iterator[tuple[int, str]]:
 
 def diagnose_character(char: str, place: Place, *, refuse: bool = True) -> InvalidCharacter:
     """Return the error, or the warning, that names a character."""
-    import unicodedata  # only mistakes need it
+    import unicodedata  # only needed for errors
 
     if is_undecodable(char):
         name, hint = f"byte 0x{ord(char) & 0xFF:02X} that is not UTF-8", "convert the text to UTF-8 with iconv"

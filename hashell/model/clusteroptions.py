@@ -14,17 +14,20 @@ from hashell.model.values import boolean, scan_integer
 
 @dataclass(frozen=True)
 class Option:
-    """kind: boolean, interval, timeout, integer, score, choice, string. `choices` are compared ignoring case."""
+    """The definition of an option.
+
+    kind: boolean, interval, timeout, integer, score, choice or string. `choices` are case-insensitive.
+    """
 
     name: str
     kind: str
     default: str | None
     text: str = ""
     choices: tuple[str, ...] = ()
-    instead: str = ""  #: what an invalid value counts as, where that is not the default
+    instead: str = ""  # replaces an invalid value, if different from the default
 
     def valid(self, value: str) -> bool:
-        """Whether the value would be used rather than the default."""
+        """Return whether the cluster accepts the value instead of falling back to the default."""
         if self.kind == "boolean":
             return boolean(value) is not None
         if self.kind == "interval":
@@ -42,7 +45,7 @@ def _option(name: str, kind: str, default: str | None, text: str, choices: tuple
     return Option(name, kind, default, text, choices)
 
 
-#: An option that only questions to the policy engine have (`coverage/resting.py`).
+# Internal option that is set only in scheduler inputs (see `hashell.model.coverage.resting`).
 COUNT_RESTING = "count-resting-primaries"
 #: Options that the cluster itself writes.
 SET_BY_CLUSTER = ("dc-version", "cluster-infrastructure", "have-watchdog", "last-lrm-refresh")
@@ -86,7 +89,7 @@ _ALL = (
     _option("cluster-name", "string", None, "an arbitrary name"),
 )
 
-#: Options of the policy engine.
+# Scheduler options.
 CLUSTER_OPTIONS: Mapping[str, Option] = {option.name: option for option in _ALL}
 
 _OF_DAEMONS = (
@@ -109,10 +112,10 @@ _OF_DAEMONS = (
     _option("cluster-ipc-limit", "integer", "500", "how many messages may wait for a client before it is cut off"),
 )
 
-#: Every option that may be set: also those of controller, fencer and CIB manager.
+# All cluster properties, including those of the controller, fencer and CIB manager.
 PROPERTIES: Mapping[str, Option] = {**CLUSTER_OPTIONS, **{option.name: option for option in _OF_DAEMONS}}
 
-#: What newer versions of the original call an option -> its name here. The newer name wins where both are given.
+# Option name in newer Pacemaker releases -> name used here. The newer name wins if both are set.
 NEWER_NAMES: Mapping[str, str] = {
     "fencing-enabled": "stonith-enabled",
     "fencing-action": "stonith-action",
@@ -126,12 +129,12 @@ NEWER_NAMES: Mapping[str, str] = {
 
 
 def newer_name(name: str) -> str:
-    """What newer versions of the original call an option; the same where it has one name."""
+    """Return an option's name in newer Pacemaker releases, or `name` if it was not renamed."""
     return next((newer for newer, known in NEWER_NAMES.items() if known == name), name)
 
 
 def option_value(table: Mapping[str, str], name: str) -> str | None:
-    """The value of a known option: the configured one if valid, else the default."""
+    """Return the configured value of a scheduler option if it is valid, else the default."""
     option = CLUSTER_OPTIONS[name]
     value = table.get(name)
     return value if value is not None and option.valid(value) else option.default

@@ -1,7 +1,7 @@
-"""Dates as Pacemaker reads them: an ISO 8601 subset with its quirks (docs/reference/scheduler-model.md 6.4, 6.5).
+"""Pacemaker-compatible date handling: an ISO 8601 subset with quirks (docs/reference/scheduler-model.md 6.4, 6.5).
 
-Pure: the present moment and the host's offset to UTC come in with a DateTime named `now`. Only `stamp`, which is for
-people, has the zone of the machine.
+The current time and the host's UTC offset are passed in as `now`. Only `stamp`, which formats for display, reads the
+host's time zone.
 """
 
 from __future__ import annotations
@@ -20,15 +20,15 @@ DAY = 86400
 
 @dataclass(frozen=True)
 class DateTime:
-    """A moment with the offset it was written in. `seconds` of the day and `offset` are seconds."""
+    """A point in time with its UTC offset. The time of day and the offsets are in seconds."""
 
     ordinal: int  #: day number, 1 = 0001-01-01, local
-    seconds: int  #: of the day, local
-    offset: int = 0  #: of this moment's zone, east positive
-    host_offset: int = 0  #: of the evaluating host: zone of texts that name none
+    seconds: int  # since local midnight
+    offset: int = 0  # from UTC, east positive
+    host_offset: int = 0  # UTC offset of the evaluating host, used for dates without a zone
 
     def epoch(self) -> int:
-        """Seconds since 1970-01-01 UTC."""
+        """Return the seconds since 1970-01-01 UTC."""
         return (self.ordinal - _EPOCH_ORDINAL) * DAY + self.seconds - self.offset
 
     def date(self) -> datetime.date:
@@ -39,7 +39,7 @@ class DateTime:
         return DateTime(_bounded(self.ordinal + days), rest, self.offset, self.host_offset)
 
     def text(self) -> str:
-        """`YYYY-MM-DD HH:MM:SSZ`, or with the offset written out."""
+        """Format as `YYYY-MM-DD HH:MM:SS`, followed by `Z` or the UTC offset."""
         hours, rest = divmod(self.seconds, 3600)
         if self.offset:
             sign, size = ("-" if self.offset < 0 else "+"), abs(self.offset)
@@ -54,13 +54,13 @@ def _bounded(ordinal: int) -> int:
 
 
 def from_epoch(seconds: int, host_offset: int = 0) -> DateTime:
-    """The moment in UTC, `seconds` after 1970."""
+    """Convert epoch seconds to a DateTime in UTC."""
     days, rest = divmod(seconds, DAY)
     return DateTime(_bounded(_EPOCH_ORDINAL + days), rest, 0, host_offset)
 
 
 def local_now(seconds: int, host_offset: int) -> DateTime:
-    """The same in the host's own zone."""
+    """Convert epoch seconds to a DateTime in the host's time zone."""
     days, rest = divmod(seconds + host_offset, DAY)
     return DateTime(_bounded(_EPOCH_ORDINAL + days), rest, host_offset, host_offset)
 
@@ -74,7 +74,7 @@ _DATE_CHARACTERS = re.compile(r"[0-9\-W]*", re.ASCII)
 
 
 def parse_date(text: str | None, now: DateTime) -> DateTime | None:
-    """The moment a text names, or None. A time without zone is in the host's; a date without time is midnight UTC."""
+    """Parse a date, or return None. A time without a zone is local; a date without a time is midnight UTC."""
     if not text:
         return None
     if text[:5].lower() == "epoch" and text[5:6] in ("", "/", " "):
@@ -119,7 +119,7 @@ def _leap(year: int) -> bool:
 
 
 def _clock(text: str) -> int | None:
-    """Seconds of the day from HH[:MM[:SS]] or HHMMSS; 86400 for 24:00:00."""
+    """Parse HH[:MM[:SS]] or HHMMSS into seconds since midnight (86400 for 24:00:00), or return None."""
     match = _CLOCK.match(text)
     if match is None:
         return None
@@ -159,7 +159,7 @@ UNITS = ("years", "months", "weeks", "days", "hours", "minutes", "seconds")
 
 
 def add_units(start: DateTime, get: Callable[[str], str | None]) -> DateTime | None:
-    """`start` plus the units whose texts `get(unit)` gives, in the order of UNITS; None when one is invalid."""
+    """Add `get(unit)` of each unit to `start`, in the order of UNITS. Return None if an amount is invalid."""
     result = start
     for unit in UNITS:
         text = get(unit)
@@ -197,5 +197,5 @@ def _plus_months(at: DateTime, count: int) -> DateTime:
 
 
 def stamp(epoch: float) -> str:
-    """Date and time of day on this machine; `-` for 0, which stands for an unknown moment."""
+    """Format epoch seconds as local date and time, or as `-` for 0 (unknown)."""
     return f"{datetime.datetime.fromtimestamp(in_calendar(epoch)):%Y-%m-%d %H:%M:%S}" if epoch else "-"

@@ -1,7 +1,7 @@
-"""What hashell tells a user: errors, warnings and notes as data, with one text form and one JSON form.
+"""Structured errors, warnings and notes for the user, rendered as text or JSON.
 
-A diagnostic is a class with a stable code, a severity and a remedy; its fields are those of the class. The
-wording lives in the class (`text`), never at the place that raises it.
+Each diagnostic is a class with a stable code, a severity, a remedy and its own fields. The wording belongs in the class
+(`text`), not in the code that raises it.
 """
 
 from __future__ import annotations
@@ -19,13 +19,13 @@ class Severity(StrEnum):
     NOTE = "note"
 
 
-#: Characters of a message that are shown; input that it quotes may be of any length.
+# Maximum displayed length of a message, which may quote input of any length.
 _SHOWN = 4000
 _QUOTED = 80
 
 
 def printable(text: str) -> str:
-    """Text for a terminal: characters that would steer it as `?`, and the middle of what is far too long left out."""
+    """Make text safe for a terminal: replace control characters with `?`, and elide the middle of very long text."""
     if len(text) > _SHOWN:
         text = f"{text[: _SHOWN // 2]} … {text[-_SHOWN // 4 :]}"
     if text.isprintable():
@@ -34,12 +34,12 @@ def printable(text: str) -> str:
 
 
 def quoted(text: str) -> str:
-    """A word of somebody else's message for a line of the log: in quotes, and no longer than a line."""
+    """Quote and truncate untrusted text for a log line."""
     return repr(text if len(text) <= _QUOTED else f"{text[:_QUOTED]}…")
 
 
 class Place(Message):
-    """Where in the input something stands: file name (or '' for typed text), 1-based line and column."""
+    """A source location: file name ('' for interactive input), and 1-based line and column."""
 
     file: str = ""
     line: int = 0
@@ -55,7 +55,7 @@ class Place(Message):
 
 
 class _Fields(dict[str, Any]):
-    """The fields and properties of a message, for its templates."""
+    """A mapping that exposes a diagnostic's attributes to `str.format_map`."""
 
     def __init__(self, message: Diagnostic) -> None:
         super().__init__()
@@ -66,9 +66,9 @@ class _Fields(dict[str, Any]):
 
 
 class Diagnostic(Message):
-    """Base of every message. Subclasses set `code` and `severity`, and word themselves in `says` and `helps`.
+    """Base class of all diagnostics. Subclasses set `code`, `severity`, `says` (message) and `helps` (remedy).
 
-    Both are templates for `str.format`, with the fields of the class. One that has to decide overrides the method.
+    `says` and `helps` are `str.format` templates over the fields. For conditional wording, override `text` or `remedy`.
     """
 
     code: ClassVar[str] = "H000"
@@ -80,15 +80,15 @@ class Diagnostic(Message):
     place: Place | None = None
 
     def text(self) -> str:
-        """One sentence: what is wrong, without place or remedy."""
+        """Return the one-sentence message, without location or remedy."""
         return self.says.format_map(_Fields(self))
 
     def remedy(self) -> str:
-        """One sentence that says what to do next, an advice as `model.advice` has them; or ''."""
+        """Return a one-sentence remedy with any commands in backticks (see `hashell.model.advice`), or ''."""
         return self.helps.format_map(_Fields(self))
 
     def __str__(self) -> str:
-        """`PLACE: severity: text (remedy)`, the form printed on a terminal."""
+        """Format for a terminal as `LOCATION: severity: text (remedy)`."""
         where = f"{self.place}: " if self.place and str(self.place) else ""
         remedy = self.remedy()
         return f"{where}{self.severity}: {printable(self.text())}" + (f" ({printable(remedy)})" if remedy else "")
@@ -100,7 +100,7 @@ class Diagnostic(Message):
         return derive_reason(self.code, next(cls for cls in type(self).__mro__ if "code" in vars(cls)).__name__)
 
     def as_json(self) -> dict[str, Any]:
-        """The JSON form: code, reason, severity, text, remedy, place and the fields of the class."""
+        """Return the JSON form: code, reason, severity, text, remedy, place and the class's own fields."""
         own = self.as_dict()
         own.pop("place")
         return {
@@ -115,7 +115,7 @@ class Diagnostic(Message):
 
 
 class HashellError(Exception):
-    """An error a user is told about. Carries one or more diagnostics and the exit code to leave with."""
+    """An error to report to the user. It carries one or more diagnostics and the process exit code."""
 
     def __init__(self, *diagnostics: Diagnostic, exit_code: ExitCode | None = None) -> None:
         super().__init__("\n".join(str(d) for d in diagnostics))

@@ -1,7 +1,7 @@
-"""The MD5 digests that keep CIB copies and operation histories comparable between nodes.
+"""MD5 digests for comparing CIB copies and operation histories between nodes.
 
-Version 1 stands beside cib.xml on disk and in operation digests, version 2 in patchsets and DC comparison
-(docs/reference/daemons.md 2.1). MD5 is the format's choice, not a security measure.
+Version 1 is used for the signature of cib.xml and for operation digests, version 2 for patchsets and comparison with
+the DC (docs/reference/daemons.md 2.1). The format dictates MD5; it is not a security measure.
 """
 
 from __future__ import annotations

@@ -38,7 +38,7 @@ class CallOption(IntFlag):
 
 
 class Rc(IntEnum):
-    """Results of CIB operations as they travel: 0, a negative errno or a negative legacy code."""
+    """Wire result codes of CIB operations: 0, a negative errno or a negative legacy code."""
 
     OK = 0
     EPERM = -1
@@ -92,7 +92,7 @@ _RC_TEXT = {
 
 
 def rc_text(rc: int) -> str:
-    """The words for a result code."""
+    """Return the message for a CIB result code."""
     return "OK" if rc == 0 else _RC_TEXT.get(rc, f"Error {rc}")
 
 
@@ -100,7 +100,7 @@ _NO_SECTION = ("", "all")
 
 
 def section_path(section: str | None) -> str | None:
-    """The path of a section from the root, `/cib` for none at all, or None for a name nobody knows."""
+    """Return the absolute path of a section, `/cib` if no section is given, or None for an unknown name."""
     if section is None or section in _NO_SECTION or section == "cib":
         return "/cib"
     if section in ("configuration", "status"):
@@ -109,7 +109,7 @@ def section_path(section: str | None) -> str | None:
 
 
 def find_section(cib: etree._Element, section: str | None) -> etree._Element | None:
-    """The element of a section, or None when the name is unknown or the CIB has none."""
+    """Return a section's element, or None if the name is unknown or the section is missing."""
     path = section_path(section)
     if path is None:
         return None
@@ -118,7 +118,7 @@ def find_section(cib: etree._Element, section: str | None) -> etree._Element | N
 
 
 def ensure_section(cib: etree._Element, section: str | None) -> etree._Element | None:
-    """Like find_section, but a known section that is missing is appended."""
+    """Return a section's element, creating it if it is missing. Return None for an unknown name."""
     path = section_path(section)
     if path is None:
         return None
@@ -130,7 +130,7 @@ def ensure_section(cib: etree._Element, section: str | None) -> etree._Element |
 
 
 def empty_cib(schema: str = HIGHEST_SCHEMA, admin_epoch: int = 0) -> etree._Element:
-    """The CIB of a cluster that has none yet; attribute order matters for digests."""
+    """Create the initial CIB of a new cluster. The attribute order matters for digests."""
     cib = etree.Element("cib")
     for name, value in (
         ("crm_feature_set", FEATURE_SET),
@@ -148,14 +148,14 @@ def empty_cib(schema: str = HIGHEST_SCHEMA, admin_epoch: int = 0) -> etree._Elem
 
 
 def copy_tree(element: etree._Element) -> etree._Element:
-    """An independent copy without the text that followed the element."""
+    """Return a deep copy of an element without its tail text."""
     copy = deepcopy(element)
     copy.tail = None
     return copy
 
 
 def taken_out(element: etree._Element) -> etree._Element:
-    """The element as a document of its own: what is in it is moved there, which costs less than a copy."""
+    """Return the element as a separate document by moving its children there, which is cheaper than copying."""
     root = shallow(element)
     root.text = element.text
     root.extend(list(element))
@@ -163,7 +163,7 @@ def taken_out(element: etree._Element) -> etree._Element:
 
 
 def shallow(element: etree._Element) -> etree._Element:
-    """The element with its attributes and nothing inside."""
+    """Return a copy of an element with its attributes but no children."""
     copy = etree.Element(element.tag)
     for name, value in attributes(element).items():
         copy.set(name, value)
@@ -171,7 +171,7 @@ def shallow(element: etree._Element) -> etree._Element:
 
 
 def attributes(element: etree._Element) -> dict[str, str]:
-    """The attributes as plain text, in document order."""
+    """Return an element's attributes as a dictionary in document order."""
     return {str(name): str(value) for name, value in element.items()}
 
 
@@ -190,9 +190,9 @@ def strip_text(root: etree._Element) -> None:
 
 
 def nodes_matching(root: etree._Element, expression: str) -> list[etree._Element]:
-    """The elements an XPath selects in document order; raises ValueError when it is not an XPath.
+    """Return the elements that an XPath selects, in document order. Raises ValueError for an invalid XPath.
 
-    A relative expression starts at the document, as with the peers: `cib/status` is `/cib/status`.
+    As in Pacemaker, a relative expression starts at the document: `cib/status` means `/cib/status`.
     """
     if expression[:1].isalpha() or expression[:1] in ("*", "_"):
         expression = "/" + expression
@@ -213,7 +213,7 @@ _SCORE_PLUS = re.compile(r"\+=(.*)\Z", re.DOTALL)
 
 
 def expand_score(name: str, old: str | None, value: str) -> str:
-    """The new text of attribute `name` when `value` is `NAME++` or `NAME+=N`; any other value is literal."""
+    """Apply an increment `NAME++` or `NAME+=N` to the score `old`. Any other value is returned unchanged."""
     if not value.startswith(name):
         return value
     rest = value[len(name) :]
@@ -227,5 +227,5 @@ def expand_score(name: str, old: str | None, value: str) -> str:
 
 
 def requests_in(request: etree._Element) -> list[etree._Element]:
-    """A request, and all that may count as a part of its transaction: what they are called makes no difference."""
+    """Return a request and all elements nested in its transaction, whatever their tags."""
     return [request, *request.iterfind(".//cib_transaction/*")]

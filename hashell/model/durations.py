@@ -15,9 +15,9 @@ _ISO_PART = re.compile(r"(\d+)([A-Za-z])", re.ASCII)
 
 @lru_cache(maxsize=1024)  # a configuration has thousands of operations, and few different times
 def milliseconds(text: str | None) -> int | None:
-    """A number with an optional unit (s, ms, us, m…, h…; default s) in milliseconds; None when invalid or negative.
+    """Parse a duration with an optional unit (s, ms, us, m…, h…; default s) into ms; None if invalid or negative.
 
-    Fractions are cut; units are recognised by prefix, so `month` is minutes.
+    Fractions are truncated. Units are matched by prefix, so `month` means minutes.
     """
     value, rest = scan_integer(text)
     if value is None or value < 0:
@@ -35,13 +35,13 @@ def milliseconds(text: str | None) -> int | None:
 
 
 def same_span(one: str | None, other: str | None) -> bool:
-    """Whether two durations are as long, however they are written; what is none is compared as text."""
+    """Return whether two durations are equal in any units. Invalid durations are compared as text."""
     first, second = milliseconds(one), milliseconds(other)
     return one == other if first is None or second is None else first == second
 
 
 def iso_seconds(text: str) -> int | None:
-    """Seconds of an ISO 8601 duration `P…`; days and years count from 1, so P1D is nothing (a quirk kept)."""
+    """Parse an ISO 8601 duration into seconds. As in Pacemaker, days and years count from 1, so P1D is 0."""
     years = months = days = seconds = 0
     rest, after_t = text[1:], False
     if not rest:
@@ -70,7 +70,7 @@ def iso_seconds(text: str) -> int | None:
 
 
 def parse_interval(text: str | None) -> int | None:
-    """An interval in ms as unsigned 32-bit number: 0 when absent, None when invalid."""
+    """Parse an interval into milliseconds, capped at 32 bits. Return 0 if absent and None if invalid."""
     if text is None:
         return 0
     if text.startswith("P"):
@@ -81,25 +81,25 @@ def parse_interval(text: str | None) -> int | None:
 
 
 def interval_ms(text: str | None) -> int:
-    """The same, 0 when invalid."""
+    """Parse an interval into milliseconds, returning 0 if it is absent or invalid."""
     return parse_interval(text) or 0
 
 
 def history_interval(text: str | None) -> int:
-    """The `interval` of a history entry: plain milliseconds, 0 when invalid or out of range."""
+    """Parse the `interval` of a history entry (plain milliseconds), returning 0 if invalid or out of range."""
     value = integer(text)
     return value if 0 <= value <= UINT_MAX else 0
 
 
 def ms_to_s(ms: int) -> int:
-    """Whole seconds: at least one for anything above zero, else rounded."""
+    """Round milliseconds to seconds, with a minimum of 1 for any positive value."""
     if ms <= 0:
         return 0
     return 1 if ms < 1000 else (ms + 500) // 1000
 
 
 def readable_interval(ms: int) -> str:
-    """`1d2h3m4s`, `1.500s`, `200ms`, `0s`."""
+    """Format milliseconds like `1d2h3m4s`, `1.500s`, `200ms` or `0s`."""
     days, rest = divmod(ms, 86400000)
     hours, rest = divmod(rest, 3600000)
     minutes, rest = divmod(rest, 60000)

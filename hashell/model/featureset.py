@@ -1,7 +1,7 @@
-"""What a cluster keeps to while nodes of several releases are in it: the feature set that its CIB names.
+"""The CRM feature set that a mixed-version cluster stays compatible with, as recorded in its CIB.
 
-A DC of the original writes its own feature set there, and from then on nodes of an older release cannot join. A DC of
-ours leaves what stands there until somebody releases it, so that they can come back (docs/reference/daemons.md 1.4).
+A Pacemaker DC writes its own feature set to the CIB, after which older nodes cannot join. A hashell DC keeps the
+recorded one until the user raises it, so that older nodes can rejoin (docs/reference/daemons.md 1.4).
 """
 
 from __future__ import annotations
@@ -11,41 +11,41 @@ from lxml import etree
 from hashell.model.sections import HIGHEST_SCHEMA
 from hashell.model.version import FEATURE_SET, compare_feature_sets
 
-#: That of Pacemaker 2.1.5, and its newest schema. With older releases no node of ours was ever in a cluster.
+# Feature set and newest schema of Pacemaker 2.1.5, the oldest release that hashell has run with.
 _OLDEST, _OLD_SCHEMA = "3.16.1", "pacemaker-3.9"
-#: The feature sets from which on the states of nodes have times where flags were, and the CIB takes transactions.
+# First feature sets with timestamps instead of flags in node states, and with CIB transactions.
 TIMES, TRANSACTIONS = "3.18.0", "3.19.0"
-#: The newest one whose clusters ours can be in, that of Pacemaker 3.0.3, has new names for fencing options.
+# The newest supported feature set (Pacemaker 3.0.3), which renames the fencing options.
 NEWEST = RENAMED = "3.20.5"
-#: From it on a DC leaves the transient attributes of a lost node to the attribute managers.
+# From this feature set on, the attribute managers purge a lost node's transient attributes, not the DC.
 PURGED_BY_ATTRD = "3.20.5"
 
 
 def kept_feature_set(told: str | None) -> str:
-    """The feature set of a cluster whose CIB names this one: the same, as long as ours can keep to it."""
+    """Return the feature set to operate with: the CIB's (`told`) if it is a supported older one, else hashell's."""
     if told and compare_feature_sets(_OLDEST, told) <= 0 and compare_feature_sets(told, FEATURE_SET) < 0:
         return told
     return FEATURE_SET
 
 
 def knows(feature_set: str, since: str) -> bool:
-    """Whether nodes of a feature set know what came with `since`."""
+    """Return whether `feature_set` is at least `since`."""
     return compare_feature_sets(feature_set, since) >= 0
 
 
 def held_feature_set(cib: etree._Element) -> str:
-    """The older feature set that a cluster keeps to, so that nodes of an older release can come back; "" for none."""
+    """Return the older feature set that the cluster is pinned to so that older nodes can rejoin, or "" if none."""
     kept = kept_feature_set(cib.get("crm_feature_set"))
     return kept if kept != FEATURE_SET else ""
 
 
 def of_schema(schema: str) -> str:
-    """The feature set of a new cluster whose tools know this schema and no newer one."""
+    """Return the feature set for a new cluster whose tools support at most this schema."""
     return _OLDEST if schema != HIGHEST_SCHEMA else FEATURE_SET
 
 
 def older_members(cib: etree._Element) -> list[str]:
-    """The nodes in the cluster that know less than ours: they say so, or say nothing."""
+    """Return the joined cluster nodes that report no feature set, or one older than hashell's."""
     found = []
     for state in cib.iterfind("status/node_state"):
         said = state.find("transient_attributes/instance_attributes/nvpair[@name='#feature-set']")
@@ -56,18 +56,18 @@ def older_members(cib: etree._Element) -> list[str]:
 
 
 def newest_schema(cib: etree._Element) -> str | None:
-    """The newest schema that a CIB may have for the nodes to which its cluster keeps; None for any."""
+    """Return the newest schema that the cluster's pinned feature set allows, or None if there is no limit."""
     return _OLD_SCHEMA if held_feature_set(cib) else None
 
 
 def told_by(diff: etree._Element) -> str:
-    """The feature set that the CIB names after a change of its root; "" where that was not touched."""
+    """Return the feature set in a patchset's change to the CIB root, or "" if the root is unchanged."""
     roots = (change.find("change-result/cib") for change in diff.iterchildren("change") if change.get("path") == "/cib")
     return next((root.get("crm_feature_set", "") for root in roots if root is not None), "")
 
 
 def with_flags(element: etree._Element) -> None:
-    """Give the node states in an element the form that feature sets before `TIMES` know."""
+    """Convert the timestamps in node states to the flags that feature sets before `TIMES` use."""
     for state in element.iter("node_state"):
         for name, words in (("in_ccm", ("false", "true")), ("crmd", ("offline", "online"))):
             if state.get(name, "").isdigit():

@@ -1,4 +1,4 @@
-"""Which nodes a device can fence, as written in its parameters or printed by its agent.
+"""Parsers for the host lists, host maps and delays of fence devices.
 
 See docs/reference/daemons.md 5.1.
 """
@@ -15,10 +15,10 @@ _SKIPPED_ENTRIES = frozenset({"on", "off"})
 
 
 def parse_host_list(text: str) -> list[str]:
-    """Names in pcmk_host_list or in the output of the action `list`, in order, each once.
+    """Return the distinct names in pcmk_host_list or in the output of the `list` action, in order.
 
-    Lines that speak of something invalid or variable are skipped; an entry ends at the first character that cannot
-    be in a name. So both columns of `name,alias` become targets.
+    Lines that contain "invalid" or "variable" are skipped. An entry ends at the first character that cannot be in a
+    name. Both columns of `name,alias` become targets.
     """
     found: dict[str, None] = {}
     for line in text.replace("\\n", "\n").split("\n"):
@@ -32,9 +32,10 @@ def parse_host_list(text: str) -> list[str]:
 
 
 def parse_host_map(text: str) -> dict[str, str]:
-    """pcmk_host_map as node (lower case) to port: `node:port` or `node=port`, separated by `;`, space or tab.
+    """Parse pcmk_host_map into a mapping from lower-case node name to port.
 
-    A backslash takes the next character as it is; a port may hold commas. Parts that are no pair are left out.
+    Entries are `node:port` or `node=port`, separated by `;` or white space. A backslash escapes the next character, and
+    a port may contain commas. Malformed entries are ignored.
     """
     pairs: dict[str, str] = {}
     name, current, escaped = "", "", False
@@ -55,13 +56,13 @@ def parse_host_map(text: str) -> dict[str, str]:
 
 
 def delay_base_seconds(text: str, target: str) -> int:
-    """pcmk_delay_base for a target: a plain duration, or a map such as `node1:5;node2:10s` (0 for nodes not in it)."""
+    """Return a target's pcmk_delay_base, from a duration or a map such as `node1:5;node2:10s` (0 if unlisted)."""
     if ":" in text or "=" in text:
         text = parse_host_map(text).get(target.lower(), "0")
     return seconds(text) or 0
 
 
 def seconds(text: str | None) -> int | None:
-    """A duration of a fence parameter in whole seconds: a bare number is seconds. None when it is none."""
+    """Parse a fence parameter's duration into whole seconds, or return None. The default unit is seconds."""
     milliseconds = parse_interval(text.strip()) if text else None
     return None if milliseconds is None else milliseconds // 1000

@@ -1,9 +1,8 @@
-"""XML from whoever may send it: read only when it can do no harm to its reader.
+"""Parsing of untrusted XML within resource limits.
 
-What Pacemaker's programs send each other has no document type, no other encoding than UTF-8, and elements that one can
-look through. Everything else is refused before it costs more than its own length. The numbers leave room for a status
-of 2,000 resources on 16 nodes: 37 MB of text, 54 times as long as its compressed form, with 260,000 tags and 1.5
-million attributes.
+Pacemaker's messages are UTF-8, have no DTD and have few attributes per element. Other input is rejected at a cost
+proportional to its length. The limits allow for the status of 2,000 resources on 16 nodes: 37 MB of text with a
+compression ratio of 54, 260,000 tags and 1.5 million attributes.
 """
 
 from __future__ import annotations
@@ -16,33 +15,33 @@ MIB = 1024 * 1024
 
 
 class ForeignTextError(ValueError):
-    """A text that is not read; the message says why."""
+    """The XML was rejected because it exceeds a limit or has a DTD."""
 
 
 @dataclass(frozen=True)
 class TextLimits:
     size: int  #: bytes of text
-    unpacked: int  #: bytes that any compressed text may become
-    expansion: int  #: how many times longer than itself it may become beyond that
+    unpacked: int  # decompressed size in bytes that is always allowed
+    expansion: int  # maximum compression ratio above that size
     tags: int
     attributes: int  #: in the whole text
-    of_one: int = 200  #: attributes of one element: finding one takes as long as there are others
-    deep: bool = False  #: more than 256 levels, or values of more than 10 MB
+    of_one: int = 200  # attributes per element; lookup time is linear in their number
+    deep: bool = False  # allow more than 256 levels, and values of more than 10 MB
 
 
-#: From users who are not the cluster's own.
+# Limits for unprivileged clients.
 FROM_GUESTS = TextLimits(size=32 * MIB, unpacked=MIB // 8, expansion=200, tags=300_000, attributes=1_500_000)
-#: From the cluster's own users and from peers.
+# Limits for privileged clients and peers.
 FROM_OURS = TextLimits(
     size=256 * MIB, unpacked=4 * MIB, expansion=400, tags=4_000_000, attributes=20_000_000, of_one=2000, deep=True
 )
 
-#: Signs of equality in a tag, values included, for each attribute that it may have.
+# Number of `=` characters allowed in a tag, including values, per permitted attribute.
 _SIGNS = 10
 
 
 def check_unpacked(size: int, packed: int, limits: TextLimits) -> None:
-    """Look at how long a compressed text says it is, before it is unpacked. Raises ForeignTextError."""
+    """Check the declared size of compressed text before decompressing it. Raises ForeignTextError."""
     if size > limits.size:
         raise ForeignTextError(f"a text of {size} bytes is longer than {limits.size}")
     if size > limits.unpacked and size > packed * limits.expansion:
@@ -50,10 +49,10 @@ def check_unpacked(size: int, packed: int, limits: TextLimits) -> None:
 
 
 def parse_foreign(data: bytes, limits: TextLimits) -> etree._Element:
-    """Parse one document as `model.xmltext.parse` does. Raises ForeignTextError, lxml.etree.XMLSyntaxError."""
+    """Parse an untrusted XML document within the limits. Raises ForeignTextError or lxml.etree.XMLSyntaxError."""
     if len(data) > limits.size:
         raise ForeignTextError(f"a text of {len(data)} bytes is longer than {limits.size}")
-    # In well-formed text these stand for themselves only in comments, which nobody needs.
+    # This also rejects these strings inside comments, which is acceptable.
     if b"<!DOCTYPE" in data or b"<!ENTITY" in data:
         raise ForeignTextError("the text has a document type")
     for what, sign, most in (("tags", b"<", limits.tags), ("attributes", b"=", limits.attributes)):

@@ -1,4 +1,4 @@
-"""Ids of CIB elements: which texts may be one, making one of any text, and what an instance is a copy of."""
+"""Validation and sanitizing of CIB element ids, and base names of clone instances."""
 
 from __future__ import annotations
 
@@ -9,22 +9,22 @@ _NAME = re.compile(r"[^\W\d][\w.\-]*\Z")
 
 
 def is_id(text: str) -> bool:
-    """True for an XML NCName: a letter or `_`, then letters, digits, `.`, `-`, `_`."""
+    """Return whether the text is an XML NCName: a letter or `_`, then letters, digits, `.`, `-` or `_`."""
     return bool(_NAME.match(text))
 
 
 def sanitize_id(text: str) -> str:
-    """Every character an id cannot have becomes `.`; a first one that cannot stand first gets `_` before it."""
+    """Make a valid id: replace invalid characters with `.`, and prepend `_` if the first character requires it."""
     clean = _NOT_NAME.sub(".", text)
     return clean if not clean or clean[0].isalpha() or clean[0] == "_" else "_" + clean
 
 
 def sanitize_nvpair_id(text: str) -> str:
-    """The part of an id that follows others, such as a node attribute's name (docs/reference/daemons.md 4)."""
+    """Replace invalid characters in an id suffix, such as a node attribute's name (docs/reference/daemons.md 4)."""
     return _NOT_NAME.sub(".", text)
 
 
 def base_name(id: str) -> str:
-    """What an instance of a clone is a copy of: the id without a trailing `:digits`."""
+    """Strip the `:N` instance number from the id of a clone instance."""
     stem, colon, number = id.rpartition(":")
     return stem if colon and number.isdigit() and number.isascii() else id

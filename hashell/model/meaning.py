@@ -1,4 +1,4 @@
-"""What a typed command of the shell is, for those who ask before they have it carried out."""
+"""Classification of a shell command's effects, for front ends that authorize or confirm it before it runs."""
 
 from __future__ import annotations
 
@@ -7,18 +7,18 @@ from hashell.lightclass import dataclass
 
 @dataclass(frozen=True)
 class Meaning:
-    """What is not known of a command may do anything: so it is by default."""
+    """The name and effects of a shell command. The defaults assume that it may change anything."""
 
     name: str = ""  #: with its level and without abbreviations: `node fence`
-    arguments: tuple[str, ...] = ()  #: without those that only answer its questions
+    arguments: tuple[str, ...] = ()  # without those that only answer confirmation prompts
     summary: str = ""
     tells: bool = False  #: changes nothing
-    is_open: bool = False  #: may be asked for by those who may only look: it does not read files of their choice either
+    is_open: bool = False  # allowed for read-only users, since it also reads no user-chosen files
     edits: bool = False  #: changes the CIB and touches nothing else
-    grave: str = ""  #: what to beware of, if it cannot be taken back
+    grave: str = ""  # warning to show if the command is irreversible
 
     @property
     def subject(self) -> str:
-        """Whom or what it is about: the word to be typed where `yes` is too little."""
+        """The command's target, which the user must type when `yes` is not enough confirmation."""
         plain = [word for word in self.arguments if not word.startswith("-")]
         return plain[-1] if plain else self.name.rpartition(" ")[2]

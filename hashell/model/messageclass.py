@@ -1,4 +1,4 @@
-"""Message classes: frozen data classes whose fields are given by name."""
+"""Base class for frozen, keyword-only data classes."""
 
 from __future__ import annotations
 
@@ -9,17 +9,17 @@ from hashell.lightclass import dataclass, replace
 
 @dataclass_transform(kw_only_default=True, frozen_default=True)
 class Message:
-    """Its fields are what its classes annotate. A default is a value that never changes, as in the class body."""
+    """Makes each subclass a frozen, keyword-only data class. Field defaults must be immutable."""
 
     def __init_subclass__(cls) -> None:
         dataclass(frozen=True, kw_only=True)(cls)
 
     def as_dict(self) -> dict[str, Any]:
-        """The fields by name, in their order."""
+        """Return the fields as a dictionary in definition order."""
         from dataclasses import fields
 
         return {field.name: getattr(self, field.name) for field in fields(self)}  # type: ignore[arg-type]
 
     def but(self, **values: Any) -> Self:
-        """The same with other values in some fields."""
+        """Return a copy with the given fields replaced."""
         return replace(self, **values)  # type: ignore[type-var]

@@ -1,17 +1,17 @@
-"""What somebody may have meant by a word that is not known."""
+"""Spelling suggestions for "did you mean" hints."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 
-#: A longer word is no typing error, and would be slow to compare.
+# A longer word is not a typo, and would be slow to compare.
 _LONGEST = 256
 
 
 def nearest(word: str, known: Iterable[str], likeness: float = 0.6) -> str:
-    """The known word that is most like this one, "" when none is. likeness: 1 is the same word."""
+    """Return the most similar known word, or "" if none reaches the similarity `likeness` (0 to 1)."""
     if len(word) > _LONGEST:
         return ""
-    import difflib  # only mistakes need it
+    import difflib  # only needed for errors
 
     return "".join(difflib.get_close_matches(word, list(known), 1, likeness))

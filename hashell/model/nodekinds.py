@@ -1,7 +1,7 @@
-"""The nodes that a configuration has, by kind: members of the ring, remote nodes, guests, and those inside bundles.
+"""Node types (cluster, remote, guest and bundle), and discovery of the nodes that resources define.
 
-Only a member needs an entry of its own. The others come with a resource, and get an entry with their first permanent
-attribute. See docs/operate/remote-nodes.md.
+Only cluster nodes need a <node> entry. The others are defined by a resource, and get an entry with their first
+permanent attribute. See docs/operate/remote-nodes.md.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ from hashell.model.values import is_true
 
 Element = etree._Element
 
-#: The port of a daemon that no configuration names one for.
+# Default port of Pacemaker Remote.
 DEFAULT_PORT = "3121"
-#: The parameters of a connection that say where it leads.
+# Parameters of a connection resource that specify its endpoint.
 ADDRESS: Final = ("server", "addr", "port")
 _CONTAINERS = ("docker", "podman", "rkt")
-#: All in a whole CIB that names a remote node, guest, or node of a bundle. The last have a state only.
+# XPath of all elements that name a remote, guest or bundle node. Bundle nodes appear only in the status.
 NAMING: Final = (
     "//node_state[@remote_node='true'] | //primitive[@type='remote' and @provider='pacemaker']"
     " | //primitive/meta_attributes/nvpair[@name='remote-node']"
@@ -40,9 +40,9 @@ class NodeKind(StrEnum):
 
 @dataclass(frozen=True)
 class RemoteNode:
-    """A node that the cluster reaches over a connection, and the resource that it comes with.
+    """A remote, guest or bundle node, and the resource that defines it.
 
-    The address is "" where only the running cluster knows it.
+    `address` is "" if it is only known at run time.
     """
 
     name: str
@@ -53,7 +53,7 @@ class RemoteNode:
 
     @property
     def words(self) -> str:
-        """What it is, to follow an `is a`."""
+        """The node's type as a phrase for messages, such as `guest of vm1`."""
         return {
             NodeKind.GUEST: f"guest of {self.resource}",
             NodeKind.BUNDLE: f"node inside bundle {self.resource}",
@@ -61,7 +61,7 @@ class RemoteNode:
 
 
 def remote_nodes(configuration: Element) -> Iterator[RemoteNode]:
-    """The nodes that resources bring, in the order of these."""
+    """Yield the remote, guest and bundle nodes in the order of the resources that define them."""
     resources = configuration.find("resources")
     if resources is None:
         return
@@ -81,7 +81,7 @@ def remote_nodes(configuration: Element) -> Iterator[RemoteNode]:
 
 
 def names_in(found: Iterable[Element]) -> list[str]:
-    """The names of the nodes in what `NAMING` finds."""
+    """Return the node names in the elements that the `NAMING` XPath matched."""
     names = (element.get(_NAMES.get(str(element.tag), "id")) for element in found)
     return [name for name in names if name]
 
@@ -92,12 +92,12 @@ def _connection(element: Element, given: Mapping[str, str]) -> RemoteNode:
 
 
 def address_in(parameters: Mapping[str, str]) -> str:
-    """Where a connection leads by its parameters; without an address the name of the node is one."""
+    """Return the address in a remote connection's parameters, or "" if the node name serves as the address."""
     return parameters.get("server") or parameters.get("addr") or ""
 
 
 def inside(bundle: Element) -> Iterator[RemoteNode]:
-    """One node for each replica, if there is anything to run inside."""
+    """Yield one node per replica of a bundle, if the bundle contains a primitive."""
     if bundle.find("primitive") is None:
         return
     name = bundle.get("id", "")
@@ -108,7 +108,7 @@ def inside(bundle: Element) -> Iterator[RemoteNode]:
 
 
 def has_resting_remote_node(cib: Element) -> bool:
-    """Whether a node that is not in the ring has an attribute that puts it in maintenance, for good or for now."""
+    """Return whether any remote node has a permanent or transient attribute that enables maintenance."""
     holders = (
         "configuration/nodes/node[@type='remote']",
         "status/node_state[@remote_node='true']/transient_attributes",

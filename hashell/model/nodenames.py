@@ -1,4 +1,4 @@
-"""Names of nodes as people have them: counted, and misspelt."""
+"""Natural sorting of node names, and hints for misspelt ones."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ _SHOWN = 20  #: names in a hint
 
 
 def natural(name: str) -> list[tuple[int, str]]:
-    """The key for sorting as people count: node2 comes before node10."""
+    """Return a natural sort key, so that node2 comes before node10."""
     return [(int(part), "") if part.isdecimal() else (-1, part) for part in _NUMBER.split(name) if part]
 
 
 def meant(name: str, nodes: Collection[str]) -> str:
-    """The question whether a node like this one was meant, "" when there is none. Another number is another node."""
+    """Return a "did you mean" hint for a similar node name with the same numbers, or "" if there is none."""
     alike = [node for node in nodes if _NUMBER.findall(node) == _NUMBER.findall(name)]
     near = nearest(name.lower(), alike, 0.75)
     return f"did you mean {near}?" if near else ""
 
 
 def hint(name: str, nodes: Collection[str]) -> str:
-    """What helps whoever named a node that does not exist."""
+    """Return the hint for an unknown node name: a similar name, or else the list of nodes."""
     if question := meant(name, nodes):
         return question
     more = f" and {len(nodes) - _SHOWN} more" if len(nodes) > _SHOWN else ""

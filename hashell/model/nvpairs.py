@@ -13,14 +13,14 @@ from hashell.model.scores import score
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-#: The pairs of one block in order, and its rule.
+# A block's rule, and its pairs in order.
 Block = tuple["_Element | None", list[tuple[str, str]]]
 
 
 def sorted_blocks(parent: _Element, tag: str, always_first: str | None = None) -> list[Block]:
-    """The blocks named `tag` directly below `parent`, in the order of their effect: the first to set a name wins.
+    """Return the `tag` blocks of `parent` in order of precedence.
 
-    Highest score first; among equal scores the last one in the document.
+    The highest score comes first; among equal scores, the last block in the document.
     """
     blocks = [block for element in parent.iterchildren(tag) if (block := resolve(element)) is not None]
     blocks.reverse()
@@ -30,7 +30,7 @@ def sorted_blocks(parent: _Element, tag: str, always_first: str | None = None) -
 
 
 def block_pairs(block: _Element) -> list[tuple[str, str]]:
-    """The (name, value) pairs of one block in document order, references resolved."""
+    """Return a block's (name, value) pairs in document order, with references resolved."""
     holder = block
     for child in block.iterchildren("*"):
         if child.tag == "attributes":
@@ -63,5 +63,5 @@ def apply_blocks(blocks: list[Block], context: Context, table: dict[str, str]) -
 def expand(
     parent: _Element, tag: str, context: Context, table: dict[str, str], always_first: str | None = None
 ) -> None:
-    """`sorted_blocks` and `apply_blocks` in one."""
+    """Add the effective values of `parent`'s `tag` blocks to `table`, without overwriting existing names."""
     apply_blocks(sorted_blocks(parent, tag, always_first), context, table)

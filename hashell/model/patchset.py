@@ -1,9 +1,8 @@
-"""Patchsets, format 2: the difference of two CIBs, and applying one (docs/reference/daemons.md 2.7).
+"""Creation and application of CIB patchsets in format 2 (docs/reference/daemons.md 2.7).
 
-Creating compares two trees. Children match by name and id; the position rule for moves is the peer's: siblings
-are walked in target order and a child is moved when its index in the old and the new list differ, not counting
-siblings that were deleted, created or moved before it (a child that goes forward is left out of the old list,
-one that goes backward out of the new).
+Children are matched by tag and id. Moves follow Pacemaker's rule: siblings are walked in target order, and a child has
+moved if its old and new index differ, not counting siblings that were deleted, created or already moved. A child that
+moves towards the front is dropped from the old list, one that moves towards the back from the new list.
 """
 
 from __future__ import annotations
@@ -27,7 +26,7 @@ _STEP = re.compile(r"/([^/\[\]]+)(?:\[@id='(.*?)'\](?=/|$))?")
 
 
 def element_path(element: etree._Element) -> str:
-    """`/cib/configuration/resources/primitive[@id='a']`: the address of an element in a patchset."""
+    """Return an element's patchset path, such as `/cib/configuration/resources/primitive[@id='a']`."""
     steps: list[str] = []
     node: etree._Element | None = element
     while node is not None:
@@ -37,7 +36,7 @@ def element_path(element: etree._Element) -> str:
 
 
 def path_step(element: etree._Element) -> str:
-    """One step of an element's address, with its leading slash."""
+    """Return the last step of an element's patchset path, with its leading slash."""
     if not isinstance(element.tag, str):
         return "/comment"
     ident = element.get("id")
@@ -48,12 +47,12 @@ def path_step(element: etree._Element) -> str:
 
 
 def changes(old: etree._Element, new: etree._Element) -> list[etree._Element]:
-    """The `<change>` elements that turn `old` into `new`, in patchset order. Empty when nothing differs."""
+    """Return the `<change>` elements that turn `old` into `new`, in patchset order."""
     return changes_within([(old, new)])
 
 
 def changes_within(pairs: Sequence[tuple[etree._Element, etree._Element]]) -> list[etree._Element]:
-    """The same for separate parts of a tree, given as (old copy, new element in its tree) in document order."""
+    """Return the `<change>` elements for disjoint subtrees, given as (old copy, new element) in document order."""
     deletes: list[etree._Element] = []
     rest: list[etree._Element] = []
     for old, new in pairs:
@@ -62,9 +61,9 @@ def changes_within(pairs: Sequence[tuple[etree._Element, etree._Element]]) -> li
 
 
 def addition(element: etree._Element) -> etree._Element:
-    """The `<change>` that puts an element where it stands now."""
+    """Return the `<change>` that creates an element at its current position."""
     parent = element.getparent()
-    assert parent is not None  # nobody adds a root
+    assert parent is not None  # the root is never created
     change = _change("create", element_path(parent), parent.index(element))
     change.append(_without_tail(element))
     return change
@@ -73,9 +72,9 @@ def addition(element: etree._Element) -> etree._Element:
 def create(
     old: etree._Element, new: etree._Element, *, found: list[etree._Element] | None = None, digest: bool = False
 ) -> etree._Element | None:
-    """The `<diff format="2">` from `old` to `new`, or None when they are equal.
+    """Return the `<diff format="2">` from `old` to `new`, or None if they are equal.
 
-    `found` are the results of `changes()` if they are known already; `digest` adds the version 2 digest of `new`.
+    found: the result of `changes`, if already computed. digest: include the version 2 digest of `new`.
     """
     if found is None:
         found = changes(old, new)
@@ -94,7 +93,7 @@ def create(
 
 
 def refresh_root(old: etree._Element, new: etree._Element, found: list[etree._Element]) -> list[etree._Element]:
-    """`found` with the change of the root's attributes made anew, after counters and time stamps were set."""
+    """Return `found` with the change to the root's attributes recomputed, after counters and timestamps were set."""
     deletes = [change for change in found if change.get("operation") == "delete"]
     rest = [
         change
@@ -105,7 +104,7 @@ def refresh_root(old: etree._Element, new: etree._Element, found: list[etree._El
 
 
 def touches_configuration(found: list[etree._Element]) -> bool:
-    """True when a change lies in `/cib/configuration`, which is what makes an epoch."""
+    """Return whether any change is under `/cib/configuration`, and so increments the epoch."""
     return any(
         path.startswith("/cib/configuration") or (path == "/cib" and _adds_configuration(change))
         for change in found
@@ -124,9 +123,9 @@ def _same(old: etree._Element, new: etree._Element) -> bool:
 def _compare(
     old: etree._Element, new: etree._Element, path: str, deletes: list[etree._Element], unequal: int = 0
 ) -> list[etree._Element]:
-    """The changes other than deletes; deletes are collected apart, in the order of the old tree.
+    """Return the changes between two elements, except deletions, which are appended to `deletes` in old-tree order.
 
-    Equal children are passed over by their text. On the `unequal` upper levels that would cost more than it saves.
+    Children with equal serializations are skipped. On the top `unequal` levels that test costs more than it saves.
     """
     result = compare_attributes(old, new, path)
     old_children, new_children = list(old), list(new)
@@ -158,7 +157,7 @@ def _is_tag(node: etree._Element) -> bool:
 
 
 def _match(old: list[etree._Element], new: list[etree._Element]) -> tuple[list[int | None], list[int | None]]:
-    """Indices of the counterparts: for each new child its old one, for each old child its new one."""
+    """Pair up old and new children. Return the old index of each new child, and the new index of each old child."""
     old_of: list[int | None] = [None] * len(new)
     new_of: list[int | None] = [None] * len(old)
     waiting: dict[tuple[object, str | None], list[int]] = {}
@@ -176,7 +175,7 @@ def _match(old: list[etree._Element], new: list[etree._Element]) -> tuple[list[i
 
 
 def _positions(count: int, old_of: list[int | None]) -> dict[int, None]:
-    """Indices of the new children that have moved, among `count` old ones."""
+    """Return the indices of the new children that have moved. `count` is the number of old children."""
     kept = {match for match in old_of if match is not None}
     old_rank = _Ranks([index in kept for index in range(count)])
     return _moved(old_rank, _Ranks([match is not None for match in old_of]), old_of)
@@ -198,7 +197,7 @@ def _moved(old_rank: _Ranks, new_rank: _Ranks, old_of: list[int | None]) -> dict
 
 
 class _Ranks:
-    """How many counted siblings stand before an index, in logarithmic time (a Fenwick tree)."""
+    """A Fenwick tree that counts the remaining siblings before an index in logarithmic time."""
 
     def __init__(self, counted: list[bool]) -> None:
         self._tree = [0] * (len(counted) + 1)
@@ -224,7 +223,7 @@ class _Ranks:
 
 
 def compare_attributes(old: etree._Element, new: etree._Element, path: str) -> list[etree._Element]:
-    """The `modify` change of an element's attributes in a list, or an empty one."""
+    """Return a list with the `modify` change for an element's attributes, or [] if they are unchanged."""
     before, after = attributes(old), attributes(new)
     if before == after and list(before) == list(after):
         return []
@@ -268,9 +267,9 @@ def _without_tail(element: etree._Element) -> etree._Element:
 
 
 def check_version(cib: etree._Element, patch: etree._Element) -> int:
-    """0 when the patch starts at the version of `cib`; -207 when `cib` is too old for it, -205 when too new.
+    """Return 0 if the patch starts at the version of `cib`, DIFF_RESYNC if `cib` is older, else OLD_DATA.
 
-    A patch without versions, as the tools make them with --no-version, fits any CIB.
+    A patch without versions, as created with --no-version, applies to any CIB.
     """
     ours = CibVersion.of(cib)
     source = _side(patch, "source", ours)
@@ -349,7 +348,7 @@ def _apply_one(
 
 
 def find_path(cib: etree._Element, path: str, position: int | None = None) -> etree._Element | None:
-    """The element a patchset path names, or None. `position` picks a comment among its siblings."""
+    """Return the element at a patchset path, or None. `position` selects a comment among its siblings."""
     node: etree._Element | None = None
     end = 0
     for step in _STEP.finditer(path):

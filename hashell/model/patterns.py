@@ -1,9 +1,9 @@
-"""Regular expressions that users, CIBs and messages bring, matched in a time that grows with the text alone. Pure.
+r"""Linear-time matching of regular expressions that come from users, CIBs and messages.
 
-Python's `re` goes back and tries again, for some expressions longer than anybody waits, so it is for our own only.
-RE2 never does, but has another syntax: what the originals take are POSIX extended expressions with the additions of
-the GNU C library, and the longest match counts. `extended` translates those. Two things RE2 cannot do: a back reference
-(`(a)\\1`) is refused, and `\\<` and `\\>` stand for any edge of a word.
+Python's `re` can backtrack almost indefinitely, so it is used only for built-in patterns. RE2 does not backtrack, but
+its syntax differs from Pacemaker's: POSIX extended expressions with glibc extensions and longest-match semantics.
+`extended` translates those, with two limits: back references (`(a)\1`) are rejected, and `\<` and `\>` match any word
+boundary.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Protocol
 _LONGEST = 16384
 _MEMORY = 2 << 20  #: bytes that a compiled expression and its state machine may take
 _DEEPEST = 100
-_MOST_GROUPS = 9  #: whose text can be had: each costs memory for every way to match that is looked at
+_MOST_GROUPS = 9  # capturing groups; each costs memory for every candidate match
 _MOST_REPEATS = 32767
 _CLASSES = frozenset({
     "alnum", "alpha", "blank", "cntrl", "digit", "graph", "lower", "print", "punct", "space", "upper", "xdigit",
@@ -27,11 +27,11 @@ _EDGES = (r"\b", r"\B", r"\A", r"\z")
 
 
 class PatternError(ValueError):
-    """Not an expression that can be used; the text says why."""
+    """A regular expression is invalid or unsupported."""
 
 
 class Match(Protocol):
-    """Where an expression was found."""
+    """The result of a successful search."""
 
     def group(self, number: int = 0, /) -> str | None: ...
 
@@ -47,14 +47,14 @@ class Pattern(Protocol):
 
 
 def extended(pattern: str) -> Pattern:
-    """A POSIX extended regular expression, as `regcomp` takes it. Raises PatternError."""
+    """Compile a POSIX extended regular expression, as `regcomp` would. Raises PatternError."""
     return _compile(_Translation(pattern).result, longest=True, groups=True)
 
 
 def general(pattern: str, *, groups: bool = False) -> Pattern:
-    """An expression as programmers write it, with `\\d` and `*?`, but no looking around. Raises PatternError.
+    r"""Compile a Perl-style expression, with `\d` and `*?` but without lookaround. Raises PatternError.
 
-    The text of groups can be had only with `groups`, for expressions that have few of them.
+    groups: enable capturing. Use it only for expressions with few groups.
     """
     return _compile(_checked(pattern), longest=False, groups=groups)
 
@@ -66,7 +66,7 @@ def _checked(pattern: str) -> str:
 
 
 def _compile(pattern: str, *, longest: bool, groups: bool) -> Pattern:
-    # Most runs of most daemons meet no expression.
+    # Imported late because most daemons never compile a pattern.
     import re2  # type: ignore[import-untyped]
 
     options = re2.Options()
@@ -81,17 +81,17 @@ def _compile(pattern: str, *, longest: bool, groups: bool) -> Pattern:
         reason = error.args[0] if isinstance(error, re2.error) and error.args else "not text"
         raise PatternError(reason.decode(errors="replace") if isinstance(reason, bytes) else str(reason)) from None
     finally:
-        re2.purge()  # the module would keep the last 128, whoever sent them
+        re2.purge()  # re2 would cache the last 128 patterns, including untrusted ones
     return compiled
 
 
 class _Translation:
-    """One POSIX extended expression in RE2's syntax: `result`."""
+    """Translates a POSIX extended expression into RE2 syntax, available as `result`."""
 
     def __init__(self, pattern: str) -> None:
         self._text = _checked(pattern)
         self._at = 0
-        self._open: list[tuple[list[str], str]] = []  #: of each open group what stands before it, and how it begins
+        self._open: list[tuple[list[str], str]] = []  # per open group: the preceding parts and its opening token
         self._groups = 0
         self._parts: list[str] = []  #: of the innermost group; repetitions belong to the last
         self._repeatable = False
@@ -150,7 +150,7 @@ class _Translation:
         return _ESCAPES.get(char) or _literal(char)
 
     def _interval(self) -> str:
-        """What follows `{`: `n}`, `n,}`, `,m}` or `n,m}`."""
+        """Translate the repetition count after `{`: `n}`, `n,}`, `,m}` or `n,m}`."""
         end = self._text.find("}", self._at)
         if end < 0:
             raise PatternError("a brace is not closed")
@@ -163,7 +163,7 @@ class _Translation:
         return f"{{{low},}}" if comma and not most else f"{{{low},{high}}}"
 
     def _bracket(self) -> str:
-        """What follows `[`: a set of characters, in which a backslash is one of them."""
+        """Translate the bracket expression after `[`, in which a backslash is literal."""
         items: list[str] = []
         start = "[^" if self._text.startswith("^", self._at) else "["
         self._at += len(start) - 1
@@ -183,7 +183,7 @@ class _Translation:
         return f"{start}{''.join(items)}]"
 
     def _element(self) -> tuple[str, bool]:
-        """One character of a set and True, or a class and False."""
+        """Read one item of a bracket expression, as (character, True) or (character class, False)."""
         if self._at >= len(self._text):
             raise PatternError("a bracket is not closed")
         char, kind = self._text[self._at], self._text[self._at + 1 : self._at + 2]

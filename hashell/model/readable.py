@@ -1,7 +1,7 @@
-"""What other programs can read of a CIB: the Pacemaker tools use libxml2 with its usual limits.
+"""Size and depth limits that keep a CIB readable by Pacemaker's tools.
 
-It reads 256 levels of elements and a start tag of ten million bytes. A CIB travels inside of messages, so it has to
-stay below that; whatever does not would be stored, and from then on nobody could read any of it.
+By default libxml2 accepts 256 levels of elements and start tags of 10 MB. A CIB is embedded in messages, so it must
+stay below these limits. Once a larger one is stored, the tools cannot read any part of it.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ from lxml import etree
 from hashell.model.values import integer
 from hashell.model.version import COUNTERS, CibVersion
 
-LEVELS = 250  #: of a CIB, its root being the first; up to five more lie around it in a message
+LEVELS = 250  # including the CIB root; a message adds up to five more
 MESSAGE_LEVELS = 256
 TAG_BYTES = 8_000_000
 MESSAGE_BYTES = 500_000
 _PACKING = 4
-#: Others keep a counter in 31 bits. One that came to its end would begin anew, and lose against every old copy.
+# Pacemaker stores version counters in 31 bits. After a wraparound the CIB would lose against every older copy.
 COUNTER_LIMIT = 1_000_000_000
 _USUAL_LEVELS = 16
 
@@ -30,12 +30,12 @@ def _deeper(levels: int) -> etree.XPath:
 
 
 def too_deep(element: etree._Element, levels: int = LEVELS) -> bool:
-    """Whether there are more levels than that, `element` being the first."""
+    """Return whether the tree has more than `levels` levels, including `element`."""
     return bool(_deeper(min(levels, _USUAL_LEVELS))(element)) and bool(_deeper(levels)(element))
 
 
 def depth(element: etree._Element) -> int:
-    """The number of levels, `element` being the first."""
+    """Return the number of levels in the tree, including `element`."""
     levels, row = 0, [element]
     while row:
         levels, row = levels + 1, [child for node in row for child in node if isinstance(child.tag, str)]
@@ -43,7 +43,7 @@ def depth(element: etree._Element) -> int:
 
 
 def longest_tag(elements: Iterable[etree._Element]) -> int:
-    """The greatest length of a start tag's names and values in these trees, exact above TAG_BYTES, else a bound."""
+    """Return the size of the largest start tag's attributes: exact above TAG_BYTES, otherwise an upper bound."""
     longest = 0
     for root in elements:
         text = len(etree.tostring(root))
@@ -56,9 +56,9 @@ def longest_tag(elements: Iterable[etree._Element]) -> int:
 def fault(
     cib: etree._Element, changed: Iterable[etree._Element] | None = None, before: CibVersion | None = None
 ) -> str:
-    """Why others could not read this CIB or nobody could change it any more, or ''.
+    """Describe the version, depth or element size limit that a CIB exceeds, or return ''.
 
-    `changed` are the parts to look at for their length, else all; `before` is the version that the CIB had.
+    changed: the subtrees whose element size is checked (default: all). before: the CIB's previous version.
     """
     for name, old, new in zip(COUNTERS, before or (0, 0, 0), CibVersion.of(cib), strict=True):
         text = cib.get(name, "")
@@ -75,14 +75,14 @@ def _configuration(cib: etree._Element) -> bytes:
 
 
 def size_fault(old: etree._Element, new: etree._Element) -> str:
-    """Why the configuration may not grow to that of `new`, or ''; it may always shrink.
+    """Return an error text if the configuration grows beyond the size limit, else ''. Shrinking is always allowed.
 
-    Other programs take a CIB in one message of half a megabyte, which is packed.
+    Pacemaker's tools receive the CIB in one compressed message of at most half a megabyte.
     """
     text = _configuration(new)
     if len(text) <= MESSAGE_BYTES or len(text) <= len(_configuration(old)):
         return ""
-    import bz2  # few are as large
+    import bz2  # rarely needed
 
     size = len(bz2.compress(text, _PACKING))
     if size <= MESSAGE_BYTES:
@@ -91,7 +91,7 @@ def size_fault(old: etree._Element, new: etree._Element) -> str:
 
 
 def message_fault(message: etree._Element) -> str:
-    """Why others could not read this message, or ''."""
+    """Describe the depth or element size limit that a message exceeds, or return ''."""
     if too_deep(message, MESSAGE_LEVELS):
         return f"it is nested {depth(message)} levels deep, and other programs read {MESSAGE_LEVELS}"
     return _length_fault([message])

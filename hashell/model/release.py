@@ -1,9 +1,9 @@
-"""What this release is: its version and day, which packages take from here, and the feature set it speaks."""
+"""The version, date and CRM feature set of this release. Package builds read them from here."""
 
 VERSION = "1.0.1"
 #: For the man pages and the changelogs of packages.
 RELEASED = "2026-12-29"
-#: By this word a DC and its messages say that they are ours.
+# Identifies hashell in a DC's version and messages.
 OUR_MARK = "hashell"
-#: The CRM feature set this project speaks.
+# The CRM feature set that hashell implements.
 FEATURE_SET = "3.20.0"

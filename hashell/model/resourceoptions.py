@@ -12,7 +12,7 @@ _REQUIRES = ("nothing", "quorum", "fencing", "unfencing")
 _MULTIPLE = ("block", "stop_only", "stop_start", "stop_unexpected")
 ON_FAIL = ("ignore", "block", "stop", "restart", "standby", "fence", "demote", "restart-container")
 
-#: Of everything that runs; a group or clone has them for its members.
+# Meta attributes of all resources. Members inherit them from their group or clone.
 RESOURCE_OPTIONS: tuple[Option, ...] = (
     Option(
         "target-role", "choice", "Started", "what the cluster makes of it: running, stopped, promoted or not", ROLES
@@ -33,7 +33,7 @@ RESOURCE_OPTIONS: tuple[Option, ...] = (
     Option("fencing-lease", "choice", None, "whether it may start before a silent node is fenced", ("yes", "no")),
 )
 
-#: Of clones, as well as those above.
+# Additional meta attributes of clones.
 CLONE_OPTIONS: tuple[Option, ...] = (
     Option("clone-max", "integer", None, "how many instances there are; without a number one for each node"),
     Option("clone-node-max", "integer", "1", "how many instances a node may have"),
@@ -47,7 +47,7 @@ CLONE_OPTIONS: tuple[Option, ...] = (
     Option("globally-unique", "boolean", "false", "whether each instance is a thing of its own"),
 )
 
-#: Of a resource that makes a node: a virtual machine or container in which others run.
+# Meta attributes of a virtual machine or container that is a guest node.
 GUEST_OPTIONS: tuple[Option, ...] = (
     Option("remote-node", "string", None, "the name of the node that it makes"),
     Option("remote-addr", "string", None, "the address of that node; without one its name is looked up"),
@@ -57,7 +57,7 @@ GUEST_OPTIONS: tuple[Option, ...] = (
     Option("remote-allow-migrate", "boolean", "true", "whether that node may move without being stopped"),
 )
 
-#: What hardly anybody sets by hand, and what older versions called things.
+# Rarely used and deprecated meta attributes.
 RARE_OPTIONS: tuple[Option, ...] = (
     Option("description", "string", None, "free text"),
     Option("container-attribute-target", "string", None, "host: its agent's attributes are those of the host"),
@@ -65,7 +65,7 @@ RARE_OPTIONS: tuple[Option, ...] = (
     Option("master-node-max", "integer", "1", "the former name of promoted-node-max"),
 )
 
-#: Of operations; op_defaults may have them, too. The kind `date` is a moment.
+# Operation attributes, also valid in op_defaults. The kind `date` is a date and time.
 OPERATION_OPTIONS: tuple[Option, ...] = (
     Option("interval", "interval", "0s", "how often it is run; 0 is once"),
     Option("timeout", "timeout", "20s", "how long it may take before it counts as failed"),

@@ -1,7 +1,7 @@
-"""Rules: whether a block, score or attribute applies, by node attributes, agent, operation and date.
+"""Evaluation of CIB rules on node attributes, agents, operations and dates (docs/reference/scheduler-model.md 6).
 
-docs/reference/scheduler-model.md 6. Evaluation is pure; a Context carries what a rule may see (section 5.3) and
-collects the next moment at which the answer may change.
+Evaluation performs no I/O. A Context supplies the inputs (section 5.3), and records the next time at which the result
+may change.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Context:
-    """What rules see. Absent parts make the conditions on them fail or see an absent value."""
+    """The inputs for evaluating a rule. A condition on a missing input fails or sees an undefined value."""
 
     __slots__ = ("now", "node_attrs", "agent", "operation", "params", "meta", "match", "next_change")
 
@@ -42,7 +42,7 @@ class Context:
         self.params = params
         self.meta = meta
         self.match = match  #: of the resource id with a location's rsc-pattern
-        self.next_change: int | None = None  #: epoch seconds, the earliest proposed
+        self.next_change: int | None = None  # earliest time at which a result may change, in epoch seconds
 
     def propose(self, epoch: int) -> None:
         if self.next_change is None or epoch < self.next_change:
@@ -50,7 +50,7 @@ class Context:
 
 
 def resolve(element: _Element) -> _Element | None:
-    """The element itself, or what its `id-ref` names: the only one of its name with that id in its own document."""
+    """Return the target of the element's `id-ref`, the element if it has none, or None unless exactly one matches."""
     ref = element.get("id-ref")
     if ref is None:
         return element
@@ -59,7 +59,7 @@ def resolve(element: _Element) -> _Element | None:
 
 
 def substitute(text: str, match: patterns.Match | None) -> str:
-    """`%0` to `%9` replaced by the submatches; without a match the text as it is."""
+    """Replace `%0` to `%9` in the text with the groups of `match`, if there is a match."""
     if match is None or "%" not in text:
         return text
 
@@ -71,7 +71,7 @@ def substitute(text: str, match: patterns.Match | None) -> str:
 
 
 def evaluate(rule: _Element, context: Context, within: tuple[_Element, ...] = ()) -> bool:
-    """Whether a `rule` element is satisfied. A reference to one of the rules that it stands `within` is not."""
+    """Return whether a rule is satisfied. A circular reference to an enclosing rule (`within`) is false."""
     resolved = resolve(rule)
     if resolved is None or not resolved.get("id") or resolved in within:
         return False
@@ -170,7 +170,7 @@ def _number(text: str) -> float | None:
 
 
 def compare_versions(first: str, second: str) -> int:
-    """-1, 0 or 1: dotted numbers compared component-wise, missing ones counting as 0."""
+    """Compare dotted versions numerically and return -1, 0 or 1. Missing components count as 0."""
     left = [scan_integer(part)[0] or 0 for part in first.split(".")]
     right = [scan_integer(part)[0] or 0 for part in second.split(".")]
     size = max(len(left), len(right))
@@ -261,7 +261,7 @@ def _date_spec(spec: _Element, now: DateTime) -> bool:
 
 
 def _inside(text: str | None, value: int) -> bool:
-    """Whether the value is in a range `N`, `N-M`, `N-` or `-M`; an absent range contains everything."""
+    """Return whether the value is in a range `N`, `N-M`, `N-` or `-M`. A missing range matches any value."""
     if text is None:
         return True
     match = _RANGE.fullmatch(text)

@@ -16,7 +16,7 @@ _NO_HEALTH: Mapping[str, int] = {"red": 0, "yellow": 0, "green": 0}
 
 
 def parse_score(text: str | None, health: Mapping[str, int] = _NO_HEALTH) -> int | None:
-    """The score of a text, or None when it is none. `health` gives the values of red, yellow and green."""
+    """Parse a score, or return None if it is invalid. `health` gives the values of red, yellow and green."""
     if text is None:
         return 0
     word = _WORDS.get(text)
@@ -30,7 +30,7 @@ def parse_score(text: str | None, health: Mapping[str, int] = _NO_HEALTH) -> int
 
 
 def score(text: str | None, default: int = 0, health: Mapping[str, int] = _NO_HEALTH) -> int:
-    """The score of a text; `default` when it is absent or invalid."""
+    """Parse a score, returning `default` if it is absent or invalid."""
     if text is None:
         return default
     value = parse_score(text, health)
@@ -38,12 +38,12 @@ def score(text: str | None, default: int = 0, health: Mapping[str, int] = _NO_HE
 
 
 def clip(value: int) -> int:
-    """The value bounded by the two infinities."""
+    """Clamp a score to the range from -INFINITY to INFINITY."""
     return INFINITY if value >= INFINITY else -INFINITY if value <= -INFINITY else value
 
 
 def add_scores(first: int, second: int) -> int:
-    """The sum: minus infinity wins over plus infinity, which wins over everything else."""
+    """Add two scores. -INFINITY overrides INFINITY, which overrides any finite score."""
     if first <= -INFINITY or second <= -INFINITY:
         return -INFINITY
     if first >= INFINITY or second >= INFINITY:
@@ -53,5 +53,5 @@ def add_scores(first: int, second: int) -> int:
 
 
 def score_text(value: int) -> str:
-    """The readable form: INFINITY, -INFINITY or decimal."""
+    """Format a score as INFINITY, -INFINITY or a decimal number."""
     return "INFINITY" if value >= INFINITY else "-INFINITY" if value <= -INFINITY else str(value)

@@ -1,4 +1,4 @@
-"""Which values are secrets, by the names that they have, and texts with stars in their place."""
+"""Detection of secrets by parameter name, and their redaction in text."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from hashell.model import patterns
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-#: Globs of names whose values are nobody else's business.
+# Globs of names whose values are secret.
 SECRET_NAMES = ("*passw*", "*passphrase*", "*secret*", "*private_key", "*_token", "*-token")
-#: The same for parameters of agents. In other files some of these names mean harmless things.
+# Globs of secret agent parameters. The additional names can be harmless in other files.
 SECRET_PARAMETERS = (
     *SECRET_NAMES, "*api_key", "*apikey", "*bearer*", "community", "erlang_cookie", "hexadecimal_kg", "*pass", "*_pw",
     "*psk", "*token",
@@ -30,12 +30,12 @@ _SET_COMMAND = (
 )
 #: What may follow that command without being a value.
 _SET_OPTIONS = r"(?<!\S)(?:-|--skip-unreachable|--file[ =]\S+)(?!\S)"
-#: The password in an address such as `postgres://web:PASSWORD@db1/shop`, with what is around it.
+# The password in a URL such as `postgres://web:PASSWORD@db1/shop`, with its context.
 _LOGIN = r"(://[^\s/:@\"'<>]*:)([^\s/\"'<>]+)(@)"
 
 
 def is_secret(name: str) -> bool:
-    """Whether what has this name is a secret."""
+    """Return whether a parameter with this name holds a secret."""
     return any(fnmatch(name.lower(), glob) for glob in SECRET_PARAMETERS)
 
 
@@ -58,27 +58,27 @@ def has_secret_argument(line: str) -> bool:
 
 
 def shown(pair: _Element) -> str:
-    """The value of an `nvpair` as it may be told: a secret is stars."""
+    """Return an nvpair's value for display, with secrets redacted."""
     return HIDDEN if is_secret(pair.get("name", "")) else without_login(pair.get("value", ""))
 
 
 def without_login(value: str) -> str:
-    """A value that is no secret itself, with stars for the password in an address."""
+    """Redact the password of any URL in a value."""
     return patterns.general(_LOGIN, groups=True).sub(_stars, value) if "://" in value and "@" in value else value
 
 
 def stands_for_secret(name: str, value: str) -> bool:
-    """Whether a value has stars in the place of a secret, as where it was copied from."""
+    """Return whether a value contains the redaction placeholder instead of the real secret."""
     return f":{HIDDEN}@" in value or (value == HIDDEN and is_secret(name))
 
 
 def without_secrets(configuration: str) -> str:
-    """Statements of the crm language, or XML, with stars for secrets."""
-    return masked(configuration, SECRET_PARAMETERS, "=")  # `vault-secret:Promoted` is none
+    """Redact the secrets in crm statements or XML."""
+    return masked(configuration, SECRET_PARAMETERS, "=")  # not ":", which would match `vault-secret:Promoted`
 
 
 def covered(configuration: str) -> str:
-    """Statements of the crm language with a star over each character of a secret: everything stays in its place."""
+    """Redact the secrets in crm statements character by character, so that columns stay aligned."""
     return masked(configuration, SECRET_PARAMETERS, "=", _covers)
 
 
@@ -88,11 +88,10 @@ def masked(
     signs: str = "=:",
     stars: Callable[[patterns.Match], str] | None = None,
 ) -> str:
-    """The text with the values of these names hidden, wherever an nvpair, NAME=VALUE or NAME: VALUE shows them.
+    """Redact URL passwords, and the values of `names` in nvpairs, NAME=VALUE and NAME: VALUE. Raises PatternError.
 
-    So are passwords in addresses. The text keeps its number of lines. names: globs (`passw*`) or regular expressions
-    (`passw.*`). stars: makes the new text of what comes before a value, the value, and what comes after it. Raises
-    PatternError.
+    The number of lines is preserved. names: globs (`passw*`) or regular expressions (`passw.*`). stars: builds the
+    replacement from a match whose groups are the prefix, the value and the suffix.
     """
     stars = stars or _stars
     text = text.encode("utf-8", "replace").decode()  # RE2 cannot take the escapes of undecodable bytes
@@ -113,7 +112,7 @@ def masked(
 
 
 def masked_lines(lines: Iterable[str], *texts: str) -> list[str]:
-    """The lines of a difference between texts, with stars for secrets. One that has changed has its line as well."""
+    """Redact the secrets in the lines of a diff between `texts`. A changed secret still shows as a changed line."""
     told = {
         line: hidden
         for text in texts
@@ -128,7 +127,7 @@ def _stars(found: patterns.Match) -> str:
 
 
 def _covers(found: patterns.Match) -> str:
-    import unicodedata  # takes longer than most commands need for their secrets
+    import unicodedata  # slow to import and rarely needed
 
     before, value, after = (part or "" for part in found.groups())
     wide = unicodedata.east_asian_width
@@ -136,7 +135,7 @@ def _covers(found: patterns.Match) -> str:
 
 
 def _name(pattern: str) -> str:
-    """An expression for names, which never reaches beyond one. What has only letters, * and ? is a glob."""
+    """Convert a glob or regex into a regex that matches within one name. Globs use only name characters, * and ?."""
     if re.fullmatch(r"[\w*?-]*", pattern):
         return "".join(r"[\w-]*" if c == "*" else r"[\w-]" if c == "?" else re.escape(c) for c in pattern)
     pieces = re.findall(r"\\.|\[\^?\]?[^\]]*\]|\((?!\?)|.", pattern, re.DOTALL)

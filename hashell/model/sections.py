@@ -1,4 +1,4 @@
-"""What every CIB has: the newest schema, and the sections of the configuration."""
+"""Names of the newest CIB schema and of the configuration sections."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""The cluster option by which nodes fence themselves: how long the others wait for a lost one.
+"""The stonith-watchdog-timeout property: how long the cluster waits for a lost node to fence itself.
 
-A watchdog resets each node that hangs or is without a majority. See docs/reference/sbd.md 5.2.
+A watchdog resets a node that hangs or loses quorum. See docs/reference/sbd.md 5.2.
 """
 
 from __future__ import annotations
@@ -11,18 +11,18 @@ from lxml import etree
 
 from hashell.model.durations import milliseconds
 
-#: The name of newer releases first: it wins where both are given.
+# The newer name comes first, because it wins if both are set.
 OPTIONS = ("fencing-watchdog-timeout", "stonith-watchdog-timeout")
-#: What a node says of itself that is not reset although the option is set.
+# The attribute and value with which a node reports that it has no watchdog although the option is set.
 ATTRIBUTE, MISSING = "#watchdog", "none"
-#: The timeout of sbd's watchdog where nothing says another one.
+# Default watchdog timeout of sbd.
 USUAL_WATCHDOG_MS = 5000
 
 
 def waiting_ms(pairs: Iterable[etree._Element], watchdog_ms: int = 0) -> int:
-    """What the options among these name-value pairs say, in milliseconds; 0 = nobody fences himself.
+    """Return the stonith-watchdog-timeout among these nvpairs in milliseconds; 0 means no self-fencing.
 
-    A negative value means twice the timeout of the watchdog.
+    A negative setting means twice the watchdog timeout.
     """
     found: dict[str, str] = {}
     for pair in pairs:

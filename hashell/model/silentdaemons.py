@@ -1,4 +1,4 @@
-"""What a node says of its daemons that do not answer: an attribute of the node, which every node's board reads."""
+"""The node attribute that lists a node's unresponsive daemons, for the status display on all nodes."""
 
 from __future__ import annotations
 
@@ -7,18 +7,18 @@ from collections.abc import Mapping
 from hashell.model.values import integer
 
 ATTRIBUTE = "#silent"
-#: The one that runs the agents: without it nothing is started, stopped or monitored on its node.
+# Without the executor, a node cannot start, stop or monitor resources.
 EXECUTOR = "lrmd"
-#: The one of the DC decides for all nodes.
+# The DC's controller makes the decisions for all nodes.
 CONTROLLER = "crmd"
 
 
 def written(silent: Mapping[str, int]) -> str | None:
-    """`lrmd=1766581234 crmd=1766581240`: the daemons, and since when in epoch seconds; None for no attribute."""
+    """Format daemons and the epoch times since which they are unresponsive as `lrmd=1766581234 …`; None if empty."""
     return " ".join(f"{daemon}={since}" for daemon, since in silent.items()) or None
 
 
 def read(value: str) -> dict[str, int]:
-    """The daemons, and since when in epoch seconds."""
+    """Parse the attribute into daemon names and the epoch times since which they are unresponsive."""
     pairs = (word.partition("=") for word in value.split())
     return {daemon: integer(since) for daemon, _, since in pairs}

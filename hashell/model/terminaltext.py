@@ -1,24 +1,24 @@
-"""Text that others wrote, for a terminal: characters that would steer it are not given to it."""
+"""Filtering of control characters from untrusted text before it is written to a terminal."""
 
 from __future__ import annotations
 
 import re
 from typing import TextIO
 
-#: 8-bit control characters, and those that turn the direction of what follows. No program of ours writes any.
+# C1 and bidirectional control characters, which hashell itself never writes.
 _FOREIGN = re.compile("[\x7f-\x9f\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]")
-#: What programs colour their logs with goes as a whole.
+# ASCII control characters. Colour sequences, which are common in logs, match as a whole.
 _CONTROL = re.compile("\x1b\\[[\\d;]*m|[\x00-\x08\x0b-\x1f]")
 
 
 def guard(stream: TextIO) -> None:
-    """Have what would steer the terminal of a stream shown as a sign. Escapes stay: they may be our own."""
+    """Make a stream replace C1 and bidirectional controls with U+FFFD. ESC is kept, since hashell uses it too."""
     write = stream.write
     stream.write = lambda text: write(_FOREIGN.sub("\ufffd", text))  # type: ignore[method-assign]
 
 
 def harmless(text: str) -> str:
-    """Text of others without any control character but tabs and ends of lines."""
+    """Remove colour sequences and all control characters except tab and newline."""
     return text if text.isprintable() else _FOREIGN.sub("", _CONTROL.sub("", text))
 
 

@@ -1,7 +1,7 @@
-"""Three-way merging of CIBs: what was changed between two versions, carried over to a third.
+"""Three-way merge of CIB configurations.
 
-What stands for itself is merged on its own: an object, each operation of a resource, its parameters as a whole, and
-each cluster option, default, meta attribute, utilization and node attribute. What both sides changed clashes.
+The units of merging are an object, each operation of a resource, its parameters as a whole, and each cluster option,
+default, meta attribute, utilization and node attribute. A unit that both sides changed is a conflict.
 """
 
 from __future__ import annotations
@@ -22,17 +22,17 @@ Element: TypeAlias = etree._Element
 Key: TypeAlias = tuple[object, str, int]
 
 _RESOURCES = ("primitive", "template", "group", "clone", "master", "bundle")
-#: Sets whose pairs do not depend on each other; those of a node's attributes are one, too.
+# Sets whose pairs are merged independently, as are a node's attributes.
 _SETS = ("cluster_property_set", "meta_attributes", "utilization")
-#: What objects are made of, with ids of its own.
+# Elements inside an object that have their own ids.
 _PARTS = ("instance_attributes", "nvpair", "op", *_SETS)
-#: In these the order of children means something.
+# Elements whose child order is significant.
 _ORDERED = ("group", "fencing-topology")
 
 
 @dataclass(frozen=True)
 class Clash:
-    """Something that both sides changed: the object, what of it, and both versions in short ("" for gone)."""
+    """A merge conflict: the object, the affected part, and a summary of each version ("" if deleted)."""
 
     owner: str
     what: str
@@ -46,16 +46,16 @@ class Clash:
 
 @dataclass(frozen=True)
 class Merged:
-    """`root` has what could be merged; where there are clashes it is not to be used."""
+    """The result of a merge. `root` must not be used if there are conflicts."""
 
     root: Element
     clashes: tuple[Clash, ...]
 
 
 def merge(base: Element, mine: Element, current: Element, settled: Mapping[str, bool] | None = None) -> Merged:
-    """`current` with the changes of the configuration from `base` to `mine`. Status and counters stay.
+    """Apply the configuration changes from `base` to `mine` to a copy of `current`, keeping status and counters.
 
-    settled: for owners of clashes that are decided already, whether `mine` is taken.
+    settled: resolved conflicts by object id; True selects `mine`.
     """
     work = _Merge(settled or {})
     root = copy.deepcopy(current)
@@ -75,9 +75,9 @@ def merge(base: Element, mine: Element, current: Element, settled: Mapping[str, 
 
 
 def _separate(configuration: Element, theirs: Element) -> None:
-    """Give parts that have the id of another part one of their own.
+    """Give unique ids to nested elements whose ids collide after a merge.
 
-    Whoever renames an object may leave the ids inside as they are, and its former self may come back beside it.
+    A renamed object can keep its nested ids, and the merge may restore the original object next to it.
     """
     parts = [part for part in configuration.iter(*_PARTS) if part.get("id")]
     taken = Counter(part.get("id", "") for part in parts)
@@ -98,13 +98,13 @@ class _Merge:
         self._settled = settled
 
     def _takes_mine(self, clash: Clash) -> bool:
-        """How a clash was decided; one that was not is noted."""
+        """Return whether a conflict was resolved in favour of `mine`, and record it if it is unresolved."""
         if clash.owner not in self._settled:
             self.clashes.append(clash)
         return self._settled.get(clash.owner, False)
 
     def put_in_one_place(self, configuration: Element, theirs: Element) -> None:
-        """Take out what is there twice: a resource that both sides have put somewhere, such as into two groups."""
+        """Remove the duplicate of a resource that the two sides moved to different parents, such as two groups."""
         found: dict[str, list[Element]] = {}
         for resource in configuration.iterfind("resources//*[@id]"):
             if resource.tag in _RESOURCES:
@@ -121,7 +121,7 @@ class _Merge:
                 places[0] = kept
 
     def element(self, base: Element | None, mine: Element | None, theirs: Element | None) -> Element | None:
-        """The merged element; None when it is gone."""
+        """Merge three versions of an element. Return None if it is deleted."""
         if same(mine, base) or same(mine, theirs):
             return copy.deepcopy(theirs)
         if same(theirs, base):
@@ -162,7 +162,7 @@ class _Merge:
 
 
 def _mine_over(base: Element | None, mine: Element | None, theirs: Element | None) -> Element | None:
-    """Our version, and in it what only the others have changed of parameters, or of what an operation says."""
+    """Return `mine`, plus the changes that only `theirs` made to parameters or operation attributes."""
     result = copy.deepcopy(mine)
     if base is None or result is None or theirs is None:
         return result
@@ -187,9 +187,9 @@ def _value(pairs: Mapping[str, Element], name: str) -> str | None:
 
 
 def same(one: Element | None, other: Element | None) -> bool:
-    """Whether two elements are equal, tails left aside; nothing equals nothing.
+    """Return whether two elements are equal, or both None.
 
-    The order of attributes does not count: whoever writes an element anew may choose another one.
+    Tail text is ignored, and so is attribute order, which can change when an element is rewritten.
     """
     if one is None or other is None:
         return one is other
@@ -200,14 +200,14 @@ def same(one: Element | None, other: Element | None) -> bool:
 
 
 def is_set(element: Element) -> bool:
-    """Whether it is a set of name-value pairs that do not depend on each other."""
+    """Return whether the element is a set of nvpairs that can be merged independently."""
     parent = element.getparent()
     of_node = element.tag == "instance_attributes" and parent is not None and parent.tag == "node"
     return (element.tag in _SETS or of_node) and element.find("rule") is None and element.get("id-ref") is None
 
 
 def divisible(element: Element) -> bool:
-    """Whether the parts of an element stand for themselves."""
+    """Return whether an element's children and attributes are merged individually."""
     parent = element.getparent()
     return (
         parent is None
@@ -218,18 +218,18 @@ def divisible(element: Element) -> bool:
 
 
 def _collects(element: Element) -> bool:
-    """Whether the element says nothing but what is in it, so that none is as good as an empty one."""
+    """Return whether the element is a pure container, for which missing and empty are equivalent."""
     parent = element.getparent()
     return is_set(element) or element.tag == "operations" or (parent is not None and parent.tag == "configuration")
 
 
 def _emptied(element: Element) -> Element:
-    """What stands for an element that is not there."""
+    """Return a childless copy that stands in for a missing element."""
     return etree.Element(element.tag, {str(name): str(value) for name, value in element.items()})
 
 
 def children_by_key(element: Element) -> dict[Key, Element]:
-    """Children by what makes them the same in two trees: tag and id, and among those without id their number."""
+    """Index children by (tag, id, occurrence), which identifies them across versions."""
     found: dict[Key, Element] = {}
     for child in element:
         name = (child.get("id") or child.get("id-ref") or "") if isinstance(child.tag, str) else child.text or ""
@@ -245,13 +245,13 @@ def _members(side: dict[Key, Element]) -> Iterator[str]:
 
 
 def _is_moved(old: list[Key], ours: list[Key]) -> bool:
-    """Whether what is in both stands in another order."""
+    """Return whether the keys that both lists share are in a different order."""
     kept = set(old) & set(ours)
     return [key for key in ours if key in kept] != [key for key in old if key in kept]
 
 
 def _order(order: list[Key], further: list[Key]) -> list[Key]:
-    """All keys: the first in their order, those that only the others have next to what they stood next to."""
+    """Insert the keys that only `further` has into `order`, next to their neighbours, and return the list."""
     known = set(order)
     first = next((key for key in further if key in known), None)
     place = order.index(first) if first is not None else len(order)
@@ -265,13 +265,13 @@ def _order(order: list[Key], further: list[Key]) -> list[Key]:
 
 
 def _holder(resource: Element) -> str:
-    """Where a resource is, in words."""
+    """Describe a resource's parent for a conflict message."""
     above = resource.getparent()
     return "by itself" if above is None or above.tag not in _RESOURCES else f"in {above.get('id')}"
 
 
 def owner_of(element: Element) -> str:
-    """The id of the resource, or else of the object, that an element belongs to."""
+    """Return the id of the resource, or else the top-level object, that contains an element."""
     node = element
     while node.tag not in _RESOURCES and (parent := node.getparent()) is not None and parent.tag != "configuration":
         above = parent.getparent()
@@ -292,7 +292,7 @@ def _clash(mine: Element | None, theirs: Element | None) -> Clash:
 
 
 def _short(element: Element) -> str:
-    """The values that an element has, without secrets."""
+    """Summarize an element's values, with secrets redacted."""
     values = [f"{pair.get('name')}={shown(pair)}" for pair in element.iter("nvpair")]
     values += [f"{name!s}={value!s}" for name, value in element.items() if name not in ("id", "name")]
     return " ".join(values) or "there"

@@ -1,7 +1,7 @@
-"""What a change node by node leaves in the CIB while it lasts: a node in standby, or the cluster in maintenance.
+"""Markers that a rolling upgrade or migration keeps in the CIB: node standby, or cluster maintenance mode.
 
-Both have ids of their own. So whoever finds them, on whatever machine, knows that such a change has set them, where it
-was begun, and what goes on with it. What an administrator has set has other ids, and stays.
+The markers have special nvpair ids, so that any node can see which operation set them, where it was started and how to
+resume it. Settings made by an administrator have other ids and are left unchanged.
 """
 
 from __future__ import annotations
@@ -12,18 +12,18 @@ from lxml import etree
 
 from hashell.lightclass import dataclass
 
-#: Orders that are no migration: another release of hashell is installed, or a command of the administrator is run.
+# Rolling operations other than migration: installing a hashell release, or running the user's command.
 INSTALL, RUN = "install", "run"
 _STANDBY, _MAINTENANCE = "hashell-migration-standby", "hashell-migration-maintenance"
 
 
 @dataclass(frozen=True)
 class Turn:
-    """A change that has begun and not ended, be it that nobody is at it any more."""
+    """A step of a rolling operation that is in progress or was interrupted."""
 
-    node: str  #: the name of the one in standby for it; "" when services are left alone on all nodes
-    work: str  #: the stack that is to run the nodes, INSTALL or RUN
-    by: str  #: the name of the node on whose machine it was begun
+    node: str  # the node in standby; "" if the whole cluster is in maintenance mode
+    work: str  # the target stack of a migration, or INSTALL or RUN
+    by: str  # the node on which the operation was started
 
     @property
     def is_upgrade(self) -> bool:
@@ -31,17 +31,17 @@ class Turn:
 
     @property
     def command(self) -> str:
-        """What goes on with it."""
+        """The command that resumes the operation."""
         return command(self.work)
 
 
 def command(work: str) -> str:
-    """What goes on with an order for this work."""
+    """Return the command that resumes a rolling operation of this kind."""
     return "cluster upgrade" if work in (INSTALL, RUN) else f"cluster migrate --to {work}"
 
 
 def mark(cib: etree._Element, turn: Turn) -> str:
-    """The id of the pair that tells of a turn."""
+    """Return the nvpair id that marks a rolling operation's step in the CIB."""
     ids = {node.get("uname"): node.get("id", "") for node in _nodes(cib)}
     beginning = f"{_STANDBY}-{ids[turn.node]}" if turn.node else _MAINTENANCE
     return f"{beginning}-{turn.work}-{ids.get(turn.by, '')}"
@@ -52,7 +52,7 @@ def is_mark(ident: str) -> bool:
 
 
 def turns_in(cib: etree._Element) -> list[Turn]:
-    """What has begun and not ended."""
+    """Return the unfinished rolling operation steps that are marked in the CIB."""
     names = {node.get("id", ""): node.get("uname", "") for node in _nodes(cib)}
 
     def marked(owner: etree._Element, name: str, beginning: str) -> Iterator[Turn]:
@@ -76,10 +76,10 @@ def _nodes(cib: etree._Element) -> list[etree._Element]:
 
 
 def in_standby(cib: etree._Element) -> list[str]:
-    """The nodes whose turn has begun."""
+    """Return the nodes that a rolling operation has put in standby."""
     return [turn.node for turn in turns_in(cib) if turn.node]
 
 
 def in_maintenance(cib: etree._Element) -> bool:
-    """Whether services are left alone because of such a change."""
+    """Return whether a rolling operation has put the cluster in maintenance mode."""
     return any(not turn.node for turn in turns_in(cib))

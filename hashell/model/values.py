@@ -1,4 +1,4 @@
-"""Integers and booleans as a CIB holds them: Pacemaker's lenient parsing.
+"""Parsing of integers and booleans in the CIB, as leniently as Pacemaker does.
 
 See docs/reference/scheduler-model.md 2.1, 2.2.
 """
@@ -15,7 +15,7 @@ LL_MAX = 2**63 - 1
 LL_MIN = -(2**63)
 INT_MAX = 2147483647
 
-#: The last second that every calendar and time zone can show: the end of 9999 but for a day.
+# One day before the end of the year 9999, which can be displayed in every time zone.
 _LAST_SECOND = 253402214400
 
 _INTEGER = re.compile(r"[ \t\n\v\f\r]*([+-]?\d+)", re.ASCII)
@@ -25,7 +25,7 @@ _FALSE = frozenset({"false", "off", "no", "n", "0"})
 
 
 def scan_integer(text: str | None) -> tuple[int | None, str]:
-    """(value, rest of the text): C strtoll base 10 clipped to 64 bits; value None when there are no digits."""
+    """Parse a leading integer like C's strtoll, clamped to 64 bits. Return (value or None, remaining text)."""
     if text is None:
         return None, ""
     match = _INTEGER.match(text)
@@ -35,14 +35,14 @@ def scan_integer(text: str | None) -> tuple[int | None, str]:
 
 
 def _decimal(digits: str) -> int:
-    """The number; of one too long for int(), which refuses thousands of digits, only that it is out of range."""
+    """Convert digits to an integer. Overlong input, which int() may reject, yields a value just outside 64 bits."""
     if len(digits) > _LONGEST and len(digits.lstrip("+-0")) > _LONGEST:
         return LL_MIN - 1 if digits.startswith("-") else LL_MAX + 1
     return int(digits.lstrip("+-").lstrip("0") or "0") * (-1 if digits.startswith("-") else 1)
 
 
 def integer(text: str | None, default: int = 0) -> int:
-    """The leading integer of `text`, trailing text ignored; `default` when absent or without digits."""
+    """Return the leading integer of `text`, or `default` if there is none. Trailing text is ignored."""
     if text is None:
         return default
     if len(text) < _LONGEST - 1 and text.isdigit() and text.isascii():
@@ -52,28 +52,28 @@ def integer(text: str | None, default: int = 0) -> int:
 
 
 def integer_of(element: etree._Element, name: str, default: int = 0) -> int:
-    """The leading integer of an attribute; `default` when it is absent, empty or no number."""
+    """Return the leading integer of an XML attribute, or `default` if there is none."""
     return integer(element.get(name), default)
 
 
 def in_64_bits(text: str) -> bool:
-    """Whether the leading integer of `text` exists and fits in 64 bits."""
+    """Return whether `text` starts with an integer that fits in 64 bits."""
     match = _INTEGER.match(text)
     return match is not None and LL_MIN <= _decimal(match.group(1)) <= LL_MAX
 
 
 def in_calendar(epoch: float) -> float:
-    """The moment, in seconds since 1970, or the nearest one that a calendar can show: a CIB may hold any number."""
+    """Clamp epoch seconds to the range that datetime can display, since a CIB may hold any number."""
     return min(max(epoch, 0), _LAST_SECOND)
 
 
 def min_integer(text: str | None, minimum: int) -> int:
-    """An integer of at least `minimum` and at most 2147483647; `minimum` when absent or without digits."""
+    """Parse an integer and clamp it between `minimum` and INT_MAX. Missing or invalid text yields `minimum`."""
     return min(max(integer(text, minimum), minimum), INT_MAX)
 
 
 def boolean(text: str | None) -> bool | None:
-    """True, False, or None when the text is absent or no boolean."""
+    """Parse a Pacemaker boolean, or return None if the text is missing or invalid."""
     if text is None:
         return None
     lowered = text.lower()
@@ -83,5 +83,5 @@ def boolean(text: str | None) -> bool | None:
 
 
 def is_true(text: str | None) -> bool:
-    """Whether the text is a boolean and true."""
+    """Return whether the text is one of Pacemaker's spellings of true."""
     return text is not None and text.lower() in _TRUE

@@ -14,7 +14,7 @@ COUNTERS = ("admin_epoch", "epoch", "num_updates")
 
 
 class CibVersion(NamedTuple):
-    """The counters in order of weight; tuples compare as versions do."""
+    """The CIB's version counters, most significant first, so that tuple comparison orders versions."""
 
     admin_epoch: int
     epoch: int
@@ -25,29 +25,29 @@ class CibVersion(NamedTuple):
 
     @classmethod
     def of(cls, element: etree._Element) -> CibVersion:
-        """The counters of a `<cib>`, `<source>` or `<target>` element; a missing or unusable one counts as 0."""
+        """Read the version of a `<cib>`, `<source>` or `<target>` element. A missing or invalid counter is 0."""
         return cls(*(counter(element, name) for name in COUNTERS))
 
 
 def counter(element: etree._Element, name: str, default: int = 0) -> int:
-    """A non-negative integer attribute, or `default` when it is missing or not a number."""
+    """Return a non-negative integer attribute, or `default` if it is missing or invalid."""
     text = element.get(name, "")
     return int(text) if text.isascii() and text.isdigit() and len(text) < 19 else default
 
 
 def compare_feature_sets(left: str, right: str) -> int:
-    """-1, 0 or 1, comparing numerically component by component; a missing component is the lower one."""
+    """Compare two feature sets numerically and return -1, 0 or 1. A missing component sorts lower."""
     a, b = _parts(left), _parts(right)
     return (a > b) - (a < b)
 
 
 def feature_set_compatible(dc: str, joiner: str) -> bool:
-    """True when a node with feature set `joiner` may join a DC that has `dc`: same major, minor not lower."""
+    """Return whether a node's feature set may join the DC's: same major version, and a minor that is not lower."""
     a, b = _parts(dc), _parts(joiner)
     return len(a) > 1 and len(b) > 1 and a[0] == b[0] and b[1] >= a[1]
 
 
-@lru_cache(maxsize=64)  # each change of the CIB names one, and a cluster knows few
+@lru_cache(maxsize=64)  # called for every CIB change, with few distinct values
 def _parts(version: str) -> tuple[int, ...]:
     parts: list[int] = []
     for text in version.split("."):

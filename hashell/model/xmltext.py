@@ -26,17 +26,17 @@ def _escape(match: re.Match[str]) -> str:
 
 
 def escape_attribute(value: str) -> str:
-    """The value as it stands between double quotes."""
+    """Escape a value for a double-quoted XML attribute."""
     return _ATTRIBUTE.sub(_escape, value)
 
 
 def representable(text: str) -> str:
-    """`text` with every character that XML cannot carry replaced by U+FFFD: agents print what they like."""
+    """Replace characters that XML cannot store with U+FFFD, as needed for arbitrary agent output."""
     return _NOT_XML.sub("\ufffd", text)
 
 
 def literal(text: str) -> str:
-    """`text` as a string of an XPath expression, whatever quotes are in it."""
+    """Quote text as an XPath string expression, even if it contains both kinds of quotes."""
     if "'" not in text:
         return f"'{text}'"
     if '"' not in text:
@@ -45,10 +45,10 @@ def literal(text: str) -> str:
 
 
 def canonical(element: etree._Element) -> bytes:
-    """The same for elements that differ only in the order of their attributes, or in what follows them.
+    """Return an element's canonical XML (C14N), which is independent of attribute order and tail text.
 
-    Made of a copy: for this form lxml gives the children of an element another parent for a moment, and a process in
-    which another thread writes the same document meanwhile dies.
+    A copy is serialized, because lxml temporarily reparents the children for C14N. That crashes the process if another
+    thread is serializing the same document.
     """
     return etree.tostring(deepcopy(element), method="c14n")
 
@@ -57,14 +57,14 @@ _HAS_TEXT = etree.XPath("boolean(.//text())")
 
 
 def _by_libxml2(element: etree._Element, indented: bool = False) -> str | None:
-    """What libxml2 makes of a tree, ten times as fast as we do. None where it writes another form than Pacemaker."""
+    """Serialize with libxml2, which is ten times faster. Return None if the output could differ from Pacemaker's."""
     text = etree.tostring(element, encoding="unicode", with_tail=False, pretty_print=indented)
     other = "&#" in text or "\x7f" in text or "<?" in text or "xmlns" in text or _HAS_TEXT(element)
     return None if other else text
 
 
 def compact(element: etree._Element, omit: frozenset[str] = frozenset()) -> str:
-    """The compact text of `element`, leaving out attributes named in `omit` everywhere in the tree."""
+    """Serialize an element without white space, leaving out the attributes in `omit` throughout the tree."""
     text = _by_libxml2(element)
     if text is not None:
         if not omit:
@@ -79,7 +79,7 @@ def compact(element: etree._Element, omit: frozenset[str] = frozenset()) -> str:
 
 
 def _write(element: etree._Element, write: _Writer, omit: frozenset[str], level: int | None = None) -> None:
-    """level: how deep it stands, in a text with a line for each element."""
+    """Serialize an element to `write`. level: the indentation level, or None for the compact form."""
     lead, end, below = ("", "", None) if level is None else ("  " * level, "\n", level + 1)
     if not isinstance(element.tag, str):
         if isinstance(element, etree._Comment):
@@ -105,7 +105,7 @@ def _write(element: etree._Element, write: _Writer, omit: frozenset[str], level:
 
 
 def pretty(element: etree._Element, level: int = 0) -> str:
-    """Two spaces a level, one element a line, trailing newline: the form of CIB files and `cibadmin -Q`."""
+    """Serialize as in CIB files and `cibadmin -Q`: one element per line, two-space indents, trailing newline."""
     text = _by_libxml2(element, indented=True) if not level else None
     if text is not None:
         return text
@@ -115,10 +115,10 @@ def pretty(element: etree._Element, level: int = 0) -> str:
 
 
 def unpacked(data: bytes) -> bytes:
-    """The text of a CIB file, perhaps packed as saved inputs are. Raises OSError and ValueError for damaged ones."""
+    """Decompress a CIB file's content if it is bzip2. Raises OSError or ValueError if it is corrupt."""
     if not data.startswith(b"BZh"):
         return data
-    import bz2  # few files are packed
+    import bz2  # few files are compressed
 
     from hashell.model.inputlimits import MAX_XML_BYTES, read_stream
 
@@ -139,6 +139,6 @@ def parse(data: str | bytes) -> etree._Element:
         no_network=True,
         huge_tree=True,
         remove_pis=True,
-        collect_ids=False,  # only a DTD would give it any
+        collect_ids=False,  # XML ids require a DTD
     )
     return etree.fromstring(data.encode() if isinstance(data, str) else data, parser)

@@ -1,20 +1,20 @@
-"""Which services may start elsewhere as soon as their lost node is silent, before a device has fenced it.
+"""Policy for which resources may fail over when a lost node's fencing lease expires, before the node is fenced.
 
-A node that loses the others stops answering at its floating addresses after a moment (the lease), and the others wait
-for that moment. So a service may start anew at once if nobody could tell that it runs twice: it is reached through such
-an address, and what it writes stays on its own machine. The rule:
+An isolated node stops sending from its virtual IPs when its lease expires, and the other nodes wait for that. A service
+may then restart elsewhere if a second copy is harmless: it is reached through a virtual IP, and writes only to its own
+host. Such a service is *covered* by the lease. The rules are:
 
-- A *chain* is what groups and mandatory constraints tie together (`chains.py`). It is covered as a whole or not at all:
-  an address without the database behind it helps nobody, and a client of NFS takes it for the loss of its files.
-- It is covered if it has a floating address, and all else in it is known to keep nothing (`agents.py`). Storage,
-  databases, what is promoted, containers and every agent that is not known wait for the device as ever: the cluster
-  cannot see whether such a service writes to a disk that it shares.
-- A clone runs on the other nodes anyway and needs no takeover. What stands on one is covered unless that one waits; the
-  instances beneath it start at once, too, as it would wait for them.
-- `requires` of the user always holds, whatever is known of the node. What has `quorum` or `nothing` never waited for a
-  device, so it keeps no chain from being covered unless it is storage; with `fencing` the chain waits.
+- A *chain* is a set of resources tied by groups and mandatory constraints (`chains.py`). It is covered entirely or not
+  at all: an address without its database is useless, and an NFS client would conclude that its files are gone.
+- A chain is covered if it has a virtual IP and all its other resources are known to be stateless (`agents.py`).
+  Storage, databases, promotable resources, containers and unknown agents wait for fencing, because the cluster cannot
+  see whether they write to a shared disk.
+- A clone already runs on the other nodes and needs no failover. A chain that depends on a clone is covered unless the
+  clone must wait. The clone's instances then start early too, since the chain would wait for them.
+- An explicit `requires` always applies. A resource with `quorum` or `nothing` never waits for fencing, so it prevents
+  coverage only if it is storage. With `fencing`, the chain waits.
 
-The policy engine learns it in its own words: `requires=quorum` in the question, never in the configuration.
+The result reaches the scheduler as `requires=quorum` in its input. The stored configuration is never changed.
 """
 
 from hashell.model.coverage.question import Questions

@@ -1,8 +1,8 @@
-"""What the agent of a resource may do on a lost node that is silent: speak, write data, or nothing that matters.
+"""Classification of resource agents by whether they can safely fail over on a fencing lease alone.
 
-A lease keeps a lost node from answering at a floating address. It does not keep it from writing to a disk that others
-can reach, so the agents are told apart by what they leave behind. The names are those of Debian's packages
-`resource-agents`, `pacemaker-resource-agents` and `drbd-utils`.
+A lease stops a lost node from sending from a virtual IP, but not from writing to shared storage, so agents are
+classified by the state that they keep. The names are those in Debian's `resource-agents`, `pacemaker-resource-agents`
+and `drbd-utils`.
 """
 
 from __future__ import annotations
@@ -14,20 +14,20 @@ from hashell.model.query import Agent
 
 
 class Trait(StrEnum):
-    """What matters of an agent."""
+    """An agent's category under the lease policy."""
 
-    ADDRESS = "address"  #: a floating address that the lease's filter knows
-    HARMLESS = "harmless"  #: keeps nothing: it may run on two nodes, if only one of them is heard
+    ADDRESS = "address"  # a virtual IP that the lease filter can block
+    HARMLESS = "harmless"  # stateless: may run on two nodes if only one is reachable
     DATA = "data"  #: storage, or data that two nodes must not write at once
     UNKNOWN = "unknown"
 
 
-#: Those of ocf:heartbeat that put a floating address on a card, with the parameter that names it.
+# The ocf:heartbeat agents that add a virtual IP, with their address parameter.
 ADDRESSES = MappingProxyType({"IPaddr2": "ip", "IPaddr": "ip", "IPv6addr": "ipv6addr"})
-NAMESPACE = "network_namespace"  #: with this parameter they use the cards of another one, which have no filter
+NAMESPACE = "network_namespace"  # selects another namespace, whose interfaces have no lease filter
 
-#: Of ocf:heartbeat and ocf:pacemaker, and units of systemd. Web servers and proxies serve what is there; what they
-#: write are logs and caches of their own machine.
+# Stateless agents of ocf:heartbeat and ocf:pacemaker, and systemd units. Web servers and proxies write only local logs
+# and caches.
 _HARMLESS = """
     apache Delay Dummy IPsrcaddr MailTo nginx pound portblock Route SendArp varnish
     ClusterMon ethmonitor HealthCPU HealthIOWait HealthSMART ifspeed ping pingd SysInfo
@@ -53,7 +53,7 @@ _MOUNTS = (".mount", ".automount", ".swap")
 
 
 def _table() -> dict[tuple[str, str], Trait]:
-    """By provider and name; units have the provider `systemd`. What keeps data does so under every provider's name."""
+    """Map (provider, agent) to its trait. Units use the provider `systemd`; stateful agents match any provider."""
     harmless = {"heartbeat": _HARMLESS, "pacemaker": _HARMLESS, "hashell": _OWN, "systemd": _HARMLESS_UNITS}
     table = {(provider, name): Trait.HARMLESS for provider, names in harmless.items() for name in names.split()}
     table |= {("heartbeat", name): Trait.ADDRESS for name in ADDRESSES}
@@ -70,7 +70,7 @@ def trait_of(agent: Agent) -> Trait:
         return _TRAITS.get(("", name)) or _TRAITS.get((provider, name), Trait.UNKNOWN)
     if kind in ("systemd", "service", "lsb"):
         unit = name.removesuffix(".service").partition("@")[0]
-        if name.endswith(_MOUNTS) or unit.rstrip("-.0123456789") in _DATA_UNITS.split():  # as postgresql-16
+        if name.endswith(_MOUNTS) or unit.rstrip("-.0123456789") in _DATA_UNITS.split():  # e.g. postgresql-16
             return Trait.DATA
         return _TRAITS.get(("systemd", unit), Trait.UNKNOWN)
     return Trait.UNKNOWN

@@ -1,7 +1,7 @@
-"""Which resources have to be together or wait for each other: a service with its address, its disks, its database.
+"""Partitioning of resources into dependency chains, such as a service with its address, disks and database.
 
-Groups and mandatory constraints tie resources into a chain. What is cloned belongs to none, as many chains may stand on
-the same clone; a chain knows on which clones it stands.
+Groups and mandatory constraints tie resources into a chain. Clones belong to no chain, because many chains may depend
+on the same clone. Instead, each chain records the clones that it depends on.
 """
 
 from __future__ import annotations
@@ -21,16 +21,16 @@ _Id = TypeVar("_Id")
 
 
 class Chains:
-    """The chains of a CIB's configuration. Bundles stand for what is in them.
+    """The dependency chains of a configuration. A bundle represents the primitive inside it.
 
-    With `loosely` every order and colocation ties, whatever its kind and score.
+    With `loosely`, every order and colocation ties resources together, whatever its kind and score.
     """
 
     def __init__(self, configuration: _Element, *, loosely: bool = False) -> None:
         self.query = CibQuery(configuration)
-        self.primitives: dict[str, _Element] = {}  #: also those in clones; bundles beside them
-        self.cloned: dict[str, _Element] = {}  #: those in clones, with the clone
-        self._parts: dict[str, list[str]] = {}  #: by the ids that a constraint may name
+        self.primitives: dict[str, _Element] = {}  # including cloned primitives and bundles
+        self.cloned: dict[str, _Element] = {}  # cloned primitive -> its clone
+        self._parts: dict[str, list[str]] = {}  # primitives by each id that a constraint may name
         self._parent: dict[str, str] = {}
         self._stands: dict[str, set[str]] = {}
         for top in configuration.iterfind("resources/*"):
@@ -43,7 +43,7 @@ class Chains:
                 self._constrain(constraint)
 
     def all(self) -> Iterator[tuple[list[str], list[str]]]:
-        """Each chain: its resources in the order of the document, and what is cloned of all that it stands on."""
+        """Yield each chain as its resources in document order, and the cloned primitives that it depends on."""
         chains: dict[str, list[str]] = {}
         for id in self.primitives:
             if id not in self.cloned:
@@ -52,7 +52,7 @@ class Chains:
             yield members, self._below(members)
 
     def tied_to(self, ids: Iterable[str]) -> set[str]:
-        """These primitives, and all that is tied to them in any direction, also by way of clones."""
+        """Return these primitives and all that are connected to them in either direction, including through clones."""
         beside: dict[str, set[str]] = {}
         ties = [(id, self._root(id)) for id in self.primitives]
         for one, other in ties + [(id, clone) for id, clones in self._stands.items() for clone in clones]:
@@ -82,17 +82,17 @@ class Chains:
         return parts
 
     def named(self, id: str | None) -> list[str]:
-        """The primitives that a constraint means by this id."""
+        """Return the primitives that an id in a constraint refers to."""
         return self._parts.get(id or "", [])
 
     def _constrain(self, constraint: _Element) -> None:
-        """Tie what a constraint names, whatever the direction: a chain is covered as a whole or not at all."""
+        """Merge a constraint's resources into one chain. Direction is ignored, since chains are covered as a whole."""
         ids = [constraint.get(name) for name in ("first", "then", "rsc", "with-rsc")]
         ids += self.query.set_members(constraint)
         self._tie([part for id in ids for part in self.named(id)])
 
     def _tie(self, parts: list[str]) -> None:
-        """Make one chain of the parts; those that are cloned are what the others stand on."""
+        """Merge the uncloned primitives into one chain, and record the cloned ones as its dependencies."""
         cloned = [part for part in parts if part in self.cloned]
         own = [part for part in parts if part not in self.cloned] if cloned else parts
         for part in own[1:]:
@@ -116,7 +116,7 @@ class Chains:
 
 
 def reached(ids: Iterable[_Id], ways: Mapping[_Id, Iterable[_Id]]) -> set[_Id]:
-    """These, and all to which the ways lead from them."""
+    """Return `ids` and all vertices that are reachable from them in the graph `ways`."""
     found, new = set[_Id](), set(ids)
     while new:
         found |= new
@@ -125,7 +125,7 @@ def reached(ids: Iterable[_Id], ways: Mapping[_Id, Iterable[_Id]]) -> set[_Id]:
 
 
 def is_mandatory(constraint: _Element) -> bool:
-    """Whether it holds always, and wants its resources together rather than apart."""
+    """Return whether a constraint is a mandatory order or a mandatory positive colocation."""
     if (constraint.get("kind") or "").lower() in _OPTIONAL:
         return False
     value = score(constraint.get("score"), INFINITY)

@@ -1,4 +1,7 @@
-"""Nothing is built on what is still going down (`hashell.model.operation.unfinished`)."""
+"""Scheduler input constraints that keep resources from depending on clone instances that are still stopping.
+
+See `hashell.model.operation.unfinished`.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,7 @@ _BAN: Final = "going-down."
 
 
 class GoingDown:
-    """What is better kept away from the unfinished stops of a configuration's resources."""
+    """Determines which resources should avoid a node on which a clone instance is still stopping."""
 
     def __init__(self, configuration: _Element) -> None:
         self._chains = chains = Chains(configuration)
@@ -29,9 +32,10 @@ class GoingDown:
         self._chain = {id: frozenset(own) for own, _ in chains.all() for id in own}
 
     def better_elsewhere(self, one: Unfinished) -> Iterator[str]:
-        """What can take another instance of a clone without any healthy service being moved for that.
+        """Yield the dependents of a stopping instance that can use another instance without moving a healthy service.
 
-        No part of it runs on that node, and it either runs elsewhere already or pulls nothing along.
+        No member of such a resource's chain runs on that node, and it either runs elsewhere already or affects the
+        placement of no other chain.
         """
         name = base_name(one.resource)
         if name not in self._chains.cloned or one.task != "stop":
@@ -43,7 +47,7 @@ class GoingDown:
                 yield id
 
     def is_replica(self, one: Unfinished) -> bool:
-        """It is stopping, and the policy engine might pick it for a promotion that another instance can have now."""
+        """Return whether this is the stop of a promotable instance, which the scheduler should not promote."""
         clone = self._chains.cloned.get(base_name(one.resource))
         return one.task == "stop" and clone is not None and self._query.is_promotable(clone)
 
@@ -53,7 +57,7 @@ class GoingDown:
 
     @cached_property
     def _entangled(self) -> set[str]:
-        """The members of chains that have a say in the place of another chain, or of a promotion."""
+        """The members of chains that influence the placement of another chain or of a promotion."""
         found = set[str]()
         for colocation in self._configuration.iterfind("constraints/rsc_colocation"):
             ids = [colocation.get("rsc"), colocation.get("with-rsc"), *self._query.set_members(colocation)]
@@ -70,9 +74,9 @@ def _active(status: _Element) -> set[str]:
 
 
 def build_on_none(cib: _Element) -> None:
-    """Have a copy of the CIB keep off a node what needs an instance that is going down there, and the promoted role.
+    """Add constraints to a scheduler input that ban dependents and promotion from nodes with a stopping instance.
 
-    The instance itself still counts as running: if its stop were planned, the clone's starts on all nodes would wait.
+    The instance itself still counts as running: if its stop were scheduled, the clone's starts on all nodes would wait.
     """
     found, constraints = show_as_pending(cib), cib.find("configuration/constraints")
     if not found or constraints is None:
@@ -87,9 +91,9 @@ def build_on_none(cib: _Element) -> None:
 
 
 def locate(constraints: _Element, id: str, resource: str, node: str, score: str, *, promoted: bool = False) -> None:
-    """Add a location to a question.
+    """Add a location constraint to a scheduler input.
 
-    By the name of its history a constraint means the whole of an anonymous clone, and one instance of any other.
+    A resource name from the history refers to all of an anonymous clone, but to one instance of a unique clone.
     """
     location = etree.SubElement(constraints, "rsc_location", id=id, rsc=resource, node=node, score=score)
     if promoted:
@@ -97,5 +101,5 @@ def locate(constraints: _Element, id: str, resource: str, node: str, score: str,
 
 
 def banned_for(constraint: str) -> str:
-    """What is going down, if this is the id of a constraint that `build_on_none` has made; else ''."""
+    """Return the stopping resource for which `build_on_none` created this constraint id, or ''."""
     return constraint.removeprefix(_BAN).partition(".")[2] if constraint.startswith(_BAN) else ""

@@ -1,7 +1,7 @@
-"""Which nodes the policy engine may take for unclean: lost, or so broken that they have to be fenced.
+"""Conservative estimate of the nodes that the scheduler will consider unclean.
 
-The engine knows it exactly (docs/reference/scheduler-model.md 10.2), and later. This is the careful answer before it is
-asked: a node that is not named here is never unclean there.
+It is needed before the scheduler runs (docs/reference/scheduler-model.md 10.2). A node that is not reported here is
+never unclean in the scheduler.
 """
 
 from __future__ import annotations
@@ -28,9 +28,9 @@ _STOP_FAILED = etree.XPath(f"{_RECORDS}[@operation='stop']{_FAILED}")
 
 
 def doubtful_nodes(cib: _Element, *, strict: bool) -> set[str]:
-    """The ids of the nodes that may be unclean, those without a state among them.
+    """Return the ids of the nodes that may be unclean, including those without a node_state.
 
-    strict: a node may be fenced for any failure, as `any_failure_fences` says of a configuration.
+    strict: any failure can cause fencing (see `any_failure_fences`).
     """
     states = {state.get("id", ""): state for state in cib.iterfind("status/node_state")}
     unseen = {node.get("id", "") for node in cib.iterfind("configuration/nodes/node")} - set(states)
@@ -39,23 +39,23 @@ def doubtful_nodes(cib: _Element, *, strict: bool) -> set[str]:
 
 
 def found(path: etree.XPath, element: _Element) -> list[_Element]:
-    """What a path that leads to elements finds."""
+    """Evaluate an XPath that selects elements."""
     return cast("list[_Element]", path(element))
 
 
 def is_member(state: _Element) -> bool:
-    """Whether the node is in the ring, as its state says."""
+    """Return whether a node_state shows the node as a cluster member."""
     return _set(state, "in_ccm")
 
 
 def is_joining(state: _Element) -> bool:
-    """Whether it is in the ring and has not joined: its controller is there, or nobody knows how that has ended."""
+    """Return whether a member has not joined yet, while its controller is online or its expected state is unknown."""
     awaited = _set(state, "crmd") or (state.get("expected") is None and not _set(state, "remote_node"))
     return is_member(state) and awaited and state.get("join") != "member"
 
 
 def _in_order(state: _Element) -> bool:
-    """Whether it is a member that works, or went down in good order."""
+    """Return whether a node is a healthy member or was shut down gracefully."""
     if any(pair.get("name") == "terminate" for pair in state.iterfind("transient_attributes//nvpair")):
         return False
     if state.get("in_ccm") is None:
@@ -67,12 +67,12 @@ def _in_order(state: _Element) -> bool:
 
 
 def _set(state: _Element, name: str) -> bool:
-    """Whether a flag is on; newer releases write a time instead, 0 for off."""
+    """Return whether a node_state flag is set. Newer releases store a timestamp instead, with 0 for false."""
     text = state.get(name, "")
     value = boolean(text)
     return text == "online" or (integer(text) > 0 if value is None else value)
 
 
 def any_failure_fences(cib: _Element) -> bool:
-    """Whether the configuration may have a node fenced for a failure that is no failed stop."""
+    """Return whether the configuration can fence a node for a failure other than a failed stop."""
     return bool(_FENCES(cib))

@@ -1,4 +1,4 @@
-"""The question for the policy engine after a loss, with what is known of leases put into its own words."""
+"""Adjustment of the scheduler's input to reflect the expired fencing leases of lost nodes."""
 
 from __future__ import annotations
 
@@ -20,39 +20,40 @@ from hashell.model.values import is_true
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-#: These change with the configuration, also when two halves of a cluster had one of their own each.
+# CIB attributes that identify a configuration, even if two partitions changed it independently.
 _STAMP = ("admin_epoch", "epoch", "cib-last-written", "update-origin", "update-client", "update-user")
 
 
 class Questions:
-    """Prepares questions in place. What the newest configuration says is kept: that takes long in a large one."""
+    """Prepares scheduler inputs in place, and caches the costly analysis of the latest configuration."""
 
     def __init__(self) -> None:
         self._stamp: tuple[str | None, ...] = ()
-        self.covered: frozenset[str] = frozenset()  #: what may start on the lease alone
+        self.covered: frozenset[str] = frozenset()  # resources that may fail over on the lease alone
         self._eased: frozenset[str] = frozenset()
         self._movable: frozenset[str] = frozenset()
-        self._strict = False  #: any failure may have a node fenced
+        self._strict = False  # any failure can cause fencing
 
     def prepare(self, cib: _Element, silent: Collection[int], returning: Collection[int] = ()) -> list[tuple[str, str]]:
-        """Make of a CIB the question that a DC puts which knows these lost nodes (ids) to be silent.
+        """Turn a CIB copy into the scheduler input, given the ids of lost nodes whose leases have expired (`silent`).
 
-        Returns the node id and the resource of each history that was changed for that, see `taken_over`.
+        Returns the node id and resource of each history that was rewritten; see `taken_over`.
         """
         self.ease(cib, silent)
         found = self.taken_over(cib, returning)
         named = [(next(each.iterancestors("node_state")).get("id", ""), each.get("id", "")) for each in found]
         for history in found:
-            # Without any history the engine would not know what it did there, and its next start wait for the fencing.
+            # Deleting the history would make its state there unknown, and its next start would wait for fencing.
             call_done(history, "stop")
         build_on_none(cib)
         count_resting(cib)
         return named
 
     def ease(self, cib: _Element, silent: Collection[int]) -> bool:
-        """Let what is covered start at once when these nodes (ids) are silent; False when everything stays as it is.
+        """Set requires=quorum on covered resources so that they start before fencing. Return False if not applicable.
 
-        One node that may be unclean and is not silent keeps everything as it is: what runs there is not known.
+        Nothing changes if any possibly unclean node is missing from `silent` (ids of nodes with an expired lease),
+        because that node may still be running resources.
         """
         if not silent or not is_true(cib.get("have-quorum")):
             return False
@@ -61,29 +62,29 @@ class Questions:
         if not self.covered or not doubtful or not doubtful <= {str(node) for node in silent}:
             return False
         for element in _named(cib, self._eased):
-            # Not by reference: the policy engine, as the original, finds none from within a clone.
+            # No id-ref: like Pacemaker's, the scheduler does not resolve references from inside a clone.
             word = f"{element.get('id')}-lease"
             block = etree.SubElement(element, "meta_attributes", id=word)
             etree.SubElement(block, "nvpair", id=f"{word}-requires", name="requires", value="quorum")
         return True
 
     def taken_over(self, cib: _Element, returning: Collection[int] = ()) -> list[_Element]:
-        """The histories on lost nodes of services that run or start elsewhere by now.
+        """Return the histories, on lost nodes, of resources that are now running or starting elsewhere.
 
-        With them, the policy engine would take a service for running twice. Whoever became DC after the loss may not
-        know who is silent, and the user may have ended the use of leases: then it would restart the healthy service
-        once the node is fenced, or stop it and wait for that. And what runs twice is sticky nowhere. If these say
-        that it was stopped, it leaves the service alone, and starts nothing for that reason.
+        With these histories the scheduler would consider a resource multiply active. A DC elected after the loss may
+        not know which leases expired, or leases may have been disabled since. It would then restart the healthy
+        resource after fencing, or stop it until then. A multiply active resource also has no stickiness. If the
+        histories show a stop, the scheduler leaves the resource alone and starts nothing because of them.
 
-        returning: ids of nodes that were lost and are in the ring again, with no controller to tell what they run.
-        One whose controller alone has died is none of them: what it runs, it runs indeed.
+        returning: ids of lost nodes that are members again, but have no controller yet to report their resources. This
+        excludes a node where only the controller died, because its resources really are running.
         """
         states, back = cib.findall("status/node_state"), set(map(str, returning))
         if all(map(is_member, states)) and not back:
             return []
         self.learn(cib)
         doubtful = doubtful_nodes(cib, strict=self._strict)
-        # Whether a node with Pacemaker Remote is lost only the policy engine knows.
+        # Only the scheduler can determine whether a remote node is lost.
         own = [state for state in states if not is_true(state.get("remote_node"))]
         away = (state for state in own if state.get("id") in back or not is_member(state))
         lost = [state for state in away if state.get("id") in doubtful]
@@ -93,22 +94,22 @@ class Questions:
         return [each for each in gone if each.get("id") in here]
 
     def learn(self, cib: _Element) -> None:
-        """Read its configuration, if it is another than before, so that no question has to wait for that."""
+        """Analyse the CIB's configuration if it has changed, so that later scheduler runs need not wait for that."""
         stamp = tuple(cib.get(name) for name in _STAMP)
         if stamp == self._stamp:
             return
         coverage = coverage_of(cib)
         self.covered = frozenset(coverage.covered)
-        # An address waits for all instances of its web server, also for one that starts on a node that came just now.
+        # An address waits for all instances of its web server, including one starting on a node that just joined.
         self._eased = frozenset(_undecided(cib, self.covered | coverage.beneath))
-        # Without fencing the policy engine counts nothing that a lost node ran, and needs no help.
+        # Without fencing, the scheduler already ignores the resources of a lost node.
         self._movable = frozenset(movable(cib) if is_fencing_enabled(CibQuery(cib)) else ())
         self._strict = any_failure_fences(cib)
         self._stamp = stamp if None not in stamp[:2] else ()
 
 
 def _undecided(cib: _Element, ids: Collection[str]) -> Iterator[str]:
-    """Of these resources those whose `requires` is left to the cluster; groups and clones instead of all in them."""
+    """Yield the resources in `ids` without an explicit `requires`, or their group or clone if all members qualify."""
     configuration = cib.find("configuration")
     if configuration is None or not ids:
         return
@@ -120,7 +121,7 @@ def _undecided(cib: _Element, ids: Collection[str]) -> Iterator[str]:
 
 
 def _named(cib: _Element, ids: Collection[str]) -> Iterable[_Element]:
-    """The resources with these ids, at the top or in groups and clones."""
+    """Yield the resources with these ids, at the top level or inside groups and clones."""
     for top in cib.iterfind("configuration/resources/*"):
         if top.get("id") in ids:
             yield top

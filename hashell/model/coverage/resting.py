@@ -1,7 +1,8 @@
-"""A cloned group that is promoted on a node in maintenance keeps its role, as a cloned primitive does.
+"""Prevention of a second promotion while a cloned group is promoted on a node in maintenance.
 
-The original's policy engine does not count it, and promotes another instance beside it. Ours equals it for the same
-input, so the question has to ask for the better answer. See docs/reference/daemons.md 3.9.
+Pacemaker's scheduler counts a promoted primitive there, but not a group, and so promotes another instance. hashell's
+scheduler matches Pacemaker's for the same input, so an option in the input enables the correction. See
+docs/reference/daemons.md 3.9.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ _MAY_REST = etree.XPath("configuration/resources/*/group and .//nvpair[@name='ma
 
 
 def count_resting(cib: _Element) -> None:
-    """Have a copy of the CIB ask for that, if there may be such a group."""
+    """Set the option that counts promoted groups on nodes in maintenance, if the scheduler input may have any."""
     for options in cib.iterfind("configuration/crm_config") if _MAY_REST(cib) else ():
         block = etree.SubElement(options, "cluster_property_set", id=COUNT_RESTING)
         etree.SubElement(block, "nvpair", id=f"{COUNT_RESTING}-value", name=COUNT_RESTING, value="true")

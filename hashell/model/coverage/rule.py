@@ -1,4 +1,4 @@
-"""The rule: for each resource the address that leads to it, or what makes it wait for the device."""
+"""Determines for each resource whether the fencing lease covers it, or why it must wait for fencing."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class Why(StrEnum):
-    """Why a chain waits for the device."""
+    """The reason why a chain of resources must wait for fencing."""
 
     DATA = "data"
     PROMOTABLE = "promotable"
@@ -34,7 +34,7 @@ class Why(StrEnum):
 
 @dataclass(frozen=True)
 class Obstacle:
-    """What makes a resource wait: the kind, and the resource that is to blame (itself, or one of its chain)."""
+    """Why a resource must wait for fencing, and the resource that causes it (itself, or one in its chain)."""
 
     why: Why
     id: str
@@ -42,15 +42,15 @@ class Obstacle:
 
 @dataclass(frozen=True)
 class Coverage:
-    """The primitives outside clones, by id. Fence devices are in neither: they need nobody fenced."""
+    """The lease coverage of uncloned primitives, by id. Fence devices are omitted, as they never wait for fencing."""
 
-    covered: dict[str, str] = field(default_factory=dict)  #: with the address that leads to it
+    covered: dict[str, str] = field(default_factory=dict)  # resource -> its virtual IP resource
     waiting: dict[str, Obstacle] = field(default_factory=dict)
-    beneath: set[str] = field(default_factory=set)  #: the primitives in clones on which something covered stands
+    beneath: set[str] = field(default_factory=set)  # cloned primitives that a covered resource depends on
 
 
 def coverage_of(cib: _Element) -> Coverage:
-    """What the lease covers in a CIB; empty where an option is against it."""
+    """Compute the lease coverage of a CIB. It is empty if a cluster option rules out leases."""
     found = Coverage()
     configuration = cib.find("configuration")
     if configuration is None or not is_wanted(configuration.find("crm_config")):
@@ -72,12 +72,12 @@ def coverage_of(cib: _Element) -> Coverage:
 
 
 def covered(cib: _Element) -> dict[str, str]:
-    """The primitives that may start on the lease alone, each with the address that leads to it."""
+    """Map each primitive that may fail over on the lease alone to its virtual IP resource."""
     return coverage_of(cib).covered
 
 
 def _judge(chains: Chains, overrides: Overrides, ids: list[str]) -> tuple[Obstacle | None, list[str]]:
-    """The first of the worst obstacles among resources, and the addresses."""
+    """Return the most serious obstacle to lease coverage among the resources, if any, and their virtual IPs."""
     obstacles, addresses = [], []
     for id in ids:
         element = chains.primitives[id]
@@ -98,7 +98,10 @@ def _judge(chains: Chains, overrides: Overrides, ids: list[str]) -> tuple[Obstac
 
 
 def _obstacle(element: _Element, trait: Trait, requires: set[str], lease: set[str]) -> Why | None:
-    """`lease`: what the user says, who knows an agent better. No word of his makes a disk safe."""
+    """Return why a resource must wait for fencing, or None.
+
+    lease: its `fencing-lease` values. They can vouch for an unknown agent, but never for a stateful one.
+    """
     if trait is Trait.DATA:
         return Why.DATA
     if element.tag == "bundle":
@@ -111,13 +114,12 @@ def _obstacle(element: _Element, trait: Trait, requires: set[str], lease: set[st
 
 
 def _obstacle_of_all(configuration: _Element) -> Obstacle | None:
-    """What makes every resource wait.
+    """Return an obstacle that makes all resources wait for fencing, or None.
 
-    Where nodes are unfenced, or run Pacemaker Remote, they may have to be fenced for reasons that only the policy
-    engine sees.
+    With unfencing or Pacemaker Remote, nodes may need fencing for reasons that only the scheduler can see.
     """
     for node in remote_nodes(configuration):
-        if node.kind is not NodeKind.BUNDLE:  # that one holds up only what belongs to it
+        if node.kind is not NodeKind.BUNDLE:  # a bundle node delays only its own resources
             return Obstacle(Why.REMOTE, node.name)
     for pair in configuration.iter("nvpair"):
         if pair.get("name") in ("provides", "requires") and pair.get("value") == "unfencing":

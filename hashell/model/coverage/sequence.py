@@ -1,4 +1,4 @@
-"""What has to be started before what, by groups and mandatory constraints, where no transition says it."""
+"""Start and stop order derived from groups and mandatory constraints, for use without a transition graph."""
 
 from __future__ import annotations
 
@@ -14,22 +14,22 @@ from hashell.model.values import boolean
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-_Pair = tuple[str | None, str | None]  #: ids as constraints name them: what starts first, and what then
+_Pair = tuple[str | None, str | None]  # (first, then), with ids as written in constraints
 
 
 @dataclass
 class Sequences:
-    """Both are by the ids of primitives."""
+    """The stop order and same-node start prerequisites of primitives, keyed by id."""
 
-    #: What is stopped next after it. An order that is not symmetrical says nothing of that.
+    # The primitives that stop directly after this one. Asymmetrical orders do not count.
     below: dict[str, set[str]] = field(default_factory=dict)
-    #: What has to run on its node before it starts. Only where that is certain: by its group, or by a plain colocation
-    #: of the two.
+    # The primitives that must run on the same node before this one starts. Only groups and plain colocations count,
+    # because only they make that certain.
     grounds: dict[str, set[str]] = field(default_factory=dict)
 
     @classmethod
     def of(cls, cib: _Element) -> Sequences:
-        """Empty without a configuration."""
+        """Derive the ordering from a CIB. It is empty if the CIB has no configuration."""
         found, configuration = cls(), cib.find("configuration")
         if configuration is None:
             return found
@@ -49,7 +49,7 @@ class Sequences:
 
 
 def companions(configuration: _Element, chains: Chains, id: str) -> set[str]:
-    """What has to run on the node of this primitive by plain colocations, also by way of others."""
+    """Return the primitives that plain mandatory colocations tie to this one's node, transitively."""
     beside: dict[str, set[str]] = {}
     for one, other in _of_colocations(configuration):
         for first in chains.named(one):
@@ -58,7 +58,7 @@ def companions(configuration: _Element, chains: Chains, id: str) -> set[str]:
 
 
 def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) -> list[str]:
-    """These, each after its predecessors and else as they come. A circle is broken where it closes."""
+    """Sort ids topologically by `before`, otherwise keeping their order. A cycle is broken where it closes."""
     place = {id: number for number, id in enumerate(ids)}
     ordered, seen = list[str](), set[str]()
     stack = [(id, False) for id in reversed(ids)]
@@ -74,7 +74,7 @@ def in_start_order(ids: Sequence[str], before: Mapping[str, Collection[str]]) ->
 
 
 def _of_groups(configuration: _Element, query: CibQuery, meta: str) -> Iterator[_Pair]:
-    """Neighbours in the groups that do not deny this meta attribute."""
+    """Yield adjacent members of the groups in which this meta attribute cannot be false."""
     for group in configuration.iterfind("resources/group"):
         if all(boolean(value) is not False for value in query.meta(group).possible(meta)):
             yield from pairwise(member.get("id") for member in group.iterchildren("primitive"))
@@ -93,7 +93,7 @@ def _of_start_orders(configuration: _Element) -> Iterator[_Pair]:
 
 
 def _of_orders(configuration: _Element, query: CibQuery) -> Iterator[_Pair]:
-    """Those that are symmetrical."""
+    """Yield (first, then) start pairs from mandatory symmetrical order constraints."""
     for order in filter(is_mandatory, configuration.iterfind("constraints/rsc_order")):
         if boolean(order.get("symmetrical")) is False:
             continue

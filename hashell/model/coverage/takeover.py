@@ -1,7 +1,7 @@
-"""What runs elsewhere by now though its lost node was not fenced yet.
+"""Detection of resources that have failed over before their lost node was fenced.
 
-It was allowed to start early, and stays allowed to run until that node is fenced or back. So nothing here looks at what
-the options, `requires` or the constraints say today: they may have changed since.
+A resource that was allowed to start early may keep running until that node is fenced or returns. Options, `requires`
+and constraints are therefore ignored here: they may have changed since.
 """
 
 from __future__ import annotations
@@ -28,9 +28,9 @@ _STARTING = etree.XPath("lrm/lrm_resources/lrm_resource/lrm_rsc_op[@operation='s
 
 
 def movable(cib: _Element) -> Iterator[str]:
-    """The resources that may have been taken over early: they run once, and no agent of theirs is known to keep data.
+    """Yield the resources that may have failed over early: uncloned primitives not known to be stateful.
 
-    What keeps data never starts early. If it runs twice, something is wrong, and the policy engine has to deal with it.
+    A stateful resource never starts early. If one is active twice, the scheduler must handle that as an error.
     """
     configuration = cib.find("configuration")
     if configuration is None:
@@ -43,36 +43,36 @@ def movable(cib: _Element) -> Iterator[str]:
 
 
 def running(state: _Element) -> list[_Element]:
-    """The histories of what runs on a node, as its state says."""
+    """Return the histories of the resources that a node_state shows as running."""
     return found(_RUNNING, state)
 
 
 def begun(state: _Element) -> list[_Element]:
-    """Those, and the histories of what is starting there: a start may take longer than the next loss."""
+    """Return the histories of running and starting resources; a start may still be pending at the next node loss."""
     return running(state) + starting(state)
 
 
 def starting(state: _Element) -> list[_Element]:
-    """The histories of what is starting on a node."""
+    """Return the histories of the resources that a node_state shows as starting."""
     return found(_STARTING, state)
 
 
 def call_done(history: _Element, task: str) -> None:
-    """Have a history say nothing but that this has succeeded."""
+    """Reduce a resource history to a single successful `task` operation."""
     id = history.get("id")
     for entry in list(history):
         if entry.get("id") == f"{id}_last_0":
             entry.attrib.update(
                 {"operation": task, "operation_key": f"{id}_{task}_0", "op-status": "0", "rc-code": "0"}
             )
-            if key := TransitionKey.parse(entry.get("transition-key")):  # a probe had expected to find nothing
+            if key := TransitionKey.parse(entry.get("transition-key")):  # a probe's key expects "not running"
                 entry.set("transition-key", str(key._replace(target_rc=0)))
         else:
             history.remove(entry)
 
 
 def taken_from(cib: _Element, node_id: int) -> list[str]:
-    """What runs or starts on other members of all that may have been taken over from this one."""
+    """Return the resources that may have failed over early from this node and are active on another member."""
     others = [state for state in cib.iterfind("status/node_state") if state.get("id") != str(node_id)]
     elsewhere = {each.get("id") for state in others if is_member(state) for each in begun(state)}
     return [id for id in movable(cib) if id in elsewhere] if elsewhere else []

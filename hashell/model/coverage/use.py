@@ -1,6 +1,7 @@
-"""Whether a cluster has a use for leases: a node without a majority falls silent only where that is wanted.
+"""The configuration settings that allow or rule out fencing leases.
 
-By this the controllers ask their ring for leases, and `why` says what a service waits for.
+They determine whether controllers request leases from the membership layer, and so whether an inquorate node's virtual
+IPs are blocked. The `why` command uses them to explain what a resource waits for.
 """
 
 from __future__ import annotations
@@ -26,14 +27,14 @@ _FORBIDDING: Mapping[str, Callable[[str], bool]] = {
 
 
 def is_wanted(crm_config: _Element | None) -> bool:
-    """Do the options allow it?"""
+    """Return whether the cluster options allow fencing leases."""
     return not option_against(crm_config)
 
 
 def option_against(crm_config: _Element | None) -> str:
-    """The first option that does not allow it, as `name=value`; "" when all do.
+    """Return the first option that rules out leases as `name=value`, or "" if there is none.
 
-    Without fencing nobody waits, and some services are to go on whatever the ring does.
+    Without fencing there is no wait to shorten, and some options require services to survive a loss of quorum.
     """
     if crm_config is None:
         return ""
@@ -45,18 +46,21 @@ def option_against(crm_config: _Element | None) -> str:
 
 
 def ignores_quorum(crm_config: _Element | None) -> bool:
-    """Does a part without quorum start services?"""
+    """Return whether no-quorum-policy can be `ignore`, which lets an inquorate partition start resources."""
     policies = CibQuery(crm_config).options().possible("no-quorum-policy") if crm_config is not None else []
     return "ignore" in map(str.lower, policies)
 
 
 def leaves_alone(element: _Element) -> bool:
-    """Is a node or a resource in there left to itself? A service that nobody would start again must not fall silent."""
+    """Return whether the element contains an unmanaged resource, or a node or resource in maintenance.
+
+    A lease must not block a service that the cluster would not restart.
+    """
     return left_alone(element) is not None
 
 
 def left_alone(element: _Element) -> _Element | None:
-    """The first option in there that leaves a node or a resource to itself."""
+    """Return the first nvpair under the element that disables is-managed or enables maintenance, or None."""
     left_when = {"is-managed": False, "maintenance": True}
     return next(
         (e for e in element.iter("nvpair") if is_true(e.get("value")) is left_when.get(e.get("name", ""))), None

@@ -1,4 +1,4 @@
-"""An operation on a resource and its result: agents return it, the executor keeps it, the controller records it."""
+"""Resource operations and their results, as shared by agents, the executor and the controller."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from hashell.lightclass import dataclass, field
 from hashell.model.agentcodes import ExecStatus, OcfCode
 
-#: What counts when nothing is configured (docs/reference/scheduler-model.md 9).
+# Used when no timeout is configured (docs/reference/scheduler-model.md 9).
 DEFAULT_TIMEOUT_MS: Final = 20_000
 _KEY: Final = re.compile(r"(-?\d+):(-?\d+):(-?\d+):(.+)", re.ASCII | re.DOTALL)
 _DEGRADED: Final[dict[int, int]] = {OcfCode.DEGRADED: OcfCode.OK, OcfCode.DEGRADED_PROMOTED: OcfCode.PROMOTED}
@@ -16,9 +16,9 @@ _DEGRADED: Final[dict[int, int]] = {OcfCode.DEGRADED: OcfCode.OK, OcfCode.DEGRAD
 
 @dataclass(frozen=True)
 class OperationResult:
-    """How a run ended. The agent tells the first four fields, the executor the times.
+    """The result of an operation. The agent run supplies the first four fields, and the executor the times.
 
-    `rc` is an OcfCode and `status` an ExecStatus, or whatever number another program gave. `output` is stderr if there
+    `rc` is an OcfCode and `status` an ExecStatus, or any other number that a peer reported. `output` is stderr if there
     is any, else stdout.
     """
 
@@ -27,7 +27,7 @@ class OperationResult:
     reason: str = ""
     output: str = ""
     run_time: int = 0  #: when the run began, epoch seconds
-    change_time: int = 0  #: since when a recurring operation has ended like this, epoch seconds
+    change_time: int = 0  # when the result of a recurring operation last changed, epoch seconds
     exec_ms: int = 0
     queue_ms: int = 0
 
@@ -37,12 +37,12 @@ PENDING: Final = OperationResult(OcfCode.UNKNOWN, ExecStatus.PENDING)
 
 
 def effective_rc(rc: int) -> int:
-    """Degraded results count as the healthy ones."""
+    """Map a degraded exit code to its healthy equivalent."""
     return int(_DEGRADED.get(rc, rc))
 
 
 class TransitionKey(NamedTuple):
-    """`ACTION:TRANSITION:TARGET_RC:UUID`, the name of one action of one transition; transition -1 is outside any."""
+    """`ACTION:TRANSITION:TARGET_RC:UUID`, which identifies an action of a transition. Transition -1 means none."""
 
     action: int
     transition: int
@@ -54,14 +54,14 @@ class TransitionKey(NamedTuple):
 
     @classmethod
     def parse(cls, text: str | None) -> TransitionKey | None:
-        """The key in `text`, or None when it is not one."""
+        """Parse a transition key, or return None if it is missing or malformed."""
         match = _KEY.match(text or "")
         return cls(int(match[1]), int(match[2]), int(match[3]), match[4]) if match else None
 
 
 @dataclass
 class Operation:
-    """What is to be done with a resource, for which action of a transition, and what came of it."""
+    """An operation on a resource, with its transition key, parameters and result."""
 
     resource: str
     action: str
@@ -72,7 +72,7 @@ class Operation:
     timeout_ms: int = 0
     start_delay_ms: int = 0
     call_id: int = -1  #: the executor's number for the request
-    removed: bool = False  #: the resource was forgotten while the operation ran
+    removed: bool = False  # the resource was deleted while the operation ran
 
     @property
     def key(self) -> str:
@@ -81,13 +81,13 @@ class Operation:
 
     @property
     def target_rc(self) -> int:
-        """What the scheduler expects; without a transition key that is success."""
+        """The exit code that the scheduler expects; 0 if there is no transition key."""
         parsed = TransitionKey.parse(self.transition_key)
         return parsed.target_rc if parsed else 0
 
     @property
     def failed(self) -> bool:
-        """Wrong result or bad execution; a pending or cancelled operation has not failed."""
+        """Whether execution failed or gave an unexpected exit code. False if pending or cancelled."""
         if self.result.status in (ExecStatus.PENDING, ExecStatus.CANCELLED):
             return False
         return self.result.status != ExecStatus.DONE or effective_rc(self.result.rc) != self.target_rc

@@ -1,4 +1,4 @@
-"""The digest of an operation's parameters, by which a changed configuration is told (docs/reference/daemons.md 3.9)."""
+"""Digests of operation parameters, used to detect configuration changes (docs/reference/daemons.md 3.9)."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _NOT_DIGESTED = frozenset({"id", "crm_feature_set", "op-digest", "on_node", "on_
 
 
 def digested(parameters: dict[str, str], *, recurring: bool) -> dict[str, str]:
-    """What the agent itself is given, and the timeout of a recurring operation."""
+    """Return the parameters that a digest covers: the agent's own, and the timeout of a recurring operation."""
     return {
         name: value
         for name, value in parameters.items()
@@ -24,12 +24,15 @@ def digested(parameters: dict[str, str], *, recurring: bool) -> dict[str, str]:
 
 
 def operation_digest(parameters: dict[str, str], *, recurring: bool) -> str:
-    """The digest of the parameters that count for an operation."""
+    """Return an operation's digest, ignoring the parameters that the cluster adds."""
     return parameters_digest(digested(parameters, recurring=recurring))
 
 
 def parameters_digest(params: dict[str, str]) -> str:
-    """MD5 of the `parameters` element with sorted attributes, which users give names that XML has not for any."""
+    """Return the MD5 of a `parameters` element with sorted attributes.
+
+    The text is built by hand, because parameter names need not be valid XML names.
+    """
     text = "".join(f' {name}="{escape_attribute(value)}"' for name, value in sorted(params.items(), key=_bytes))
     return md5(f" <parameters{text}/>\n".encode(), usedforsecurity=False).hexdigest()
 

@@ -1,4 +1,4 @@
-"""The operation history of a CIB: what `lrm_rsc_op` says of an operation and its result.
+"""Creation and interpretation of the `lrm_rsc_op` entries in the CIB's operation history.
 
 Rules and attribute order: docs/reference/daemons.md 3.7 and 3.8.
 """
@@ -17,26 +17,26 @@ from hashell.model.values import integer_of
 from hashell.model.version import FEATURE_SET
 
 NO_UUID: Final = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
-#: In the place of a DC's term in the keys of what nodes start by standing order.
+# Replaces the DC's UUID in the transition keys of operations from a precomputed failover plan.
 STANDING: Final = "standing-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
-#: Operations whose result goes back by message only.
+# Operations whose result is sent as a message instead of being recorded in the CIB.
 NOT_RECORDED: Final = frozenset({"cancel", "delete", "notify", "meta-data"})
 MIGRATIONS: Final = ("migrate_to", "migrate_from")
 #: Attributes of a failure: an excerpt of the output, and the run that printed it. Updates are merged into a record, so
 #: both outlast that run.
 OUTPUT, OUTPUT_RUN = "hashell-output", "hashell-output-run"
-#: What a probe finds.
+# Probe results that are not failures.
 _FOUND: Final = (OcfCode.OK, OcfCode.NOT_RUNNING, OcfCode.PROMOTED, OcfCode.DEGRADED, OcfCode.DEGRADED_PROMOTED)
 _PROMOTED: Final = (("promote", OcfCode.OK), ("monitor", OcfCode.PROMOTED), ("monitor", OcfCode.DEGRADED_PROMOTED))
-#: Parameters taken as secret when the agent does not say.
+# Parameters treated as private if the agent marks none.
 _USUALLY_PRIVATE: Final = frozenset({"passwd", "password"})
-#: What a probe says of a resource that does not run there, or cannot.
+# Probe results which mean that the resource is not running or cannot run.
 _NOT_FOUND: Final = tuple(str(int(rc)) for rc in (OcfCode.NOT_RUNNING, OcfCode.NOT_INSTALLED, OcfCode.INVALID_PARAM))
 
 
 @dataclass(frozen=True)
 class AgentTraits:
-    """What an agent's metadata says about its parameters; `reload` is the action that takes new ones, "" for none."""
+    """The agent metadata needed for operation digests. `reload` is the agent's reload action, or "" for none."""
 
     reload: str = ""
     fixed: tuple[str, ...] = ()  #: parameters that need a restart, in the order of the metadata
@@ -44,9 +44,9 @@ class AgentTraits:
 
     @classmethod
     def of(cls, metadata: etree._Element | None) -> AgentTraits:
-        """Read agent metadata; None is that of an agent that has none.
+        """Extract the traits from agent metadata, which may be None.
 
-        Where nothing is marked as private, parameters of the names that passwords usually have are.
+        If no parameter is marked private, `passwd` and `password` are treated as private.
         """
         if metadata is None:
             return cls()
@@ -66,11 +66,11 @@ class AgentTraits:
 
 
 def record(op: Operation, node: str, origin: str, traits: AgentTraits, *, with_id: str = "") -> list[etree._Element]:
-    """The `<lrm_rsc_op>` elements that record a result: one, or two for the failure of a one-time operation.
+    """Build the `<lrm_rsc_op>` elements for a result: one, or two for a failed non-recurring operation.
 
-    Each says everything, also what is empty or only for the curious, though that is an eighth of a large CIB: the CIB
-    merges it into the record with the same id, where an older reason or origin would stay. The original counts no
-    failure whose origin is that of a join.
+    Empty and informational attributes are always written, although they make up an eighth of a large CIB. The CIB
+    merges the update into the entry with the same id, where a stale exit reason or origin would otherwise remain, and
+    Pacemaker does not count a failure whose origin is a join.
     """
     action = _recorded_action(op)
     key, last = f"{op.resource}_{action}_{op.interval_ms}", f"{op.resource}_last_0"
@@ -99,7 +99,7 @@ def identify_run(entry: etree._Element | dict[str, str]) -> str:
 
 
 def _recorded_action(op: Operation) -> str:
-    """A successful reload counts as a start, a failed one as a monitor, whatever the agent called it."""
+    """Return the action name for the history: a reload is recorded as a start, or as a monitor if it failed."""
     if op.action in ("reload", "reload-agent"):
         return "monitor" if op.failed else "start"
     return op.action
@@ -144,13 +144,13 @@ def _digests(op: Operation, traits: AgentTraits) -> dict[str, str]:
 
 
 def by_standing_order(op: Operation) -> bool:
-    """True when a node has begun this operation before a DC had it done."""
+    """Return whether the operation came from a precomputed failover plan instead of a DC request."""
     key = TransitionKey.parse(op.transition_key)
     return key is not None and key.uuid == STANDING
 
 
 def node_history(node_id: str, node: str, origin: str, resource: etree._Element) -> etree._Element:
-    """A `<node_state>` update that carries one `<lrm_resource>`."""
+    """Wrap one `<lrm_resource>` in a `<node_state>` update."""
     state = etree.Element("node_state", id=node_id, uname=node)
     state.set("crm-debug-origin", origin)
     resources = etree.SubElement(etree.SubElement(state, "lrm", id=node_id), "lrm_resources")
@@ -159,7 +159,7 @@ def node_history(node_id: str, node: str, origin: str, resource: etree._Element)
 
 
 def is_failure(entry: etree._Element) -> bool:
-    """Whether an `<lrm_rsc_op>` is kept because it failed. That a probe has found its resource running is no failure.
+    """Return whether an `<lrm_rsc_op>` records a failure. A probe that finds the resource running does not count.
 
     See docs/reference/scheduler-model.md 12.3.
     """
@@ -171,32 +171,32 @@ def is_failure(entry: etree._Element) -> bool:
 
 
 def has_failed(resource: etree._Element) -> bool:
-    """True when nothing was done with the resource of an `<lrm_resource>` since its last failure."""
+    """Return whether an `<lrm_resource>` has a failure with no later non-recurring operation."""
     last = (entry for entry in resource if entry.get("id") == f"{resource.get('id')}_last_0")
     since = max((integer_of(entry, "call-id", -1) for entry in last), default=-1)
     return any(is_failure(entry) and integer_of(entry, "call-id", -1) >= since for entry in resource)
 
 
 def forget_cured(history: etree._Element) -> None:
-    """Take the failure out of the `<lrm_resource>` of something that is starting, in a question for the policy engine.
+    """Remove the last failure from the history of a starting resource, in a scheduler input.
 
-    It was down, so the failure is over. But the start has taken the place of the stop that says so.
+    The resource was stopped, so the failure is resolved, but the start has overwritten the record of that stop.
     """
     for entry in [entry for entry in history if entry.get("id") == f"{history.get('id')}_last_failure_0"]:
         history.remove(entry)
 
 
 def was_promoted(resource: etree._Element) -> bool:
-    """True when the newest record of an `<lrm_resource>` has promoted its resource, or found it so.
+    """Return whether the newest entry of an `<lrm_resource>` promoted the resource or found it promoted.
 
-    Recurring monitors count: a reload takes the place of the promotion's record.
+    Recurring monitors count, because a reload overwrites the record of the promotion.
     """
     last = max(resource, key=lambda entry: integer_of(entry, "call-id", -1), default=None)
     return last is not None and (last.get("operation"), integer_of(last, "rc-code", -1)) in _PROMOTED
 
 
 def may_be_promoted(resource: etree._Element) -> bool:
-    """False only when an `<lrm_resource>` says for sure that its resource has not that role, and is not getting it."""
+    """Return False only if an `<lrm_resource>` proves that the resource is neither promoted nor being promoted."""
     single = [entry for entry in resource if not integer_of(entry, "interval")]
     last = [entry for entry in single if "_last_failure_" not in entry.get("id", "")]
     return not last or was_promoted(resource) or has_failed(resource) or not all(map(_leaves_unpromoted, last))
@@ -209,7 +209,7 @@ def _leaves_unpromoted(entry: etree._Element) -> bool:
 
 
 def was_active(resource: etree._Element) -> bool:
-    """True when an `<lrm_resource>` leaves open that its resource runs: the last one-time operation decides."""
+    """Return whether the resource of an `<lrm_resource>` may be running, judging by its last one-time operation."""
     latest, active = -2, False
     for op in resource.iterchildren("lrm_rsc_op"):
         task, rc, call = op.get("operation"), op.get("rc-code"), integer_of(op, "call-id", -1)

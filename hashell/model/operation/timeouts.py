@@ -1,6 +1,6 @@
-"""How long an operation may take, for whoever has no transition to read it from.
+"""Lookup of operation timeouts in the configuration, for use without a transition graph.
 
-The rules are the policy engine's: docs/reference/scheduler-model.md 8.3 and 9.
+It follows the scheduler's rules: docs/reference/scheduler-model.md 8.3 and 9.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ _PROBE = ("monitor", 0)
 
 
 class Timeouts:
-    """Those of one configuration at one moment.
+    """The operation timeouts of a configuration at a given time.
 
-    Rules see no attributes of a node. What the engine makes for guests and bundles is not known, nor what it reads
-    otherwise in a CIB of an old schema.
+    Rules are evaluated without node attributes. The implicit resources of guest nodes and bundles are not covered, nor
+    is the scheduler's conversion of older schemas.
     """
 
     def __init__(self, cib: _Element, now: DateTime) -> None:
@@ -33,11 +33,11 @@ class Timeouts:
         self._known: dict[tuple[str, str, int], int] = {}
 
     def __contains__(self, id: str) -> bool:
-        """Whether such a primitive is configured."""
+        """Return whether a primitive with this id is configured."""
         return id in self._primitives
 
     def of(self, id: str, name: str, interval: int = 0) -> int:
-        """Milliseconds, as is the interval. What is not configured has the defaults of all operations."""
+        """Return an operation's timeout, falling back to the defaults. The result and `interval` are in ms."""
         key = (id, name, interval)
         if key not in self._known:
             self._known[key] = min(milliseconds(self._text(id, (name, interval))) or DEFAULT_TIMEOUT_MS, INT_MAX)

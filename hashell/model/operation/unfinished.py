@@ -1,10 +1,10 @@
-"""Stops, migrations and changes of role that were under way when their node joined, unordered by the present DC.
+"""Tracking of stops, migrations and role changes that were still in progress when their node joined the DC.
 
-A node without quorum stops its services, and may be back before a slow one is down. By its history that one runs, so
-the policy engine would put an address on it. And a new DC would promote another instance beside the one that its
-predecessor has chosen. The node marks them therefore, in the last record that it tells. The mark is void as soon as
-anything else is written into that record. For a node of Pacemaker, which knows no marks, our DC makes them from what
-the CIB had of it. See docs/reference/daemons.md 3.4.
+An inquorate node stops its resources, and may rejoin before a slow one has stopped. The history shows that resource as
+running, so the scheduler would place an address with it. Similarly, a new DC could promote another instance next to the
+one that its predecessor chose. The joining node therefore marks such operations in the last history entry that it
+reports. Any later update of that entry invalidates the mark. Pacemaker nodes set no marks, so a hashell DC derives them
+from the node's previous state in the CIB. See docs/reference/daemons.md 3.4.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ if TYPE_CHECKING:
     from lxml.etree import _Element
 
 TASKS: Final = ("stop", "demote", "promote", "migrate_to")
-#: The origin of the records that a node tells when it joins.
+# The crm-debug-origin of the entries that a node reports when it joins.
 AT_JOIN: Final = "build_active_RAs"
 _MARK: Final = "under-way"
-#: Without them a promotion would look as if it had had other parameters, and its resource be restarted.
+# Without these, a pending promotion would appear to have different parameters and cause a restart.
 _DIGESTS: Final = ("op-digest", "op-force-restart", "op-restart-digest")
 _PENDING: Final = str(int(ExecStatus.PENDING))
 _HISTORIES: Final = "lrm/lrm_resources/lrm_resource"
@@ -36,7 +36,7 @@ _MARKED = etree.XPath(
 
 
 class Unfinished(NamedTuple):
-    """`resource` is its name in the history, `record` the last one there."""
+    """An operation in progress at a join. `resource` is the id in the history, and `record` its last entry."""
 
     node: str
     resource: str
@@ -49,17 +49,20 @@ class Unfinished(NamedTuple):
 
     @property
     def is_of_role(self) -> bool:
-        """The resource stays on its node."""
+        """Whether this is a promotion or demotion, after which the resource stays on its node."""
         return self.task in ("demote", "promote")
 
     @property
     def counts_as_down(self) -> bool:
-        """It is mute, and may run elsewhere by now: nobody waits for it but its own node."""
+        """Whether the resource is reported as stopped because the lease blocks it.
+
+        It may already run elsewhere, and only its own node waits for the stop.
+        """
         return (self.record.get("operation"), self.record.get("rc-code")) == ("stop", "0")
 
 
 def mark(history: _Element, task: str) -> None:
-    """Have an `<lrm_resource>` that is told at a join say that this is being done with it."""
+    """Mark `task` as in progress in an `<lrm_resource>` that is reported at a join."""
     if (last := _last(history)) is not None:
         last.set(_MARK, task)
 
@@ -69,9 +72,9 @@ def _last(history: _Element) -> _Element | None:
 
 
 def carry_over(known: _Element, told: _Element) -> None:
-    """Have the `<node_state>` that Pacemaker tells at a join, which has only results, say what ours would.
+    """Add in-progress operations to the `<node_state>` of a joining Pacemaker node, which reports only results.
 
-    known: the state of that node in the CIB, which `told` is about to replace.
+    known: the node's state in the CIB, which the reported state `told` is about to replace.
     """
     histories = {history.get("id"): history for history in told.iterfind(_HISTORIES)}
     results = _result_keys(known)
@@ -79,7 +82,7 @@ def carry_over(known: _Element, told: _Element) -> None:
     for before in known.iterfind(_HISTORIES):
         if (history := histories.get(before.get("id"))) is not None:
             _carry_over(before, history)
-        elif not is_anew:  # where nothing is probed, a start is the first that a controller has of a resource
+        elif not is_anew:  # without probes, a pending start can be a resource's first operation
             _carry_over(before, history := shallow(before))
             for resources in told.iterfind("lrm/lrm_resources") if len(history) else ():
                 resources.append(history)
@@ -95,12 +98,12 @@ def _carry_over(before: _Element, history: _Element) -> None:
             history[:] = [*(result for result in history if result is not last), _as_start(record, history)]
             return
         if last is not None and task in TASKS:
-            # Under the id of a migration no later result would take the place of the mark.
+            # With a migration's id, no later result would overwrite the mark.
             last.attrib.update({"id": f"{history.get('id')}_last_0", _MARK: task})
 
 
 def _as_start(pending: _Element, history: _Element) -> _Element:
-    """The stop of what does not run yet is queued behind its start, and has taken the place of that one's record."""
+    """Copy a pending entry as a start. A stop that is queued behind a start has overwritten the start's entry."""
     start = shallow(pending)
     if start.get("operation") == "stop":
         start.attrib.update({"operation": "start", "operation_key": f"{history.get('id')}_start_0"})
@@ -113,7 +116,7 @@ def _result_keys(state: _Element) -> set[str | None]:
 
 
 def _is_outstanding(record: _Element, told: _Element) -> bool:
-    """A pending record of which a history has no result, nor of anything that was begun later."""
+    """Return whether an entry is pending, and the history `told` has no result for it or for a later operation."""
     key, begun = record.get("transition-key"), integer_of(record, "last-rc-change")
     single = (result for result in told if not integer_of(result, "interval"))
     return record.get("op-status") == _PENDING and not any(
@@ -122,7 +125,7 @@ def _is_outstanding(record: _Element, told: _Element) -> bool:
 
 
 def _still_marked(record: _Element, last: _Element | None) -> str:
-    """The task of a mark from the join before, if the last result is the same as then."""
+    """Return the task marked at the previous join if the last result has not changed since, else ''."""
     task = record.get(_MARK, "") if record.get("crm-debug-origin") == AT_JOIN else ""
     if last is None or any(record.get(name) != last.get(name) for name in ("transition-key", "call-id")):
         return ""
@@ -130,7 +133,7 @@ def _still_marked(record: _Element, last: _Element | None) -> str:
 
 
 def unfinished(cib: _Element) -> list[Unfinished]:
-    """Those of the nodes whose controllers are there: of any other no result will come."""
+    """Return the marked operations of nodes whose controller is online; other nodes will report no result."""
     found = []
     for record in cast("list[_Element]", _MARKED(cib)):
         history, state = record.iterancestors("lrm_resource", "node_state")
@@ -140,26 +143,26 @@ def unfinished(cib: _Element) -> list[Unfinished]:
 
 
 def _has_ended(marked: _Element, task: str) -> bool:
-    """The result of a migration has a record of its own, and leaves the mark where it is."""
+    """Return whether a marked migration has finished. Its result is a separate entry, so the mark remains."""
     records = next(marked.iterancestors()).iterchildren("lrm_rsc_op")
     calls = (integer_of(record, "call-id", -1) for record in records if record.get("operation") == task)
     return task == "migrate_to" and max(calls, default=-1) > integer_of(marked, "call-id", -1)
 
 
 def put_down_on(cib: _Element, node: str) -> tuple[str, ...]:
-    """The mute services that keep a node from joining."""
+    """Return the lease-blocked resources whose unfinished stops delay a node's join."""
     return tuple(one.resource for one in unfinished(cib) if one.node == node and one.counts_as_down)
 
 
 def show_as_pending(cib: _Element) -> list[Unfinished]:
-    """Give a copy of the CIB the records that such an action has while it lasts, if it was ordered; says which."""
+    """Add a pending history entry to a CIB copy for each unfinished operation, and return those operations."""
     found = [one for one in unfinished(cib) if not one.counts_as_down]
     for one in found:
         key = f"{one.resource}_{one.task}_0"
         pending = etree.Element("lrm_rsc_op", id=key, operation_key=key, operation=one.task, interval="0")
         pending.attrib.update({"call-id": "-1", "rc-code": "193", "op-status": _PENDING})
         pending.set("transition-key", transition := one.record.get("transition-key", ""))
-        pending.set("transition-magic", f"-1:193;{transition}")  # by which it counts as the newest
+        pending.set("transition-magic", f"-1:193;{transition}")  # makes it sort as the newest entry
         pending.attrib.update({name: text for name, text in one.record.items() if name in _DIGESTS})
         one.record.addnext(pending)
     return found

@@ -1,4 +1,4 @@
-"""Which operations of its template a resource has besides its own (docs/reference/scheduler-model.md 8.3)."""
+"""Inheritance of operations from a resource template (docs/reference/scheduler-model.md 8.3)."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ _PLAIN_ROLES = frozenset({"", "started", "unpromoted", "slave"})
 
 
 def inherited_operations(own: _Element, offered: _Element) -> list[_Element]:
-    """The `op` elements of the template's `operations` for whose name and role the resource's has none."""
+    """Return the template's `op` elements that the resource does not override with the same name and role."""
     known = {_key(op) for op in own.iterchildren("op")}
     return [op for op in offered.iterchildren("op") if _key(op) not in known]
 

@@ -1,1 +1,1 @@
-"""One request against a CIB, carried out on a tree: the operation and the rules around it."""
+"""Execution of CIB requests on an XML tree, including ACL checks, versioning and validation."""

@@ -1,8 +1,7 @@
-"""One request against a CIB, from the copy to the patchset: the rules around an operation.
+"""Processing of a CIB request: run the operation on a copy, check and version the result, and build the patchset.
 
-Documents are never changed in place: `perform` returns a new tree, so that whoever holds the old one may keep it.
-The order of the steps is that of docs/reference/daemons.md 2.4; the operations themselves are in
-`edit`. The same function serves the CIB manager and a shell working on a file.
+`perform` returns a new tree, so references to the old one stay valid. The steps follow docs/reference/daemons.md 2.4;
+the operations themselves are in `edit`. Both the CIB manager and the shell's file mode use this module.
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ from hashell.model.version import COUNTERS, CibVersion, compare_feature_sets, co
 
 @dataclass(frozen=True, slots=True)
 class OperationKind:
-    """What the operation table says of one op (2.2)."""
+    """The properties of a CIB operation (docs/reference/daemons.md 2.2)."""
 
     modifies: bool = False
     privileged: bool = False
@@ -63,13 +62,13 @@ OPERATIONS: tuple[tuple[str, OperationKind], ...] = (
 
 
 def operation_kind(op: str) -> OperationKind | None:
-    """The table's line for an op, or None for an unknown one."""
+    """Return the properties of a CIB operation, or None if it is unknown."""
     return next((kind for name, kind in OPERATIONS if name == op), None)
 
 
 @dataclass(frozen=True, slots=True)
 class CibRequest:
-    """What a `<cib_command>` asks for. `data` is its input element, if any."""
+    """A parsed `<cib_command>`. `data` is its input element, if any."""
 
     op: str
     section: str | None = None
@@ -84,7 +83,7 @@ class CibRequest:
 
     @classmethod
     def of(cls, element: etree._Element) -> CibRequest:
-        """Read a request element; unusable option bits count as none."""
+        """Parse a request element. Invalid call options are treated as 0."""
         holder = element.find("cib_calldata")
         inputs = [child for child in holder if isinstance(child.tag, str)] if holder is not None else []
         return cls(
@@ -102,19 +101,19 @@ class CibRequest:
 
     @property
     def brings_whole(self) -> bool:
-        """It puts the whole CIB that it brings in the place of the one there is."""
+        """Whether the request replaces the entire CIB."""
         return self.op == "cib_replace" and self.data is not None and self.data.tag == "cib"
 
     @property
     def commands(self) -> list[etree._Element] | None:
-        """What a transaction consists of, however its client calls the elements; None where it brings none."""
+        """The commands in a transaction, whatever their tags; None if this is not a valid transaction request."""
         data = self.data
         if self.op != "cib_commit_transact" or data is None or data.tag != "cib_transaction":
             return None
         return list(data.iterchildren(etree.Element))
 
     def part(self, command: etree._Element) -> CibRequest | None:
-        """One of `commands`, as asked by the same client; None for what cannot be in a transaction."""
+        """Parse a transaction's command with this client's identity; None if it is not allowed in a transaction."""
         part = CibRequest.of(command)
         kind = operation_kind(part.op)
         if kind is None or not kind.transaction or command.get("cib_host") is not None:
@@ -123,16 +122,16 @@ class CibRequest:
 
     @property
     def damaged(self) -> bool:
-        """It brings a whole CIB whose digest is not the one that came with it."""
+        """Whether the request carries a whole CIB that does not match the accompanying digest."""
         data = self.data
         return bool(self.digest) and data is not None and data.tag == "cib" and digest_v2(data) != self.digest
 
 
 @dataclass(frozen=True, slots=True)
 class CibOutcome:
-    """The result of a request. `document` is the CIB after it: the very same object when nothing happened.
+    """The result of a request. `document` is the resulting CIB: the same object if nothing changed.
 
-    `reason` has words for what the code does not tell.
+    `reason` gives details of an error beyond its code.
     """
 
     rc: int
@@ -145,17 +144,17 @@ class CibOutcome:
 
 @dataclass(frozen=True, slots=True)
 class Surroundings:
-    """What a request needs to know of its place."""
+    """The state of the CIB manager that request processing depends on."""
 
     now_text: str = ""  #: cib-last-written, in the form `Mon Nov 23 11:22:45 2026`
     primary: bool = False
     with_digest: bool = False  #: put a digest in the patchset
     groups: Callable[[str], tuple[str, ...]] = lambda user: ()  #: UNIX groups of a user, for ACLs
-    behind: bool = False  #: a newer CIB is known: what changes the configuration of this one makes no new epoch
+    behind: bool = False  # a newer CIB exists, so configuration changes must not increment the epoch
 
 
 def perform_query(cib: etree._Element, request: CibRequest, around: Surroundings) -> CibOutcome:
-    """A reading request, seen through the user's ACLs."""
+    """Execute a query on the part of the CIB that the user's ACLs allow reading."""
     view: etree._Element | None = cib
     if acl.needed(cib, request.user):
         view = acl.readable(cib, request.user or "", around.groups(request.user or ""))
@@ -167,7 +166,10 @@ def perform_query(cib: etree._Element, request: CibRequest, around: Surroundings
 
 
 def perform(cib: etree._Element, request: CibRequest, around: Surroundings) -> CibOutcome:
-    """A modifying request, steps 1 to 10 of section 2.4. Activating the result is the caller's."""
+    """Execute a modifying request on a copy of the CIB. The caller must activate the result.
+
+    These are steps 1 to 10 of docs/reference/daemons.md 2.4.
+    """
     work = copy_tree(cib)
     rc, output, work, touched = _operate(work, request, around)
     if rc:
@@ -183,7 +185,7 @@ def perform(cib: etree._Element, request: CibRequest, around: Surroundings) -> C
     found = patchset.changes(cib, work)
     if found and (reason := fault(work, found, CibVersion.of(cib))):
         return CibOutcome(Rc.SCHEMA_VALIDATION, cib, reason=reason)
-    # What is exchanged for the same counts as a change, and the CIB with most of them wins.
+    # Replacing an element with an equal one still raises the version, which decides which CIB wins.
     judged = found or ([etree.Element("change", operation="modify", path=touched)] if touched else [])
     bound = acl.needed(cib, request.user)
     if bound and not acl.may_change(cib, work, judged, request.user or "", around.groups(request.user or "")):
@@ -199,14 +201,14 @@ def perform(cib: etree._Element, request: CibRequest, around: Surroundings) -> C
         found = patchset.refresh_root(cib, work, found)
     patch = patchset.create(cib, work, found=found, digest=around.with_digest)
     if request.section != "status" and found and not is_valid(work):
-        shown = None if bound else work  # it has all of the CIB, also what the user may not read
+        shown = None if bound else work  # `work` includes parts that the user may not read
         return CibOutcome(Rc.SCHEMA_VALIDATION, cib, shown, patch, config_changed)
     if not found or request.options & CallOption.DRYRUN:
         return CibOutcome(Rc.OK, cib, output, patch, config_changed)
     return CibOutcome(Rc.OK, work, output, patch, config_changed)
 
 
-#: Code, output, the tree to go on with, and the path of an element that was exchanged.
+# Result code, output, resulting tree, and the path of a replaced element.
 Worked = tuple[int, etree._Element | None, etree._Element, str]
 
 

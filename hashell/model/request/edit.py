@@ -1,8 +1,8 @@
-"""The operations on a CIB, each in place on a tree: query, create, modify, delete, replace, erase, bump.
+"""The in-place CIB operations: query, create, modify, delete, replace, erase and bump.
 
-Element and attribute order are part of the result, because every node repeats the operation on its own copy and
-the copies are compared by digest (docs/reference/daemons.md 2.5). The functions return a code of `Rc` and
-leave the tree as it was unless they return 0; counters and everything around are `apply`'s business.
+Element and attribute order matter, because every node repeats the operation on its own copy and the copies are compared
+by digest (docs/reference/daemons.md 2.5). The functions return an `Rc` code, and change the tree only if it is 0.
+Version counters and checks are handled in `apply`.
 """
 
 from __future__ import annotations
@@ -33,17 +33,14 @@ Result = tuple[int, etree._Element | None]
 
 
 def narrow(data: etree._Element | None, section: str | None) -> etree._Element | None:
-    """The payload itself, or that section of it when a whole `<cib>` came along with a section name.
-
-    None when the payload has no such section.
-    """
+    """Return the payload, or its named section if it is a whole `<cib>`. Return None if that section is missing."""
     if data is None or data.tag != "cib" or section_path(section) in (None, "/cib"):
         return data
     return find_section(data, section)
 
 
 def query(cib: etree._Element, section: str | None, options: CallOption) -> Result:
-    """The whole CIB, a section, or what an XPath selects; -6 when there is nothing. The output is a copy."""
+    """Return a copy of the CIB, a section or the matches of an XPath. The code is ENXIO if nothing matches."""
     if options & CallOption.XPATH:
         return _query_xpath(cib, section or "", options)
     if section in (None, "", "all"):
@@ -119,15 +116,15 @@ def matches_of(cib: etree._Element, path: str) -> list[etree._Element]:
 
 
 def find_like(where: etree._Element, payload: etree._Element) -> etree._Element | None:
-    """Depth first from `where` itself: same name, and same id or neither has one."""
+    """Return the first element in or below `where` with the payload's tag and id (or likewise without an id)."""
     wanted = payload.get("id")
     return next((node for node in where.iter(payload.tag) if node.get("id") == wanted), None)
 
 
 def merge(target: etree._Element, payload: etree._Element, options: CallOption) -> None:
-    """Copy the payload's attributes over and its children in, recursively, never removing anything.
+    """Recursively merge the payload's attributes and children into `target`, without removing anything.
 
-    Score updates count only in elements that were there: in new ones the text stays as it is, like the peers'.
+    As in Pacemaker, score increments apply only to existing elements and are stored literally in new ones.
     """
     scores = bool(options & CallOption.SCORE_UPDATE)
     for name, value in attributes(payload).items():
@@ -145,7 +142,7 @@ def merge(target: etree._Element, payload: etree._Element, options: CallOption) 
 
 
 def _comment(target: etree._Element, comment: etree._Comment) -> None:
-    """Add a comment unless the element has one that says the same, in whatever case."""
+    """Add a comment unless the element already has the same one, ignoring case."""
     wanted = (comment.text or "").lower()
     if not any((found.text or "").lower() == wanted for found in target.iterchildren(etree.Comment)):
         target.append(copy_tree(comment))
@@ -161,9 +158,9 @@ def child_like(parent: etree._Element, child: etree._Element) -> etree._Element 
 
 
 def create(cib: etree._Element, section: str | None, options: CallOption, data: etree._Element | None) -> Result:
-    """Append the payload to its section; -17 with a `<failed>` listing when an element like it is there.
+    """Append the payload to its section. Return EEXIST with a `<failed>` listing if the element already exists.
 
-    The peers do not look at the XPath bit here: a section that is not a section's name means the root.
+    As in Pacemaker, the XPath option is ignored, and an unknown section name means the root.
     """
     payload = narrow(data, section)
     if section in (None, "", "all", "cib") or (payload is not None and payload.tag == "cib"):
@@ -217,7 +214,7 @@ def delete(cib: etree._Element, section: str | None, options: CallOption, data: 
 
 
 def find_with(where: etree._Element, criterion: etree._Element) -> etree._Element | None:
-    """The first descendant with the same name and every given attribute equal, whatever the letter case."""
+    """Return the first descendant with the criterion's tag and attribute values, ignoring the values' case."""
     wanted = [(name, value.lower()) for name, value in attributes(criterion).items()]
     for node in where.iterdescendants(criterion.tag):
         if all(node.get(name, "").lower() == value and name in node.attrib for name, value in wanted):
@@ -240,7 +237,7 @@ def _delete_xpath(cib: etree._Element, path: str, options: CallOption) -> Result
 
 
 def remove(element: etree._Element) -> None:
-    """Take an element out of its tree, keeping the text that follows it out as well."""
+    """Remove an element and its tail text from the tree."""
     parent = element.getparent()
     if parent is not None:
         element.tail = None
@@ -249,9 +246,9 @@ def remove(element: etree._Element) -> None:
 
 @dataclass(frozen=True, slots=True)
 class Replaced:
-    """What `replace` did: `root` is the tree to go on with; `touched` the path of an element that was exchanged.
+    """The result of `replace`: the resulting tree `root`, and the path `touched` of the replaced element.
 
-    An exchange counts as a change of its section even when the new element is equal to the old one.
+    A replacement counts as a change of its section even if the new element equals the old one.
     """
 
     rc: int
@@ -262,9 +259,9 @@ class Replaced:
 def replace(
     cib: etree._Element, section: str | None, options: CallOption, data: etree._Element | None, digest: str | None
 ) -> Replaced:
-    """Put the payload in the place of what it names.
+    """Replace the whole CIB, or the matching element, with the payload.
 
-    A `<cib>` older than ours, or one whose version 2 digest is not `digest`, gives -205.
+    The code is OLD_DATA for a `<cib>` that is older than the current one, or whose version 2 digest is not `digest`.
     """
     if options & CallOption.XPATH:
         return _replace_xpath(cib, section or "", options, data)
@@ -312,7 +309,7 @@ def _replaceable(where: etree._Element, payload: etree._Element) -> etree._Eleme
 
 
 def erase(cib: etree._Element) -> etree._Element:
-    """An empty CIB that keeps the root's attributes, but for an unknown schema, and has the next admin_epoch."""
+    """Return an empty CIB with the next admin_epoch and the other root attributes, except an unknown schema."""
     fresh = empty_cib()
     for name, value in attributes(cib).items():
         if name != "validate-with" or value == "none" or schema_rank(value) >= 0:

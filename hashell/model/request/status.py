@@ -1,10 +1,8 @@
-"""Requests that touch only the status section, carried out in place.
+"""In-place fast path for requests that change only the status section.
 
-Copying and comparing a whole CIB for every result of a monitor would cost more than all other work of a busy
-cluster. Here only the elements an operation can change are copied beforehand, the operation runs on the document
-itself, and the copies are compared with what became of them. The result is that of `apply.perform`,
-patchset included, but without a digest: that would take as long as a copy. A request that fails is undone from the
-copies.
+Copying and comparing the whole CIB for every monitor result would dominate the load of a busy cluster. Here only the
+elements that an operation can change are copied, then compared afterwards, or restored if the request fails. The result
+equals that of `apply.perform`, except that the patchset has no digest, which would cost as much as a full copy.
 """
 
 from __future__ import annotations
@@ -20,14 +18,14 @@ from hashell.model.version import counter
 
 
 def carry_out(cib: etree._Element, request: CibRequest, around: Surroundings) -> CibOutcome:
-    """A modifying request, on `cib` itself where only its status section changes."""
+    """Execute a modifying request: in place if it changes only the status section, otherwise on a copy."""
     return perform_in_status(cib, request, around) or perform(cib, request, around)
 
 
 def perform_in_status(cib: etree._Element, request: CibRequest, around: Surroundings) -> CibOutcome | None:
-    """Carry out the request on `cib` itself, or return None when it is not one for this module.
+    """Execute a status-only request in place, or return None if the fast path does not apply.
 
-    The outcome's document is `cib`; something was changed if and only if there is a patchset and the code is 0.
+    The outcome's document is `cib`. It has changed if and only if there is a patchset and the code is 0.
     """
     status = cib.find("status")
     if status is None or acl.needed(cib, request.user):
@@ -54,9 +52,10 @@ def perform_in_status(cib: etree._Element, request: CibRequest, around: Surround
 
 
 def _follow(cib: etree._Element, status: etree._Element, request: CibRequest) -> CibOutcome | None:
-    """Carry out a request that names one element within the other, down to the only one that is new; else None.
+    """Apply a modification whose payload is a single path of nested elements, or return None if it is not.
 
-    So results of operations are written. It costs the same among thousands of others: those are not looked at.
+    Operation results have this form. Sibling elements are neither copied nor compared, so thousands of them cost
+    little.
     """
     data = request.data
     if data is None or request.section != "status" or data.tag in ("cib", "status"):
@@ -83,7 +82,7 @@ def _follow(cib: etree._Element, status: etree._Element, request: CibRequest) ->
 
 
 class _Path:
-    """What was changed on the way down: elements with the attributes that they had, and the one that was added."""
+    """The undo log of a single-path update: the previous attributes of changed elements, and the added element."""
 
     def __init__(self) -> None:
         self._changed: list[tuple[etree._Element, etree._Element]] = []
@@ -102,7 +101,7 @@ class _Path:
         parent.append(self._added)
 
     def readable(self) -> bool:
-        """Whether other programs can still read what was changed."""
+        """Return whether the changed elements are within the CIB's depth and size limits."""
         elements = [shallow(target) for _, target in self._changed]
         if self._added is not None:
             elements.append(self._added)
@@ -134,7 +133,7 @@ class _Path:
 
 
 def _parts(request: CibRequest) -> list[CibRequest] | None:
-    """The request itself or, of a transaction, its members; None for operations that are not ours."""
+    """Return the request, or a transaction's commands, as a list; None unless all are modify or delete."""
     if request.op in ("cib_modify", "cib_delete"):
         return [request] if request.data is not None or request.options & CallOption.XPATH else None
     parts = []
@@ -146,7 +145,7 @@ def _parts(request: CibRequest) -> list[CibRequest] | None:
 
 
 def _scopes(cib: etree._Element, status: etree._Element, part: CibRequest) -> list[etree._Element] | None:
-    """The elements of the status section within which the request changes anything, or None for another section."""
+    """Return the status elements that contain all of a request's changes, or None if the fast path does not apply."""
     if part.options & CallOption.XPATH:
         if part.op != "cib_delete":
             return None
@@ -168,7 +167,7 @@ def _scopes(cib: etree._Element, status: etree._Element, part: CibRequest) -> li
 
 
 def _narrow(target: etree._Element, data: etree._Element) -> etree._Element:
-    """The innermost element that holds everything the payload changes of its counterpart `target`."""
+    """Return the innermost element of `target` that contains all changes that the payload makes."""
     while True:
         children = [child for child in data if isinstance(child.tag, str)]
         if len(children) != 1 or any(target.get(k) != v for k, v in attributes(data).items()):
@@ -184,7 +183,7 @@ def _below(status: etree._Element, element: etree._Element) -> bool:
 
 
 class _Work:
-    """The copies made so far: for each scope its element and what it was; no scope lies within another."""
+    """An in-place status update, with a backup of each affected subtree. The subtrees never overlap."""
 
     def __init__(self, cib: etree._Element, status: etree._Element) -> None:
         self._cib, self._status = cib, status
@@ -193,7 +192,7 @@ class _Work:
         self._effective = False
 
     def carry_out(self, part: CibRequest) -> int | None:
-        """The operation's code; None when, after the parts before it, it is not one for the status section."""
+        """Execute one command and return its code, or None if earlier commands made the fast path inapplicable."""
         scopes = _scopes(self._cib, self._status, part)
         if scopes is None:
             return None
@@ -210,7 +209,7 @@ class _Work:
         return rc
 
     def count(self) -> None:
-        """The number of updates of a transaction's member that changed something."""
+        """Increment num_updates if the transaction's last command changed anything."""
         if self._effective:
             self._cib.set("num_updates", str(counter(self._cib, "num_updates") + 1))
 
@@ -228,7 +227,7 @@ class _Work:
         self._saved[scope] = copy
 
     def readable(self) -> bool:
-        """Whether other programs can still read what was changed."""
+        """Return whether the changed subtrees are within the CIB's depth and size limits."""
         for scope in self._saved:
             if too_deep(scope, LEVELS - sum(1 for _ in scope.iterancestors())):
                 return False
@@ -263,7 +262,7 @@ def _text(element: etree._Element) -> bytes:
 
 
 def _way(above: etree._Element, below: etree._Element) -> list[int]:
-    """The child indices that lead from one element to one below it."""
+    """Return the child indices that lead from an element to its descendant."""
     way: list[int] = []
     node = below
     while node is not above:

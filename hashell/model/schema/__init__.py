@@ -1,7 +1,7 @@
-"""Whether a CIB is well built: known schema, known sections, required and unique ids.
+"""Structural validation of a CIB: known schema and sections, required attributes and unique ids.
 
-There is no RELAX NG grammar here; these are the checks without which the stack could not work on the document
-or two nodes would read it differently. Messages H301 to H309, H316 and H317.
+This is not RELAX NG validation. It rejects only documents that the daemons could not process, or that two nodes would
+interpret differently. It reports H301 to H309, H316 and H317.
 """
 
 from __future__ import annotations
@@ -22,20 +22,20 @@ _MINORS = (("1", (0, 2, 3)), ("2", range(11)), ("3", range(11)), ("4", (0,)))
 
 
 def schema_names() -> list[str]:
-    """All schemas that exist, oldest first: `pacemaker-1.0` … `pacemaker-4.0`."""
+    """Return all schema names, oldest first: `pacemaker-1.0` … `pacemaker-4.0`."""
     return [f"pacemaker-{major}.{minor}" for major, minors in _MINORS for minor in minors]
 
 
 def schema_rank(name: str | None) -> int:
-    """Position of a schema in their order, -1 for an unknown one."""
+    """Return a schema's index in version order, or -1 if it is unknown."""
     names = schema_names()
     return names.index(name) if name in names else -1
 
 
 def upgrade_target(current: str | None, limit: str | None) -> str | None:
-    """The schema `cib_upgrade` goes to from `current`, at most `limit`, or None when it is there already.
+    """Return the schema that `cib_upgrade` moves to, at most `limit`, or None if no upgrade is needed.
 
-    Raises ValueError for a schema nobody knows, and for one before 3.0: those need a rewrite of the document.
+    Raises ValueError for an unknown schema, and for one before 3.0, which would require transforming the document.
     """
     rank = schema_rank(current)
     top = schema_rank(limit or HIGHEST_SCHEMA)
@@ -49,7 +49,7 @@ def upgrade_target(current: str | None, limit: str | None) -> str | None:
 
 
 class CibProblem(Diagnostic):
-    """Base of what can be wrong with the structure of a CIB; `path` addresses the element."""
+    """Base class of structural errors in a CIB. `path` identifies the element."""
 
     exit_code: ClassVar[ExitCode] = ExitCode.CONFIG
     path: str = ""
@@ -132,7 +132,7 @@ class BadValue(CibProblem):
 
 
 class Unreadable(CibProblem):
-    """The document is well-formed, and yet other programs would refuse it."""
+    """The CIB is well-formed, but exceeds a limit of Pacemaker's tools."""
 
     code: ClassVar[str] = "H317"
     reason: str
@@ -140,7 +140,7 @@ class Unreadable(CibProblem):
     helps = "make it flatter or shorter; rules that stand in each other can often be one with more conditions"
 
 
-#: What may stand in a section, and the attributes each element must have (`|` parts alternatives).
+# The allowed children of each section.
 _SECTIONS: tuple[tuple[str, tuple[str, ...]], ...] = (
     ("crm_config", ("cluster_property_set",)),
     ("nodes", ("node",)),
@@ -158,7 +158,7 @@ _SETS = ("instance_attributes", "meta_attributes", "utilization")
 _RULES = ("rule", "nvpair")
 _LEAF: tuple[str, ...] = ()
 
-#: What may stand in an element; elements not listed are not looked into.
+# The allowed children of each element. Unlisted elements are not checked.
 _CHILDREN: tuple[tuple[tuple[str, ...], tuple[str, ...]], ...] = (
     (("cluster_property_set", *_SETS), _RULES),
     (("nvpair", "op_expression", "rsc_expression", "expression", "resource_ref", "obj_ref", "role"), _LEAF),
@@ -223,12 +223,12 @@ _REFERRING = etree.XPath(" | ".join([*map(".//@{}/..".format, _REFERENCES), ".//
 
 
 def problems(cib: etree._Element) -> list[CibProblem]:
-    """Everything wrong with the structure of a CIB, in document order; warnings included."""
+    """Return all structural errors and warnings for a CIB."""
     return list(_problems(cib))
 
 
 def is_valid(cib: etree._Element) -> bool:
-    """True when there is no error; a CIB with validate-with="none" needs only its root."""
+    """Return whether a CIB has no structural error. With validate-with="none", only root and limits are checked."""
     return next((p for p in _problems(cib) if p.severity is Severity.ERROR), None) is None
 
 
@@ -287,7 +287,7 @@ def _contents(configuration: etree._Element) -> Iterator[CibProblem]:
 
 
 def _resources(configuration: etree._Element) -> Iterator[CibProblem]:
-    """A primitive has a class and type or a template, a group members, a clone something to clone."""
+    """Check that primitives have an agent or template, and that groups and clones have members."""
     for element in configuration.iterfind("resources//*"):
         if element.tag == "primitive" and element.get("template") is None:
             for name in ("class", "type"):
@@ -328,7 +328,7 @@ def _unique(configuration: etree._Element) -> Iterator[CibProblem]:
 
 
 def _free_text(element: etree._Element, name: str) -> bool:
-    """True where an attribute of that name is no reference: outside constraints, or `id-ref` and `template`."""
+    """Return whether an attribute is not a reference: names such as `rsc` are references only in constraints."""
     return name not in ("id", "id-ref", "template") and not element.tag.startswith("rsc_")
 
 

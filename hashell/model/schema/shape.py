@@ -1,4 +1,4 @@
-"""Whether the elements of a configuration have the attributes, values and children that their schema wants."""
+"""Validation of each configuration element's attributes, values and children against its schema."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _KINDS = {
     "devices": (re.compile(r"[\w.-]+(,[\w.-]+)*", re.ASCII), "resource ids parted by commas, without blanks"),
     "index": (re.compile(r"\s*0*[1-9]\s*"), "a number from 1 to 9"),
 }
-#: Attributes that name an id of the document, by element ('' for every constraint).
+# The attributes of each element that refer to an id.
 REFERENCES: dict[str, tuple[str, ...]] = {
     "rsc_location": ("rsc",),
     "rsc_colocation": ("rsc", "with-rsc"),
@@ -34,15 +34,15 @@ REFERENCES: dict[str, tuple[str, ...]] = {
     "acl_permission": ("reference",),
     "primitive": ("template",),
 }
-#: Elements whose `id` names something else or is a space of its own.
+# Elements whose `id` is a reference or belongs to a separate namespace.
 _NO_IDS = ("resource_ref", "obj_ref", "role", "node")
 
-#: (element, what is wrong, what to do)
+# (element, message, hint)
 Finding = tuple["_Element", str, str]
 
 
 def misshapen(configuration: _Element, version: tuple[int, int]) -> Iterator[Finding]:
-    """Everything in a <configuration> that the schema of that version (major, minor) refuses, in document order."""
+    """Yield the violations of schema `version` (major, minor) in a <configuration>, in document order."""
     known = shapes(version)
     constraints = configuration.findall("constraints")
     ids = {str(e.get("id")) for e in configuration.iter(etree.Element) if e.tag not in _NO_IDS and e.get("id")}
@@ -78,7 +78,7 @@ def _attribute_faults(element: _Element, shape: Shape) -> Iterator[Finding]:
 
 
 def _wanted(attribute: Attribute, value: str) -> str:
-    """What the value has to be, '' if it is."""
+    """Describe the allowed values if an attribute's value is invalid, else return ''."""
     if attribute.kind in _KINDS:
         pattern, words = _KINDS[attribute.kind]
         return "" if pattern.fullmatch(value) else words

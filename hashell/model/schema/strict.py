@@ -1,7 +1,7 @@
-"""What the schemas restrict beyond the structure: choices of words, and what has to stand together.
+"""Schema checks beyond the structure: enumerated values, and required combinations of attributes.
 
-Only rules that the original was seen to enforce. A CIB without validation and names that only old schemas know are
-let through.
+Only rules that Pacemaker was observed to enforce are included. A CIB without validation is accepted, as are names from
+older schemas.
 """
 
 from __future__ import annotations
@@ -47,14 +47,14 @@ _CHOICES: dict[str, dict[str, tuple[str, ...]]] = {
     "template": {"class": _CLASSES},
     "node": {"type": ("member", "ping", "remote")},
 }
-#: Element -> attributes it has to have when it is no reference.
+# Element -> its required attributes, unless it is an id-ref.
 _NEEDED: dict[str, tuple[str, ...]] = {
     "nvpair": ("name",),
     "op": ("name", "interval"),
     "expression": ("attribute", "operation"),
     "date_expression": ("operation",),
 }
-#: Constraint -> the attributes that stand for its resource sets.
+# Constraint -> the attributes that name its resources when it has no sets.
 _ENDS: dict[str, tuple[str, ...]] = {
     "rsc_colocation": ("rsc", "with-rsc"),
     "rsc_order": ("first", "then"),
@@ -63,7 +63,7 @@ _ENDS: dict[str, tuple[str, ...]] = {
 
 
 def strict_problems(cib: _Element) -> list[CibProblem]:
-    """Everything that the schema named by the CIB would refuse of what this file knows, in document order."""
+    """Return invalid enumerated values and attribute combinations in document order, for 3.x and 4.x schemas."""
     schema = cib.get("validate-with") or ""
     configuration = cib.find("configuration")
     if configuration is None or not schema.startswith(("pacemaker-3.", "pacemaker-4.")):
@@ -122,7 +122,7 @@ def _members(element: _Element) -> Iterator[CibProblem]:
 
 
 def _ends(element: _Element) -> Iterator[CibProblem]:
-    """Either the resources or sets of them."""
+    """Check that a constraint names either individual resources or resource sets."""
     names = _ENDS[str(element.tag)]
     sets = element.find("resource_set") is not None
     for name in names:
@@ -134,7 +134,7 @@ def _ends(element: _Element) -> Iterator[CibProblem]:
 
 
 def _location(element: _Element) -> Iterator[CibProblem]:
-    """One way to name resources, and either a node with its score or rules."""
+    """Check that a location selects resources in exactly one way, and has either a node and score, or rules."""
     ways = [name for name in ("rsc", "rsc-pattern") if element.get(name) is not None]
     if element.find("resource_set") is not None:
         ways.append("resource_set")

@@ -1,9 +1,8 @@
-"""What the elements of a configuration look like, as data: attributes with their types, and children.
+"""Tables of the attributes and children that the CIB schemas allow for each configuration element.
 
-Established by giving documents to the original's validator. An entry of attributes is `name`, `name!` (required) or
-`name=TYPE`, `name!=TYPE`; a TYPE is one of `bool`, `score`, `int`, `index`, `devices`, `range`, or choices
-parted by `|`. An entry of children is a tag, with `*` (any number), `+` (one or more), `!` (exactly one) or nothing
-(at most one).
+They were derived by running documents through Pacemaker's validator. An attribute entry is `name`, `name!` (required),
+`name=TYPE` or `name!=TYPE`. TYPE is `bool`, `score`, `int`, `index`, `devices`, `range`, or choices separated by `|`. A
+child entry is a tag followed by `*` (any number), `+` (one or more), `!` (exactly one) or nothing (at most one).
 """
 
 from __future__ import annotations
@@ -114,7 +113,7 @@ _CHILDREN: dict[str, str] = {
     "select_attributes": "attribute*",
 }
 
-#: What schemas before 4.0 have otherwise.
+# Differences in schemas before 4.0.
 _OLD_CLASSES = "ocf|lsb|heartbeat|stonith|upstart|service|systemd|nagios"
 _OLD_ATTRIBUTES: dict[str, str] = {
     "primitive": f"id! class={_OLD_CLASSES} provider type template description",
@@ -142,7 +141,7 @@ _OLD_CHILDREN: dict[str, str] = {
 
 @dataclass(frozen=True)
 class Attribute:
-    """One attribute: `kind` is '' for any text."""
+    """An attribute that the schema allows. `kind` is its type, or '' for any text."""
 
     name: str
     required: bool
@@ -150,21 +149,20 @@ class Attribute:
 
 
 class Shape:
-    """The attributes and children of an element; `children` is None for one that is not looked into."""
+    """The allowed attributes and children of an element. `children` is None if they are not checked."""
 
     def __init__(self, attributes: dict[str, Attribute], children: dict[str, str] | None) -> None:
         self.attributes, self.children = attributes, children
-        #: the attributes that may not be missing
         self.required = tuple(name for name, attribute in attributes.items() if attribute.required)
-        #: those that may have any value
+        # Attributes that accept any value.
         self.texts = frozenset(name for name, attribute in attributes.items() if not attribute.kind)
-        #: whether it has to have children
+        # Whether any child is required.
         self.demands = any(often in ("+", "!") for often in (children or {}).values())
 
 
 @cache
 def shapes(version: tuple[int, int]) -> dict[str, Shape]:
-    """Every element of the schema of that version (major, minor)."""
+    """Return the element definitions of schema `version` (major, minor), keyed by tag."""
     attributes, children = dict(_ATTRIBUTES), dict(_CHILDREN)
     if version < (4, 0):
         attributes = {k: v.replace(ROLES, OLD_ROLES) for k, v in {**attributes, **_OLD_ATTRIBUTES}.items()}
@@ -182,5 +180,5 @@ def _attributes(text: str) -> dict[str, Attribute]:
 
 
 def _children(text: str) -> dict[str, str]:
-    """Tag -> how often: '*', '+', '!' or ''."""
+    """Parse child entries into a mapping from tag to cardinality: '*', '+', '!' or ''."""
     return {entry.rstrip("*+!"): entry[-1] if entry[-1] in "*+!" else "" for entry in text.split()}

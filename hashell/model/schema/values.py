@@ -26,7 +26,7 @@ _CHOICES: dict[tuple[str, str], tuple[str, ...]] = {
 
 
 def bad_values(configuration: _Element) -> Iterator[tuple[_Element, str, str, str]]:
-    """(element, attribute, value, what it has to be) of every value that is not allowed."""
+    """Yield (element, attribute, value, expected) for each invalid score or enumerated value."""
     choices: dict[str, list[tuple[str, tuple[str, ...]]]] = {}
     for (owner, name), allowed in _CHOICES.items():
         choices.setdefault(owner, []).append((name, tuple(allowed)))
@@ -42,7 +42,7 @@ def bad_values(configuration: _Element) -> Iterator[tuple[_Element, str, str, st
 
 
 def empty_rules(configuration: _Element) -> Iterator[_Element]:
-    """Rules without any condition."""
+    """Yield the rules that have no condition."""
     for rule in configuration.iter("rule"):
         if rule.get("id-ref") is None and not any(child.tag in _CONDITIONS for child in rule):
             yield rule

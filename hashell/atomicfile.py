@@ -1,6 +1,6 @@
-"""Replacing a file as a whole: readers, and the machine after a crash, see the old content or the new.
+"""Atomic file replacement: readers see either the old or the new content, even after a crash.
 
-The CIB manager has its own order of several files that belong together: `hashell.stack.cib.storage`.
+The CIB manager must update several related files in order, and uses `hashell.stack.cib.storage` instead.
 """
 
 from __future__ import annotations
@@ -15,14 +15,14 @@ if TYPE_CHECKING:
 
 
 def write_atomically(path: Path, content: str | bytes, *, mode: int | None = None) -> None:
-    """Write `content` (text as UTF-8) into `path` by way of a temporary file beside it. Raises OSError.
+    """Write `content` (text as UTF-8) to `path` through a temporary file in the same directory. Raises OSError.
 
-    The file gets `mode`; with None it keeps the mode and owner that it had, and is private when new. Links are
-    followed. In a folder where everybody may write, what a stranger has put there is replaced instead.
+    The file gets `mode`. With None it keeps its mode and owner, and a new file is private. Symbolic links are followed,
+    except that another user's file or link in a world-writable directory is replaced.
     """
     strange = _is_strangers(path)
     target = path.parent.resolve() / path.name if strange else path.resolve()
-    # `tempfile` would do the same, but to load it takes longer than to write
+    # Importing `tempfile` would take longer than the write.
     temporary = target.with_name(f".{target.name}.{os.urandom(4).hex()}")
     handle = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
     try:
@@ -47,7 +47,7 @@ def write_atomically(path: Path, content: str | bytes, *, mode: int | None = Non
 
 
 def _is_strangers(path: Path) -> bool:
-    """Is what stands there, a link included, somebody else's in a folder like /tmp?"""
+    """Return whether the path is another user's file or link in a world-writable directory such as /tmp."""
     folder = os.stat(path.parent)
     if not folder.st_mode & stat.S_IWOTH:
         return False
@@ -58,7 +58,7 @@ def _is_strangers(path: Path) -> bool:
 
 
 def _adopt(target: Path, handle: int) -> None:
-    """Give the new file the mode, and as far as we may the owner, of the one that it replaces."""
+    """Copy the mode and, if permitted, the owner of the replaced file to the new one."""
     with contextlib.suppress(FileNotFoundError, PermissionError):
         state = target.stat()
         os.fchmod(handle, state.st_mode & 0o7777)

@@ -1,4 +1,4 @@
-"""The entry point of `hashell`: options, then a program of its own, one command, a script, or the prompt."""
+"""Entry point of `hashell`: parses options, then runs a subprogram, a command, a script or the prompt."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ from hashell.stack.interpreter import keep_to_path, python_command
 if TYPE_CHECKING:
     from hashell.shell.session import Options
 
-#: Threads of theirs may still be at work when they end.
+# Subprograms whose threads may still be running when they return.
 _WITH_THREADS = ("monitor", "exporter", "demo")
-#: New containers before the garbage collector looks: a command makes many that live as long as it does.
+# Garbage collection threshold. It is high because most objects live until the command exits.
 _COLLECT_AFTER = 100_000
 
 _UNWRITABLE = (errno.ENOSPC, errno.EIO, errno.EDQUOT, errno.EBADF)
 
 
 def main(argv: list[str] | None = None) -> int:
-    """Run hashell. Returns the exit code; never raises but for SystemExit from a program's own options."""
+    """Run hashell and return the exit code. Only SystemExit from a subprogram's option parser is raised."""
     prepare_streams()
     keep_to_path(os.environ)
     arguments = [as_text(word) for word in (sys.argv[1:] if argv is None else argv)]
@@ -34,7 +34,7 @@ def main(argv: list[str] | None = None) -> int:
         if not word.isascii() and any("\ud800" <= c <= "\udfff" for c in word):
             return usage_error(f"argument {number} is not UTF-8 text: {word!a}")
     if argv is None and arguments[:1] == ["simulate"]:
-        gc.disable()  # nothing that it makes is thrown away before its end
+        gc.disable()  # a simulation produces no garbage before it exits
     elif argv is None:
         gc.set_threshold(_COLLECT_AFTER)
     try:
@@ -42,7 +42,7 @@ def main(argv: list[str] | None = None) -> int:
         sys.stdout.flush()
         if argv is None and not any(program in arguments for program in _WITH_THREADS):
             sys.stderr.flush()
-            os._exit(code)  # taking down what was made takes as long as a part of the work
+            os._exit(code)  # skips the slow interpreter teardown
         return code
     except KeyboardInterrupt:
         print("Ctrl-C, leaving", file=sys.stderr)
@@ -62,9 +62,9 @@ def main(argv: list[str] | None = None) -> int:
 
 
 def prepare_streams() -> None:
-    """Streams that are closed lose what is written to them; letters that a locale lacks are shown as escapes.
+    """Redirect closed standard streams to /dev/null, and escape characters that the locale cannot encode.
 
-    Nothing that a cluster's users wrote steers the terminal of whoever reads it.
+    Terminal output is also filtered, so that text from other cluster users cannot control the terminal.
     """
     if sys.stdin is None:
         sys.stdin = open(os.devnull)  # noqa: SIM115
@@ -79,12 +79,12 @@ def prepare_streams() -> None:
 
 
 def discard_output() -> None:
-    """Point standard output nowhere, so that what still waits for it cannot fail again at the end."""
+    """Redirect standard output to /dev/null, so that flushing buffered output at exit cannot fail again."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
 def as_text(word: str) -> str:
-    """A word of the command line as UTF-8, whatever the locale says; what is no UTF-8 stays recognisable."""
+    """Decode a command-line argument as UTF-8 regardless of the locale. Invalid bytes become surrogate escapes."""
     return os.fsencode(word).decode("utf-8", "surrogateescape") if not word.isascii() else word
 
 
@@ -107,7 +107,7 @@ def _main(arguments: list[str]) -> int:
         if code := begin(arguments[1:]):
             return code
         arguments = ["-y", *arguments[1:]]
-    if arguments[:1] == ["crm"]:  # copied from elsewhere
+    if arguments[:1] == ["crm"]:  # a command pasted from crmsh documentation
         arguments = arguments[1:]
     if arguments[:1] and arguments[0] in PROGRAMS:
         return run_program(arguments[0], arguments[1:])
@@ -132,7 +132,7 @@ def _main(arguments: list[str]) -> int:
 
 
 def become(user: str) -> None:
-    """Start again with the rights of the user that the option core.user names, by way of sudo."""
+    """Re-execute hashell through sudo as `user` (the core.user preference), if necessary."""
     if not user or "SUDO_USER" in os.environ:
         return
     import pwd
@@ -145,7 +145,7 @@ def become(user: str) -> None:
 
 
 def run_shell(options: Options, script: str, words: list[str]) -> int:
-    """A script, one command line, a session at a level, or the prompt."""
+    """Run a script, a single command or the interactive prompt, and return the exit code."""
     from hashell.client.source import check_node
     from hashell.model.diagnostics import HashellError
     from hashell.shell import batch

@@ -1,7 +1,7 @@
-"""`hashell demo`: the main job in a minute: three nodes, a web cluster from a script, a node killed, a failover.
+"""`hashell demo`: starts a three-node web cluster on this host, kills a node and shows the failover.
 
-Each step says what happens; the last line sums up. On a terminal the shell opens on the cluster afterwards, and the
-cluster is stopped when it is left.
+Each step is printed, followed by a summary line. On a terminal the shell then opens on the cluster, and leaving it
+stops the cluster.
 """
 
 from __future__ import annotations
@@ -42,9 +42,9 @@ from hashell.status.board.problems import problems_of
 from hashell.status.board.views import Board
 
 NODES = 3
-#: Ports that are tried for the web site, from the one that the script names: many machines have something on 8080.
+# Number of ports to try, starting at the script's, because 8080 is often in use.
 _PORTS = 50
-_ADDRESSES = 10  #: and addresses: another cluster with the same example has the first one
+_ADDRESSES = 10  # addresses to try; another cluster may run the same example
 _LEAST_FREE = 10_000_000  #: bytes for the nodes' files and logs
 YOURS = """
 The cluster is yours now. Try: status, monitor, help. It ends when you leave the shell: quit
@@ -54,7 +54,7 @@ T = TypeVar("T")
 
 
 class StepFailed(Diagnostic):
-    """One step of the demo did not come to its end."""
+    """A step of the demo timed out."""
 
     code = "H110"
     step: str
@@ -69,7 +69,7 @@ class StepFailed(Diagnostic):
 
 
 class Lacking(Diagnostic):
-    """Something the demo needs is taken, or not there."""
+    """A prerequisite of the demo is missing or in use."""
 
     code = "H111"
     what: str
@@ -86,7 +86,7 @@ class ScriptFailed(Diagnostic):
 
 
 class Demo:
-    """One run. `say` prints a step."""
+    """One run of the demo on an embedded cluster."""
 
     def __init__(self, base: Path, script: Path, site: tuple[str, int], console: Console) -> None:
         self._base, self._script, self._site, self._console = base, script, site, console
@@ -102,7 +102,7 @@ class Demo:
         self._console.print(stamp, text, markup=False, highlight=False, soft_wrap=True)
 
     async def run(self) -> str:
-        """All steps; the summing-up line. Raises HashellError when one fails."""
+        """Run all steps and return the summary line. Raises HashellError if a step fails."""
         await self.start()
         await self.configure()
         server = await self.wait("the web site", self.served_by, 60)
@@ -131,9 +131,9 @@ class Demo:
             raise HashellError(ScriptFailed(script=self._script.name, said=said.strip()))
 
     def has_address(self, address: str) -> bool:
-        """Take an address for this cluster, as its agent does later: False if another cluster here has it.
+        """Claim an address through the IPaddr2 agent. Return False if another local cluster holds it.
 
-        The page of that one would be taken for ours.
+        Otherwise the demo would mistake that cluster's page for its own.
         """
         node = self._nodes.names[0]
         environ = {
@@ -154,7 +154,7 @@ class Demo:
             self._console.out(f"          {line}", highlight=False)
 
     async def _hashell(self, *words: str) -> tuple[int | None, str]:
-        """Run a command as it is typed; its exit code and output."""
+        """Run a hashell command in a subprocess, and return its exit code and output."""
         command = [*python_command("hashell.cli"), *words]
         process = await asyncio.create_subprocess_exec(
             *command, env=self.environment(), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
@@ -163,7 +163,7 @@ class Demo:
         return process.returncode, output.decode(errors="replace")
 
     async def fail_over(self, server: str) -> tuple[str, float]:
-        """Kill the serving node; the node that serves next and how long the site was away, in seconds."""
+        """Kill the serving node. Return the node that takes over, and the downtime in seconds."""
         self.say(f"killing every process of {server} (SIGKILL)")
         killed = time.monotonic()
         await self._nodes.kill_node(server)
@@ -192,24 +192,24 @@ class Demo:
             await self._nodes.stop()
 
     def runs(self) -> bool:
-        """Whether any node of a demo runs."""
+        """Return whether any demo node is running."""
         return any(node.running for node in self._nodes.status())
 
     def forget(self) -> None:
-        """Delete the files of a demo that is over, so that the next one begins with nothing."""
+        """Delete the files of a finished demo, so that the next one starts clean."""
         self._nodes.remove()
         (self._base / self._script.name).unlink(missing_ok=True)
         with contextlib.suppress(OSError):
             self._base.rmdir()
 
     def busy(self, doing: str) -> contextlib.AbstractContextManager[object]:
-        """Says on a terminal what is being done, for as long as it takes."""
+        """Return a context manager that shows a spinner with this text if the output is a terminal."""
         return self._console.status(doing) if self._console.is_terminal else contextlib.nullcontext()
 
-    # -- what is asked again and again ----------------------------------------------------------------------
+    # -- polling -------------------------------------------------------------------------------------------
 
     async def wait(self, what: str, probe: Callable[[], Awaitable[T]], seconds: float, step: float = 0.2) -> T:
-        """The first true value of `probe`; on a terminal a spinner says what is waited for."""
+        """Poll `probe` and return its first true value. Raises HashellError after `seconds`."""
         deadline = time.monotonic() + seconds
         with self.busy(f"waiting for {what}"):
             while True:
@@ -221,12 +221,12 @@ class Demo:
                 await asyncio.sleep(step)
 
     async def served_by(self) -> str:
-        """The node named by the page behind the floating address, or ''."""
+        """Return the node that serves the page at the virtual IP, or ''."""
         return await asyncio.to_thread(fetch_node, self._url)
 
     @contextlib.asynccontextmanager
     async def cluster(self, avoid: str = "") -> AsyncIterator[Cluster]:
-        """A connection to a running node other than `avoid`."""
+        """Connect to a running node other than `avoid`."""
         last: HashellError | None = None
         for name in self._nodes.names:
             if name == avoid or not self._nodes.node_running(name):
@@ -270,13 +270,13 @@ class Demo:
         return "; ".join(filter(None, [nodes, resources, *(problem.text for problem in problems_of(board))]))
 
     def environment(self) -> dict[str, str]:
-        """The environment in which hashell finds this cluster."""
+        """Return the environment variables that point hashell at the demo cluster."""
         return dict(os.environ, HASHELL_EMBEDDED_DIR=str(self._base))
 
     def in_another_terminal(self) -> str:
-        """The command that shows this cluster elsewhere: it is not the one that hashell finds by itself.
+        """Return the command that shows the demo cluster's status from another terminal.
 
-        Whoever has started this from an environment of its own, as uvx does, may have put that into the path only here.
+        It uses the program's full path if hashell may be on PATH only in this process, as with uvx.
         """
         beside = Path(sys.executable).with_name("hashell")
         found = shutil.which("hashell")
@@ -286,8 +286,8 @@ class Demo:
 
 
 def fetch_node(url: str) -> str:
-    """The node that the page at `url` names, or '' when nothing answers."""
-    # A proxy that the environment names cannot reach addresses of this machine.
+    """Return the node name on the page at `url`, or '' if the request fails."""
+    # A proxy from the environment could not reach this host's local addresses.
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     try:
         with direct.open(url, timeout=1.0) as response:
@@ -299,7 +299,7 @@ def fetch_node(url: str) -> str:
 
 
 def site_of(script: Path) -> tuple[str, int]:
-    """Address and port of the web site that the script configures."""
+    """Return the address and port of the web site that a script configures."""
     text = script.read_text(encoding="utf-8")
     address, port = re.search(r"\bip=([\d.]+)", text), re.search(r"\bport=(\d+)", text)
     if not address or not port:
@@ -308,13 +308,13 @@ def site_of(script: Path) -> tuple[str, int]:
 
 
 def at_site(script: str, site: tuple[str, int]) -> str:
-    """The script with its web site at another address and port."""
+    """Return the script with the web site's address and port replaced."""
     moved = re.sub(r"\b(ip|listenaddress)=[\d.]+", rf"\g<1>={site[0]}", script)
     return re.sub(r"\bport=\d+", f"port={site[1]}", moved)
 
 
 def free_site(site: tuple[str, int], has_address: Callable[[str], bool]) -> tuple[str, int]:
-    """The site, at the next address we can have and port where nothing listens. Raises HashellError without one."""
+    """Return the first available address and port, starting at `site`. Raises HashellError if there is none."""
     address, first = site
     for port in range(first, first + _PORTS):
         for number in range(_ADDRESSES):
@@ -330,7 +330,7 @@ def free_site(site: tuple[str, int], has_address: Callable[[str], bool]) -> tupl
 
 
 def check_machine(folder: Path, address: str) -> None:
-    """Raises HashellError where the demo could begin, but never come to its end."""
+    """Raise HashellError if the demo's address is unreachable, or its directory is unusable or short of space."""
     with socket.socket(type=socket.SOCK_DGRAM) as probe:
         try:
             probe.connect((address, 9))
@@ -349,7 +349,7 @@ def check_machine(folder: Path, address: str) -> None:
 
 
 def port_is_free(site: tuple[str, int]) -> bool:
-    """Whether nothing listens where the demo's web server would be."""
+    """Return whether a server can bind to this address and port."""
     with socket.socket() as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
@@ -360,7 +360,7 @@ def port_is_free(site: tuple[str, int]) -> bool:
 
 
 def example(name: str) -> Path:
-    """A script of the examples folder."""
+    """Return the path of a bundled example script."""
     return EXAMPLES / name
 
 
@@ -391,7 +391,7 @@ def _folder() -> Path:
 
 
 def _end_with_the_terminal() -> None:
-    """Have the nodes stopped as well when the terminal is closed: nobody would know of them."""
+    """Cancel the demo on SIGHUP and SIGTERM, so that closing the terminal leaves no nodes running."""
     task = asyncio.current_task()
     assert task is not None
     for number in (signal.SIGHUP, signal.SIGTERM):
@@ -399,12 +399,12 @@ def _end_with_the_terminal() -> None:
 
 
 async def in_foreground(words: list[str], environ: dict[str, str]) -> None:
-    """Run a program at the terminal on standard input as a shell does: a ctrl-c there is for it alone."""
+    """Run a program as the terminal's foreground process group, so that Ctrl-C reaches only that program."""
 
     def take_terminal() -> None:
         os.setpgid(0, 0)
         _give_terminal(os.getpgrp())
-        # Nobody here could continue it.
+        # The demo has no job control to resume a suspended program.
         signal.signal(signal.SIGTSTP, signal.SIG_IGN)
 
     process = await asyncio.create_subprocess_exec(*words, env=environ, preexec_fn=take_terminal)
@@ -412,12 +412,12 @@ async def in_foreground(words: list[str], environ: dict[str, str]) -> None:
         await process.wait()
     finally:
         with contextlib.suppress(ProcessLookupError):
-            process.send_signal(signal.SIGHUP)  # where it is not the program that has ended this
+            process.send_signal(signal.SIGHUP)  # it is still running if the demo was cancelled
         _give_terminal(os.getpgrp())
 
 
 def _give_terminal(group: int) -> None:
-    """Make a process group that of the foreground; from the background that is allowed only with SIGTTOU ignored."""
+    """Make `group` the terminal's foreground process group. A background caller must ignore SIGTTOU for this."""
     before = signal.signal(signal.SIGTTOU, signal.SIG_IGN)
     with contextlib.suppress(OSError):  # the terminal may be gone
         os.tcsetpgrp(0, group)

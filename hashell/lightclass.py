@@ -1,9 +1,9 @@
-"""Data classes for what commands load: `dataclass`, `field` and `replace` of the library, in a light form.
+"""Replacements for `dataclass`, `field` and `replace` that are fast to import.
 
-The library compiles half a dozen methods for each class, which took a tenth of a small command's time and a quarter of
-the monitor's start. Classes that are decorated here share their methods. For type checkers, and for the functions of
-`dataclasses`, they are data classes like any other. Making an object takes about a microsecond longer: a class of which
-there are thousands has an `__init__` of its own, and daemons stay with the library.
+The standard library compiles several methods per class, which took a tenth of a small command's run time and a quarter
+of the monitor's startup. These classes share their methods instead, but remain ordinary data classes to type checkers
+and the `dataclasses` functions. Instantiation takes about a microsecond longer, so classes with thousands of instances
+define their own `__init__`, and daemons use the standard library.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 
 class _Field:
-    """What `field` was told: default, default_factory, compare, repr."""
+    """The options passed to `field`: default, default_factory, compare and repr."""
 
     def __init__(self, **options: Any) -> None:
         if unknown := options.keys() - {"default", "default_factory", "compare", "repr"}:
@@ -54,7 +54,7 @@ class _Shape:
 
 
 class _Genuine:
-    """An attribute that `dataclasses` gives a class and looks for. It is made when somebody does."""
+    """A descriptor that creates `__dataclass_fields__` or `__dataclass_params__` on first access."""
 
     def __init__(self, cls: type, name: str) -> None:
         self._cls, self._name = cls, name
@@ -112,7 +112,7 @@ def _frozen(self: Any, name: str, value: Any = None) -> None:
 def _dataclass(
     cls: type | None = None, /, *, frozen: bool = False, eq: bool = True, kw_only: bool = False, slots: bool = False
 ) -> type | Callable[[type], type]:
-    """`slots` has no effect, but tells type checkers that nothing else may be set."""
+    """Decorate a class like `dataclasses.dataclass`. `slots` only affects type checkers."""
     methods: dict[str, Any] = {"__init__": _init, "__repr__": _repr}
     if eq:
         methods |= {"__eq__": _eq, "__hash__": _hash if frozen else None}
@@ -123,7 +123,7 @@ def _dataclass(
         shape = _Shape(cls, frozen=frozen, eq=eq, kw_only=kw_only)
         own = vars(cls)
         for name, method in methods.items():
-            if own.get(name) is None:  # Python itself puts None for the hash beside an __eq__
+            if own.get(name) is None:  # Python sets __hash__ to None if a class defines __eq__
                 setattr(cls, name, method)
         given: dict[str, Any] = {"__shape__": shape, "__match_args__": shape.names}
         for name in ("__dataclass_fields__", "__dataclass_params__"):

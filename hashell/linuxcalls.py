@@ -1,6 +1,6 @@
-"""Calls of Linux that some Pythons lack, because they were built for older kernels, such as conda-forge's.
+"""Linux system calls that are missing from Python builds for older kernels, such as conda-forge's.
 
-A kernel that is itself too old for one refuses it with an OSError, here as in `os`.
+If the running kernel lacks a call, it raises OSError, as in `os`.
 """
 
 from __future__ import annotations
@@ -8,17 +8,17 @@ from __future__ import annotations
 import os
 import signal
 
-#: The same on each architecture.
+# System call numbers, which are the same on all architectures.
 _PIDFD_SEND_SIGNAL, _PIDFD_OPEN = 424, 434
 
 
 def open_process(pid: int) -> int:
-    """A handle of a process, readable once that has ended. Raises OSError."""
+    """Return a pidfd, which becomes readable when the process exits. Raises OSError."""
     return os.pidfd_open(pid) if hasattr(os, "pidfd_open") else _call("syscall", _PIDFD_OPEN, pid, 0)
 
 
 def signal_process(handle: int, number: signal.Signals) -> None:
-    """Send a signal to the process of a handle, never to a later one of the same number. Raises OSError."""
+    """Send a signal through a pidfd, which is safe against pid reuse. Raises OSError."""
     if hasattr(signal, "pidfd_send_signal"):
         signal.pidfd_send_signal(handle, number)
     else:
@@ -26,7 +26,7 @@ def signal_process(handle: int, number: signal.Signals) -> None:
 
 
 def open_memory(name: str) -> int:
-    """A file that is on no disk, closed in programs that are started. Raises OSError."""
+    """Return a close-on-exec descriptor for an anonymous in-memory file (memfd). Raises OSError."""
     if hasattr(os, "memfd_create"):
         return os.memfd_create(name)
     close_on_exec = 1

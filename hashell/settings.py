@@ -1,7 +1,7 @@
-"""Where one node's files, sockets and users are: the same daemons run a production node or an embedded one.
+"""The paths, socket names and user accounts of a production or embedded node.
 
-A production node uses the places of Corosync and Pacemaker; an embedded node has all of them below one folder
-and its IPC names prefixed, because several nodes share one machine.
+A production node uses the paths of Corosync and Pacemaker. An embedded node keeps all files under one directory and
+prefixes its IPC names, because several nodes share the host.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from hashell.lightclass import dataclass, field
 
 
 def embedded_dir(environ: Mapping[str, str]) -> Path:
-    """The folder of this user's embedded cluster: HASHELL_EMBEDDED_DIR, or `$XDG_STATE_HOME/hashell/embedded`."""
+    """Return the embedded cluster's directory: HASHELL_EMBEDDED_DIR, or `$XDG_STATE_HOME/hashell/embedded`."""
     if chosen := environ.get("HASHELL_EMBEDDED_DIR"):
         return Path(chosen)
     state = environ.get("XDG_STATE_HOME") or str(Path(environ.get("HOME", "/")) / ".local" / "state")
@@ -22,12 +22,12 @@ def embedded_dir(environ: Mapping[str, str]) -> Path:
 
 
 def cache_dir(environ: Mapping[str, str]) -> Path:
-    """What this user can lose without harm: `$XDG_CACHE_HOME/hashell`."""
+    """Return the user's cache directory, `$XDG_CACHE_HOME/hashell`."""
     return Path(environ.get("XDG_CACHE_HOME") or Path(environ.get("HOME") or "/") / ".cache") / "hashell"
 
 
 def _is_text(value: object) -> bool:
-    """A text that a path, a name or an environment can hold."""
+    """Return whether the value is a string that is valid in a path or an environment variable."""
     if not isinstance(value, str) or "\0" in value:
         return False
     try:
@@ -37,7 +37,7 @@ def _is_text(value: object) -> bool:
     return True
 
 
-#: What each type of field takes from JSON.
+# Validator for the JSON value of each field type.
 _FITS: Mapping[str, Callable[[Any], bool]] = {
     "str": _is_text,
     "Path": lambda value: _is_text(value) and value.startswith("/"),
@@ -51,13 +51,13 @@ _FITS: Mapping[str, Callable[[Any], bool]] = {
         and all(_is_text(name) and type(number) in (int, float) for name, number in value.items())
     ),
 }
-#: What one daemon process is told beside the settings that all share.
+# Fields that differ per daemon process and are not saved.
 _OF_PROCESSES = frozenset({"refused", "listeners", "resumes", "respawned", "leaves"})
 
 
 @dataclass(frozen=True)
 class NodeSettings:
-    """Static facts of one node, handed to every daemon. Paths are absolute."""
+    """The static settings of a node, passed to every daemon. Paths are absolute."""
 
     name: str = ""  #: node name; '' = from corosync.conf or uname
     corosync_conf: Path = Path("/etc/corosync/corosync.conf")
@@ -68,36 +68,36 @@ class NodeSettings:
     agent_dir: Path = Path("/run/resource-agents")  #: HA_RSCTMP: state files of agents
     log_dir: Path = Path("/var/log/hashell")
     ocf_root: Path = Path("/usr/lib/ocf")
-    own_agents: str = ""  #: folder of OCF agents that need no root to install, PROVIDER/TYPE below it; "" = none
+    own_agents: str = ""  # user-installed OCF agents, as PROVIDER/TYPE under this directory; "" = none
     ipc_prefix: str = ""  #: put before every IPC service name
-    user: str = "hacluster"  #: owner of CIB files and the unprivileged daemons; '' = stay who we are
+    user: str = "hacluster"  # owner of CIB files and the unprivileged daemons; '' = the current user
     group: str = "haclient"
     embedded: bool = False
     env: dict[str, str] = field(default_factory=dict)  #: extra environment of agents
-    #: of one daemon process: inputs that it does not take, with the end of that on the monotonic clock (faults.py)
+    # Per process: inputs to reject, each with its expiry on the monotonic clock (see `hashell.stack.faults`).
     refused: dict[str, float] = field(default_factory=dict)
-    #: of one daemon process: descriptors of the sockets that have the names of its services already
+    # Per process: descriptors of sockets that are already bound to the daemon's service names.
     listeners: dict[str, int] = field(default_factory=dict)
-    #: of one daemon process: the daemon was started again, and its node goes on
+    # Per process: the daemon was restarted while its node kept running.
     resumes: bool = False
-    #: of one daemon process: its supervisor has had another one before, perhaps on a ring that was lost
+    # Per process: the supervisor has run this daemon before, possibly in a membership that was since lost.
     respawned: bool = False
-    #: of one daemon process: it was started for the stop of its node
+    # Per process: the daemon was started in order to shut its node down.
     leaves: bool = False
 
     def ipc_name(self, service: str) -> str:
-        """The abstract socket name of an IPC service such as `cib_rw`, without the leading NUL."""
+        """Return the abstract socket name of an IPC service such as `cib_rw`, without the leading NUL."""
         return self.ipc_prefix + service
 
     @property
     def ocf_folders(self) -> tuple[Path, ...]:
-        """Where OCF agents are looked for, PROVIDER/TYPE below each, in this order."""
+        """The directories searched for OCF agents (PROVIDER/TYPE), in order."""
         own = (Path(self.own_agents),) if self.own_agents else ()
         return (*own, self.ocf_root / "resource.d")
 
     @property
     def address_dir(self) -> Path:
-        """Has a note for each floating address that is started."""
+        """The directory with a state file for each started virtual IP."""
         return self.run_dir / "addresses"
 
     @property
@@ -116,7 +116,7 @@ class NodeSettings:
 
     @classmethod
     def from_json(cls, text: str) -> NodeSettings:
-        """Inverse of to_json. Raises ValueError on text that is not one."""
+        """Parse settings written by `to_json`. Raises ValueError if they are invalid."""
         import json
 
         data = json.loads(text)

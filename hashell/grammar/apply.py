@@ -398,7 +398,7 @@ class _Applier:
                     self.config.notes.append(
                         CheckWarning(
                             owner=element.get("id", ""),
-                            message=f"{name} is no resource (yet)",
+                            message=f"resource {name} is not defined yet",
                             hint="define it before the commit",
                         )
                     )

@@ -60,4 +60,4 @@ def rule_faults(element: Any, others: Collection[str] = ()) -> Iterator[RuleFaul
             near = nearest(value.lower(), allowed)
             meant = f"; did you mean '{near}'?" if near else ""
             listed = f"{', '.join(allowed[:-1])} or {allowed[-1]}"
-            yield RuleFault(value, f"{name} is never '{value}'", f"it is {listed}{meant}")
+            yield RuleFault(value, f"{name} is never '{value}'", f"expected {listed}{meant}")

@@ -117,7 +117,7 @@ def unusable_values(config: Configuration, element: Element) -> Iterator[Diagnos
         kind = UnusableValue if fault.sure else CheckWarning
         yield kind(owner=object_id(element), message=fault.text(), hint=fault.hint)
     for strange in rule_faults(element, _attributes(config)) if element.find(".//expression") is not None else ():
-        yield UnusableValue(owner=object_id(element), message=f"its rule: {strange.text}", hint=strange.hint)
+        yield UnusableValue(owner=object_id(element), message=f"invalid rule: {strange.text}", hint=strange.hint)
 
 
 def _hidden_values(element: Element) -> Iterator[Diagnostic]:
@@ -125,7 +125,9 @@ def _hidden_values(element: Element) -> Iterator[Diagnostic]:
     for pair in element.iter("nvpair"):
         name = pair.get("name", "")
         if stands_for_secret(name, value := pair.get("value", "")):
-            yield _error(element, f"{name} is {value}, which only stands for a secret", f"{name}=… with its value")
+            yield _error(
+                element, f"{name} is {value}, the placeholder for a redacted secret", f"set {name}=… to the real value"
+            )
 
 
 def _attributes(config: Configuration) -> set[str]:
@@ -149,7 +151,7 @@ def _resource(config: Configuration, element: Element) -> Iterator[Diagnostic]:
     agent = config.query.agent(element)
     info = config.agents.info(*agent)
     if info is not None and info.fault:
-        yield _error(element, info.fault, f"{info.remedy}; `configure commit force` takes it as it is")
+        yield _error(element, info.fault, f"{info.remedy}; `configure commit force` overrides this check")
         return
     if not agent.is_remote:  # implemented by the controller
         yield from _missing(config, element, agent, info)
@@ -161,8 +163,8 @@ def _resource(config: Configuration, element: Element) -> Iterator[Diagnostic]:
     if element.find("operations//expression") is not None:
         yield _error(
             element,
-            "rules about nodes in the parameters of an operation are deprecated",
-            "a rule there may name dates only",
+            "node attribute rules in operation parameters are deprecated",
+            "use only date expressions in this rule",
         )
     yield from _meta(config, element)
 
@@ -184,17 +186,17 @@ def _missing(config: Configuration, element: Element, agent: Agent, info: AgentI
         install = f"apt-get install {package}" if package else "install it"
         yield AbsentAgent(
             owner=object_id(element),
-            message=f"{agent.spec} is installed on no node",
-            hint=meant or f"{install} on all of them; `configure commit force` takes it without",
+            message=f"{agent.spec} is not installed on any node",
+            hint=meant or f"{install} on every node; `configure commit force` overrides this check",
         )
     elif info is None:
         yield _error(
             element,
             f"{agent.spec}: no such resource agent is installed here",
-            meant or "`ra list ocf` shows the agents; `configure commit force` takes it without a check",
+            meant or "`ra list ocf` shows the agents; `configure commit force` overrides this check",
         )
     elif not here:
-        yield _warning(element, f"{agent.spec} is not installed here, checked by what is known of it")
+        yield _warning(element, f"{agent.spec} is not installed here; checked against recorded metadata")
 
 
 def _parameters(config: Configuration, element: Element, agent: Agent, info: AgentInfo) -> Iterator[Diagnostic]:
@@ -212,7 +214,7 @@ def _parameters(config: Configuration, element: Element, agent: Agent, info: Age
         yield (_warning if info.recorded and agent.is_fencing else _error)(
             element,
             f'parameter "{name}" is not known',
-            _near(name, info.parameters) or f"`ra info {agent.spec}` lists them",
+            _near(name, info.parameters) or f"`ra info {agent.spec}` lists the parameters",
         )
 
 
@@ -235,7 +237,7 @@ def _operations(element: Element, agent: Agent, info: AgentInfo) -> Iterator[Dia
             yield _error(
                 element,
                 f"action '{name}' is not in the metadata of the resource agent",
-                _near(name, names) or f"it has {', '.join(names)}",
+                _near(name, names) or f"supported actions: {', '.join(names)}",
                 fatal=True,
             )
             continue
@@ -257,7 +259,7 @@ def _operation_attributes(element: Element, info: AgentInfo | None) -> Iterator[
                 yield _warning(
                     element,
                     f"unknown attribute '{name}' of its {op.get('name')} operation",
-                    _near(name, OPERATION) or "it is only given to the agent",
+                    _near(name, OPERATION) or "it will be passed to the agent as a parameter",
                 )
 
 
@@ -274,7 +276,7 @@ def _unwatched(config: Configuration, elements: list[Element]) -> Iterator[Diagn
     if names:
         subject = f"{names[0]} has" if len(names) == 1 else f"{', '.join(names)} have"
         yield CheckWarning(
-            message=f"{subject} no monitor operation, so that a failure is not noticed",
+            message=f"{subject} no monitor operation, so failures will not be detected",
             hint=f"`configure monitor {names[0]} 10s` adds one",
         )
 
@@ -292,7 +294,7 @@ def _intervals(element: Element) -> Iterator[Diagnostic]:
             elif interval in seen:
                 yield _warning(
                     element,
-                    f"interval in monitor must be unique ({interval} is there twice)",
+                    f"interval in monitor must be unique ({interval} is used twice)",
                     "make one of them a second longer",
                 )
             seen.append(interval)
@@ -331,7 +333,7 @@ def _names(config: Configuration, element: Element) -> list[str]:
 def _tag(config: Configuration, element: Element) -> Iterator[Diagnostic]:
     for name in (ref.get("id", "") for ref in element.iterfind("obj_ref")):
         if config.find(name) is None and not config.configuration.xpath(".//*[@id=$id][not(self::obj_ref)]", id=name):
-            yield _error(element, f"{name} does not exist", "take it out of the tag")
+            yield _error(element, f"{name} does not exist", "remove it from the tag")
 
 
 def _constraint(config: Configuration, element: Element, list_nodes: Callable[[], list[str]]) -> Iterator[Diagnostic]:
@@ -352,11 +354,11 @@ def _constraint(config: Configuration, element: Element, list_nodes: Callable[[]
             yield _warning(
                 element,
                 f"resource {name} is grouped, constraints should apply to the group",
-                f"name {holder.get('id')}",
+                f"use {holder.get('id')} instead",
             )
         elif holder.tag in ("clone", "master", "bundle"):
             yield _warning(
-                element, f"resource {name} ambiguous, apply constraints to container", f"name {holder.get('id')}"
+                element, f"resource {name} ambiguous, apply constraints to container", f"use {holder.get('id')} instead"
             )
         yield from _unresolved(element, name, config.top_of(target))
     pattern = element.get("rsc-pattern")
@@ -401,9 +403,8 @@ def _unresolved(element: Element, name: str, outermost: Element) -> Iterator[Dia
     if outermost.tag in ("clone", "master", "bundle") and outermost.get("id") != name:
         yield _error(
             element,
-            f"the cluster does not find {name}, which is inside {outermost.get('id')}, "
-            "by its own name and would ignore the constraint",
-            f"name {outermost.get('id')}",
+            f"the cluster would ignore the constraint, because it cannot resolve {name} inside {outermost.get('id')}",
+            f"use {outermost.get('id')} instead",
         )
 
 
@@ -419,7 +420,9 @@ def _options(element: Element, keyword: str) -> Iterator[Diagnostic]:
     if keyword == "property" and element.get("id") != "cib-bootstrap-options":
         return
     if keyword == "op_defaults" and element.find(".//expression") is not None:
-        yield _error(element, "rules about nodes in op_defaults are deprecated", "a rule there may name dates only")
+        yield _error(
+            element, "node attribute rules in op_defaults are deprecated", "use only date expressions in this rule"
+        )
     known = {
         "property": {*PROPERTIES, *NEWER_NAMES, *_INTERNAL_PROPERTIES},
         "rsc_defaults": META_ATTRIBUTES,
@@ -432,9 +435,13 @@ def _options(element: Element, keyword: str) -> Iterator[Diagnostic]:
         elif keyword == "property" and (older := NEWER_NAMES.get(name, name)) in PROPERTIES and value is not None:
             option = PROPERTIES[older]
             if not option.valid(value):
-                hint = f"it is one of {', '.join(option.choices)}" if option.choices else f"it is a {option.kind}"
+                hint = (
+                    f"expected one of {', '.join(option.choices)}"
+                    if option.choices
+                    else f"expected a value of type {option.kind}"
+                )
                 used = option.instead or option.default
-                yield _error(element, f"'{value}' is not a value of {name}: {used} would be used", hint)
+                yield _error(element, f"invalid value '{value}' for {name}: {used} would be used", hint)
 
 
 def _unique_parameters(config: Configuration) -> Iterator[Diagnostic]:

@@ -101,7 +101,7 @@ def unconnected(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
 
 
 def _unreached(server: Element, where: str, name: str, address: str, parameter: str) -> CheckWarning:
-    message = f"listens on {where}, where no other machine reaches it, and not on the address of {name}"
+    message = f"listens on {where}, which other hosts cannot reach, instead of the address of {name}"
     value = f'"{_wildcards(address)[0]}"' if _is_cloned(server) else address
     return CheckWarning(owner=server.get("id", ""), message=message, hint=f"{parameter}={value} makes it reachable")
 
@@ -117,7 +117,7 @@ def _is_cloned(element: Element) -> bool:
 
 def _everywhere(server: Element, name: str, address: str, parameter: str) -> CheckWarning:
     message = f"is a clone, and listens on the address of {name}, which only one node has"
-    hint = f'{parameter}="{_wildcards(address)[0]}" lets it start on all'
+    hint = f'{parameter}="{_wildcards(address)[0]}" lets it start on every node'
     return CheckWarning(owner=server.get("id", ""), message=message, hint=hint)
 
 
@@ -126,7 +126,7 @@ def _astray(server: Element, name: str, near: str, pair: str) -> CheckWarning:
 
     pair: the name=value setting that corrects it.
     """
-    message = f"listens on the address of {name}, and runs with {near}"
+    message = f"listens on the address of {name}, but is colocated with {near}"
     return CheckWarning(owner=server.get("id", ""), message=message, hint=f"{pair} is the address of {near}")
 
 
@@ -145,17 +145,17 @@ def _apart(server: Element, bringer: Element) -> CheckWarning:
     elif group:
         hint = f"put {name} before {own} in the group {group}"
     elif group := _group_of(bringer):
-        hint = f"put {own} behind {name} in the group {group}"
+        hint = f"put {own} after {name} in the group {group}"
     return CheckWarning(owner=own, message=f"needs the address of {name}, and may run on another node", hint=hint)
 
 
 def _early(server: Element, name: str) -> CheckWarning:
     own, group = server.get("id", ""), server.getparent()
     members = [each.get("id", "") for each in group.iterfind("primitive")] if group is not None else []
-    hint = f"`configure order {own}-after-{name} Mandatory: {name} {own}` has it wait"
+    hint = f"`configure order {own}-after-{name} Mandatory: {name} {own}` starts the address first"
     if name in members and group is not None and group.tag == "group":
         hint = f"put {name} before {own} in the group {group.get('id')}"
-    return CheckWarning(owner=own, message=f"may start before its address {name} is there", hint=hint)
+    return CheckWarning(owner=own, message=f"may start before its virtual IP {name}", hint=hint)
 
 
 def _is_free(address: set[str], links: Iterable[Link]) -> bool:
@@ -204,8 +204,8 @@ def unbrought(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
     for owner, addresses in needed.items():
         for address in addresses:
             if address not in brought:
-                hint = "add it as a resource, such as IPaddr2, that runs with it; or give it to every node yourself"
-                yield CheckWarning(owner=owner, message=f"no resource brings its address {address}", hint=hint)
+                hint = "add a colocated resource such as IPaddr2, or configure the address on every node"
+                yield CheckWarning(owner=owner, message=f"no resource provides its address {address}", hint=hint)
 
 
 def _addresses(config: Cib, element: Element) -> Iterator[str]:
@@ -243,7 +243,9 @@ def outside(config: Configuration, elements: list[Element]) -> Iterator[NoNetwor
             continue
         if config.agents.has_network(address) is False:
             message = f"no node is in the network of {address}"
-            hint = "check the address; if it is right, nic= names the card that gets it, and cidr_netmask= the network"
+            hint = (
+                "check the address; if it is correct, set nic= to the interface and cidr_netmask= to the prefix length"
+            )
             yield NoNetwork(owner=element.get("id", ""), message=message, hint=hint)
 
 
@@ -253,7 +255,7 @@ def mismasked(config: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
         mask = _value(config, element, "cidr_netmask") if _kind(config, element) in _BRINGING else ""
         if mask.isdecimal() and int(mask) > _BITS and ":" not in _value(config, element, "ip"):
             message = f"cidr_netmask of an IPv4 address cannot be '{mask}'"
-            yield CheckWarning(owner=element.get("id", ""), message=message, hint=f"it is 0 to {_BITS}, such as 24")
+            yield CheckWarning(owner=element.get("id", ""), message=message, hint=f"expected 0 to {_BITS}, such as 24")
 
 
 def borrowed(config: Configuration, elements: list[Element]) -> Iterator[CheckWarning]:
@@ -269,7 +271,7 @@ def borrowed(config: Configuration, elements: list[Element]) -> Iterator[CheckWa
             address = _address(_value(config, element, "ip"))
             if address and (node := config.agents.owner_of(address)):
                 message = f"{address} is the address of {node} itself, which would lose it when {name} stops or moves"
-                yield CheckWarning(owner=name, message=message, hint="choose an address that no machine has")
+                yield CheckWarning(owner=name, message=message, hint="choose an unused address")
 
 
 def _network(config: Cib, element: Element) -> ipaddress.IPv4Network | ipaddress.IPv6Network | None:

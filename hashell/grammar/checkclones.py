@@ -33,7 +33,7 @@ def doubled(config: Cib, elements: list[Element]) -> Iterator[OneNodeOnly]:
             continue
         if harm := _harm(config.query, primitive, clone):
             name = primitive.get("id", "")
-            hint = f"leave {name} out of {clone.get('id')}; a colocation and an order keep it beside one of the copies"
+            hint = f"remove {name} from {clone.get('id')}, then colocate and order it with the clone"
             yield OneNodeOnly(owner=clone.get("id", ""), message=harm, hint=hint)
 
 

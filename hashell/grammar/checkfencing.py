@@ -39,7 +39,7 @@ def unreachable(config: Configuration, elements: list[Element]) -> Iterator[Chec
         if address is None or address.required:
             continue  # missing required parameters are reported elsewhere
         if not device.params.keys() & {_WHERE, address.former} and not is_true(device.params.get(_ITSELF)):
-            message = "has no ip, so that it reaches no device and fences nobody"
+            message = "has no ip parameter, so it cannot reach a device or fence any node"
             yield CheckWarning(owner=device.id, message=message, hint=f"add params {_WHERE}=…")
 
 
@@ -50,9 +50,9 @@ def nameless(config: Configuration, elements: list[Element]) -> Iterator[CheckWa
     for device, info in _devices(config, elements):
         where = device.params.get(_WHERE)
         if where and info.actions and info.action("list") is None and not device.params.keys() & {*_FOR}:
-            message = f"switches the machine at {where}, and would be used for every node"
+            message = f"controls only the host at {where}, but would be used to fence every node"
             yield CheckWarning(
-                owner=device.id, message=message, hint=f"add params {_FOR[0]}=NODE with the node that it is"
+                owner=device.id, message=message, hint=f"add params {_FOR[0]}=NODE with the node that it controls"
             )
 
 
@@ -69,7 +69,7 @@ def misspelt_targets(config: Configuration, elements: list[Element]) -> Iterator
     for name in changed:
         for host in hosts[name]:
             if host.lower() not in known and (question := meant(host, left)):
-                yield CheckWarning(owner=name, message=f"is for {host}, which is no node", hint=question)
+                yield CheckWarning(owner=name, message=f"its fencing target {host} is not a node", hint=question)
 
 
 def _hosts(device: FenceDevice) -> list[str]:
@@ -94,13 +94,13 @@ def self_fencing(config: Configuration, elements: list[Element]) -> Iterator[Dia
     if "hashell" in (config.query.options().get("dc-version") or ""):
         yield _warning(
             setting,
-            "with stonith-watchdog-timeout each node needs a watchdog, and is reset when it has no majority",
-            "`help Fencing` tells more; a node of Pacemaker without sbd would end at once",
+            "with stonith-watchdog-timeout each node needs a watchdog, and is reset when it loses quorum",
+            "see `help Fencing`; a Pacemaker node without sbd would shut down immediately",
         )
     else:
         yield _error(
             setting,
-            "with stonith-watchdog-timeout Pacemaker would end on every node at once, because no sbd runs there",
+            "stonith-watchdog-timeout would shut down Pacemaker on every node immediately, because sbd is not running",
             "start sbd on all nodes first",
         )
 
@@ -130,7 +130,7 @@ def without_fencing(config: Configuration) -> Iterator[Diagnostic]:
         yield CheckError(
             message="fencing is enabled (stonith-enabled) and there is no fencing device, so no resource "
             "would be started",
-            hint="`help Fencing` tells how to define one, and how to go on without",
+            hint="`help Fencing` explains how to define one or disable fencing",
         )
     if not fencing:
         for ticket in config.configuration.findall("constraints/rsc_ticket"):

@@ -32,8 +32,10 @@ def absent_cards(
         is_address = element.tag == "primitive" and config.query.agent(element).type == "IPaddr2"
         card = config.query.parameters(element).get("nic", "").partition(":")[0] if is_address else ""
         if card and "/" not in card and has(f"{_CARDS}/{card}", False) is False:
-            hint = "`ip link` on a node lists them; without nic= the address finds its own"
-            yield NoNetwork(owner=object_id(element), message=f"no node has a network card named {card}", hint=hint)
+            hint = "`ip link` on a node lists the interfaces; omit nic= to select one automatically"
+            yield NoNetwork(
+                owner=object_id(element), message=f"no node has a network interface named {card}", hint=hint
+            )
 
 
 def absent_files(
@@ -50,10 +52,10 @@ def absent_files(
         path = PurePath(config.query.parameters(element).get(name, "") if name else "")
         covered = not path.is_absolute() or any(map(path.is_relative_to, brought))
         if not covered and has(str(path), False) is False:
-            hint = "make it on each node, or add the file system that has it"
+            hint = "create it on each node, or add the file system that contains it"
             yield AbsentFile(owner=object_id(element), message=f"no node has its {name} {path}", hint=hint)
         program = element.get("path", "") if element.tag == "alert" else ""
         if program and has(program, True) is False:
-            hint = f"each node needs it: put it there, and `chmod +x {program}`"
-            message = f"no node can run {program}, so nobody is told"
+            hint = f"install it on every node and run `chmod +x {program}`"
+            message = f"no node can run {program}, so no alerts will be sent"
             yield AbsentFile(owner=object_id(element), message=message, hint=hint)

@@ -33,9 +33,9 @@ def unwritable(config: Configuration, element: etree._Element) -> Iterator[Diagn
         for name, value in attributes(part):
             behind = _BEHIND.search(value)
             if behind or _CONTROL.search(value):
-                what = f"{behind[1]} behind a letter outside ASCII" if behind else "a tab or a line end"
+                what = f"{behind[1]} after a non-ASCII character" if behind else "a tab or a line break"
                 yield CheckError(
                     owner=object_id(element),
-                    message=f"{part.get('name') or name} has {what}, which nodes of Pacemaker 2.1.5 cannot read",
-                    hint="leave it out while the cluster keeps to them; `hashell cluster migrate --finish` ends that",
+                    message=f"{part.get('name') or name} has {what}, which Pacemaker 2.1.5 nodes cannot read",
+                    hint="remove it, or end compatibility with those nodes: `hashell cluster migrate --finish`",
                 )

@@ -49,14 +49,14 @@ def late_providers(config: Configuration, elements: list[Element]) -> Iterator[C
 
 def _late(element: Element, provider: str, needed: str) -> CheckWarning:
     own, group = element.get("id", ""), element.getparent()
-    hint = f"have {provider} start first"
+    hint = f"order {provider} first"
     if (
         group is not None
         and group.tag == "group"
         and any(each.get("id") == provider for each in group.iterfind("primitive"))
     ):
         hint = f"put {provider} before {own} in the group {group.get('id')}"
-    return CheckWarning(owner=own, message=f"starts before {provider}, without which there is no {needed}", hint=hint)
+    return CheckWarning(owner=own, message=f"starts before {provider}, which provides {needed}", hint=hint)
 
 
 def _places(config: Configuration, element: Element) -> tuple[str, ...]:

@@ -31,14 +31,14 @@ def _name_fault(node: RemoteNode, members: list[str], resources: set[str]) -> Ch
     if node.name in members:
         return CheckError(
             owner=node.resource,
-            message=f"its node would be called {node.name}, which is a member of the ring",
-            hint=f"take another name; if that member has left for good: `node delete {node.name}`",
+            message=f"its node name {node.name} is already used by a cluster node",
+            hint=f"choose another name, or if that node has left permanently: `node delete {node.name}`",
         )
     if node.kind is not NodeKind.REMOTE and node.name in resources:
         return CheckError(
             owner=node.resource,
-            message=f"its node would be called {node.name}, which is the name of a resource",
-            hint="the connection to the node gets this name, so take one that is free",
+            message=f"its node name {node.name} is already used by a resource",
+            hint="choose an unused name, because the connection resource is named after the node",
         )
     return None
 
@@ -54,12 +54,12 @@ def _shared(nodes: list[RemoteNode], checked: set[str | None]) -> Iterator[Check
         twin = names.setdefault(node.name, node)
         other = addresses.setdefault((node.address, node.port), node) if node.address else node
         if twin is not node and checked & {node.resource, twin.resource}:
-            message = f"its node would be called {node.name}, as that of {twin.resource}"
-            yield CheckError(owner=node.resource, message=message, hint="give each node a name of its own")
+            message = f"its node name {node.name} is already used by {twin.resource}"
+            yield CheckError(owner=node.resource, message=message, hint="give each node a unique name")
         elif other is not node and checked & {node.resource, other.resource}:
             yield CheckError(
                 owner=node.resource,
                 message=f"it connects to {node.address}, port {node.port}, as {other.resource} does: each would "
                 "break the other's connection, and the node would be fenced",
-                hint="give each an address or a port of its own",
+                hint="give each node a unique address or port",
             )

@@ -26,15 +26,15 @@ def contradictions(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
             against = " and ".join(f'"{sentence(other)}" ({other.get("id")})' for other in others)
             yield CheckWarning(
                 owner=rule.get("id") or "",
-                message=f'"{sentence(rule)}" contradicts {against}: both cannot hold, so that something will not run',
+                message=f'"{sentence(rule)}" contradicts {against}, so a resource will not run',
                 hint="delete one of them",
             )
     for rule, group in _against_groups(cib, rules):
         if checked & {rule.get("id"), group}:
             yield CheckWarning(
                 owner=rule.get("id") or "",
-                message=f'"{sentence(rule)}" tears the group {group} apart: rules about it hold no more',
-                hint=f"delete the rule, or take one of the two out of {group}",
+                message=f'"{sentence(rule)}" splits the group {group}, so constraints on the group no longer hold',
+                hint=f"delete the constraint, or remove one of the two resources from {group}",
             )
 
 
@@ -49,8 +49,8 @@ def without_effect(cib: Cib, elements: list[Element]) -> Iterator[CheckWarning]:
             if whole.tag != "bundle" and not cib.query.is_promotable(whole):
                 yield CheckWarning(
                     owner=rule.get("id") or "",
-                    message=f"{name} cannot be promoted, so that this order has no effect on it",
-                    hint=f"name what it does instead: {name}:{'start' if action == 'promote' else 'stop'}",
+                    message=f"{name} cannot be promoted, so this order has no effect on it",
+                    hint=f"use {name}:{'start' if action == 'promote' else 'stop'} instead",
                 )
 
 

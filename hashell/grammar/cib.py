@@ -229,7 +229,7 @@ class Cib:
                 return element
             known.append(element.get("id", ""))
         near = nearest(name, known)
-        hint = f"did you mean '{near}'?" if near else "`resource status` lists all"
+        hint = f"did you mean '{near}'?" if near else "`resource status` lists all resources"
         raise HashellError(NoResource(message=f"resource {name} does not exist", hint=hint))
 
     def untagged(self, names: list[str]) -> list[str]:

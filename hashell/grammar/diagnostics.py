@@ -232,7 +232,7 @@ class UnknownNode(CheckWarning):
     code: ClassVar[str] = "H225"
 
     def remedy(self) -> str:
-        return self.hint or "it has no effect until that node joins; `node show` lists those there are"
+        return self.hint or "it has no effect until that node joins; `node show` lists the nodes"
 
 
 class ChangeNote(Diagnostic):

@@ -14,8 +14,8 @@ _NO_SWITCH = ("fence_watchdog", "fence_lease", "fence_kdump", "fence_scsi", "fen
 
 # Warning and hint for when `fence_at_once` is true.
 RACE = (
-    "no fencing device has a delay: two nodes that lose each other may switch each other off",
-    "`resource param DEVICE set pcmk_delay_base 10s` lets the node survive that DEVICE is for",
+    "no fencing device has a delay: two nodes that lose contact may fence each other",
+    "`resource param DEVICE set pcmk_delay_base 10s` lets the target node of DEVICE survive",
 )
 
 

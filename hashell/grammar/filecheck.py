@@ -169,7 +169,9 @@ def _unknown(statement: Statement, name: str, known: Collection[str], kind: str,
         "is not defined in this file" if alone else "does not exist"
     )
     hint = (
-        "the cluster must have it already when the file is loaded" if alone else "define it in the same file, or first"
+        "it must already exist in the cluster when the file is loaded"
+        if alone
+        else "define it in this file or before loading it"
     )
     word = _word_of(statement, name)
     return _said_at(

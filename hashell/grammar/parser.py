@@ -140,7 +140,7 @@ class CrmParser:
                     width=head.width,
                     statement=keyword,
                     expected=f"at least {_MINIMUM[keyword]} arguments",
-                    hint=f"`help configure {keyword}` shows the form",
+                    hint=f"`help configure {keyword}` shows the syntax",
                 )
             )
         element = self._run(keyword, words).to_xml()
@@ -181,7 +181,7 @@ class CrmParser:
                 source=statement.source,
                 statement=statement.keyword,
                 message=f"'{name}' is not a valid object id",
-                hint="ids begin with a letter or _ and go on with letters, digits, _ . -",
+                hint="ids start with a letter or _, followed by letters, digits, _ . -",
             )
         )
 
@@ -267,7 +267,7 @@ def _syntax_fault(keyword: str, head: Word, rest: list[Word], texts: list[str], 
         statement=keyword,
         expected=expected,
         found="" if at_end else word.text,
-        hint=hint or f"`help configure {keyword}` shows the form",
+        hint=hint or f"`help configure {keyword}` shows the syntax",
     )
 
 

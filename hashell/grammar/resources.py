@@ -42,7 +42,7 @@ def _op(text: str, loc: int, tokens: Any) -> Elem:
         elif token.attrs.get("name") in OP_ATTRIBUTES and "id-ref" not in token.attrs and "id" not in token.attrs:
             if implicit.children:
                 name = token.attrs["name"]
-                raise fail(text, loc, f"{name}= to stand before the operation's own parameters")
+                raise fail(text, loc, f"{name}= before the operation's own parameters")
             element.attrs[token.attrs["name"]] = token.attrs.get("value", "")
         else:
             implicit.children.append(token)

@@ -65,7 +65,7 @@ def _object_faults(element: Element, version: tuple[int, int]) -> Iterator[tuple
     if keyword == "user" and version >= (2, 0):
         yield "old-style users are not part of this schema", "use acl_target"
     if keyword == "node" and version < (2, 0) and element.get("type") is None:
-        yield "nodes need a type in this schema", "stay with a newer schema"
+        yield "nodes need a type in this schema", "use a newer schema"
     if keyword == "ms" and version >= (4, 0):
         yield "master resources are not part of this schema", f"use clone {object_id(element)} … meta promotable=true"
     if keyword == "location":
@@ -91,7 +91,7 @@ def _location(element: Element, version: tuple[int, int]) -> Iterator[tuple[str,
         yield f"'{element.get('score-attribute')}' is not a score", "scores are numbers, inf or -inf"
     discovery = element.get("resource-discovery")
     if discovery is not None and discovery not in _DISCOVERY:
-        yield f"resource-discovery cannot be '{discovery}'", f"it is one of {', '.join(_DISCOVERY)}"
+        yield f"resource-discovery cannot be '{discovery}'", f"expected one of {', '.join(_DISCOVERY)}"
 
 
 def _element(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, str]]:
@@ -101,10 +101,10 @@ def _element(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, 
         return
     if tag == "op":
         if element.get("interval") is None and element.get("id-ref") is None:
-            yield f"the {element.get('name')} operation has no interval", "add interval=10s or the like"
+            yield f"the {element.get('name')} operation has no interval", "add one, such as interval=10s"
         on_fail = element.get("on-fail")
         if on_fail is not None and on_fail not in _ON_FAIL:
-            yield f"on-fail cannot be '{on_fail}'", f"it is one of {', '.join(_ON_FAIL)}"
+            yield f"on-fail cannot be '{on_fail}'", f"expected one of {', '.join(_ON_FAIL)}"
         role = element.get("role")
         if role is not None and role not in _ROLE_NAMES:
             yield f"'{role}' is not a role", f"roles are {', '.join(_ROLE_NAMES[:4])}"
@@ -118,7 +118,7 @@ def _element(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, 
     yield from _roles(element, version)
     for name in ("rsc-instance", "with-rsc-instance", "first-instance", "then-instance"):
         if element.get(name) is not None and version >= (4, 0):
-            yield "single instances of clones cannot be named in this schema", "name the clone alone"
+            yield "single instances of clones cannot be named in this schema", "omit the instance number"
 
 
 def _nvpair(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, str]]:
@@ -130,7 +130,7 @@ def _nvpair(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, s
         yield f"the value with id {element.get('id')} has no name", ""
     elif element.get("value") is None and version >= (3, 0):
         name = element.get("name")
-        yield f"{name} has no value", f"write {name}=VALUE; comments stand on their own line"
+        yield f"{name} has no value", f"write {name}=VALUE; comments must be on their own line"
 
 
 def _roles(element: Element, version: tuple[int, int]) -> Iterator[tuple[str, str]]:

@@ -29,7 +29,7 @@ def one_of(*words: str) -> ValueType:
     lowered = {word.lower() for word in words}
     return ValueType(
         lambda value: _FORMER_ROLES.get(value.lower(), value.lower()) in lowered,
-        f"it is {', '.join(words[:-1])} or {words[-1]}" if len(words) > 1 else f"it is {words[0]}",
+        f"expected {', '.join(words[:-1])} or {words[-1]}" if len(words) > 1 else f"expected {words[0]}",
     )
 
 
@@ -76,23 +76,23 @@ _NUMBERS = re.compile(rf"\s*{_NUMBER}([\s,;:/-]+{_NUMBER})*\s*", re.ASCII | re.I
 ANYTHING = ValueType(lambda value: True, "")
 # Types by name. Types that are not listed accept any value.
 KINDS: Mapping[str, ValueType] = {
-    "boolean": ValueType(lambda value: boolean(value) is not None, "it is true or false"),
-    "interval": ValueType(lambda value: parse_interval(value) is not None, "it is a time such as 10s or 2min"),
-    "timeout": ValueType(lambda value: milliseconds(value) is not None, "it is a time such as 30s or 2min"),
-    "integer": ValueType(lambda value: _WHOLE.fullmatch(value) is not None, "it is a whole number"),
+    "boolean": ValueType(lambda value: boolean(value) is not None, "expected true or false"),
+    "interval": ValueType(lambda value: parse_interval(value) is not None, "expected a duration such as 10s or 2min"),
+    "timeout": ValueType(lambda value: milliseconds(value) is not None, "expected a duration such as 30s or 2min"),
+    "integer": ValueType(lambda value: _WHOLE.fullmatch(value) is not None, "expected an integer"),
     "score": ValueType(
-        lambda value: value in _INFINITE or _WHOLE.fullmatch(value) is not None, "it is a whole number or INFINITY"
+        lambda value: value in _INFINITE or _WHOLE.fullmatch(value) is not None, "expected an integer or INFINITY"
     ),
     "date": ValueType(
-        lambda value: parse_date(value, from_epoch(0, 0)) is not None, "it is a date such as 2026-01-31 02:00:00"
+        lambda value: parse_date(value, from_epoch(0, 0)) is not None, "expected a date such as 2026-01-31 02:00:00"
     ),
-    "id": ValueType(lambda value: _ID.match(value) is not None, "it is a letter, then letters, digits, _ . -"),
-    "ip": ValueType(_is_address, "it is an IP address such as 192.0.2.9"),
-    "netmask": ValueType(_is_netmask, "it is a number of bits such as 24"),
-    "port": ValueType(_is_port, "it is a number from 1 to 65535"),
-    "pairs": ValueType(_are_pairs, "it is name=value, several of them parted by blanks"),
-    "number": ValueType(lambda value: _NUMBERS.fullmatch(value) is not None, "its agent wants a whole number"),
-    "flag": ValueType(lambda value: boolean(value) is not None, "its agent wants true or false"),
+    "id": ValueType(lambda value: _ID.match(value) is not None, "expected a letter, then letters, digits, _ . -"),
+    "ip": ValueType(_is_address, "expected an IP address such as 192.0.2.9"),
+    "netmask": ValueType(_is_netmask, "expected a prefix length such as 24"),
+    "port": ValueType(_is_port, "expected a number from 1 to 65535"),
+    "pairs": ValueType(_are_pairs, "expected space-separated name=value pairs"),
+    "number": ValueType(lambda value: _NUMBERS.fullmatch(value) is not None, "the agent expects an integer"),
+    "flag": ValueType(lambda value: boolean(value) is not None, "the agent expects true or false"),
 }
 
 

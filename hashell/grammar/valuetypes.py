@@ -30,7 +30,7 @@ Element = etree._Element
 #: Attributes of an operation, which op_defaults may have, too.
 OPERATION: Mapping[str, ValueType] = {o.name: type_of(o) for o in OPERATION_OPTIONS}
 
-_FLAG = ValueType(lambda value: value in ("true", "false", "0", "1"), "it is true or false")
+_FLAG = ValueType(lambda value: value in ("true", "false", "0", "1"), "expected true or false")
 # The schema validates these `op` attributes more strictly: they are case-sensitive, and `yes` is invalid.
 _IN_SCHEMA: Mapping[str, ValueType] = {
     "enabled": _FLAG,

@@ -58,7 +58,7 @@ def _note_whole_clone(cib: Cib, name: str) -> None:
     element = cib.resource(name)
     whole = whole_clone(element)
     if whole is not element and whole is not cib.acted_on(name):
-        cib.note(f"{name} belongs to {whole.get('id')}: the constraint holds for all of it")
+        cib.note(f"{name} belongs to {whole.get('id')}: the constraint applies to the whole clone")
 
 
 def _constrain(cib: Cib, ident: str, name: str, node: str, lifetime: str, *, score: str) -> Element:
@@ -108,7 +108,7 @@ def clear(cib: Cib, name: str, node: str = "") -> None:
             left.append(resource)
     cib.note(f"removed {', '.join(removed)}" if removed else f"{name} has no move or ban constraints")
     for other in dict.fromkeys(left):
-        cib.note(f"{other}, which {name} runs with, has some: `resource clear {other}`")
+        cib.note(f"{other}, which runs with {name}, still has move or ban constraints: `resource clear {other}`")
 
 
 def _node_of(location: Element) -> str:

@@ -49,10 +49,10 @@ def set_meta(cib: Cib, name: str, attribute: str, value: str, *, follow: bool = 
                 set_pair(cib, child, f"{ident}-{_META}", attribute, value, tag=_META)
                 cib.note(f"{attribute} of {ident} set to {value}, to override its template or a shared set")
             else:
-                cib.note(f"{attribute} of {ident} removed, so that {owner.get('id')} decides")
+                cib.note(f"{attribute} of {ident} removed, so that it is inherited from {owner.get('id')}")
         else:
             command = _COMMANDS.get((attribute, value), "").format(ident) or f"resource meta {ident} delete {attribute}"
-            cib.note(f"{ident} has a {attribute} of its own, which stays: `{command}` changes it")
+            cib.note(f"{ident} keeps its own {attribute}: `{command}` changes it")
 
 
 def contradicting(cib: Cib, name: str, attribute: str, value: str, *, itself: bool = False) -> list[Element]:

@@ -39,7 +39,7 @@ def make_template(cib: Cib, names: list[str]) -> str:
     agents = {(e.get("class"), e.get("provider"), e.get("type")) for e in chosen}
     if len(agents) != 1 or any(e.get("template") for e in chosen):
         raise fault(
-            "the primitives are not all of one agent",
+            "the primitives do not all use the same agent",
             "a template can be made of primitives with the same class, provider and type",
         )
     ident = free_id(cib, f"template-{chosen[0].get('type', 'rsc').lower()}-")

@@ -71,7 +71,7 @@ def delete_pair(owner: Element, tag: str, name: str, *, keep: bool = False) -> b
 def set_parameter(cib: Cib, resource: str, name: str, value: str, *, tag: str = "instance_attributes") -> None:
     """Set a parameter (or, by `tag`, a meta attribute or a utilization) of the resource itself. Raises HashellError."""
     if stands_for_secret(name, value):
-        raise fault(f"{HIDDEN} only stands for a secret, and is not the {name}", "type its value")
+        raise fault(f"cannot set {name} to {HIDDEN}, the placeholder for a redacted secret", "enter the real value")
     set_pair(cib, cib.resource(resource), f"{resource}-{tag}", name, value, tag=tag, own_set=True)
 
 

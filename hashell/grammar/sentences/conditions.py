@@ -30,7 +30,7 @@ TESTS = {
 }
 DATE_TESTS = {"lt": "is before", "gt": "is after", "in": "is", "spec": "is"}
 # English wording of the type prefix in a test such as `version:lt`.
-TYPES = {"string": "the word", "integer": "the whole number", "number": "the number", "version": "version"}
+TYPES = {"string": "the word", "integer": "the integer", "number": "the number", "version": "version"}
 #: Attributes that every node has.
 BUILT_IN = {"#uname": "the name", "#kind": "the kind", "#site-name": "the site", "#cluster-name": "the cluster"}
 _ALONE = ("defined", "not_defined")

@@ -30,7 +30,7 @@ RELATIONS = {
     AVOIDS: "avoids",
     NEVER: "never runs on",
     MAY: "may run on",
-    BY_RULE: "goes by the rule",
+    BY_RULE: "follows the rule",
     WITH: "runs with",
     APART: "runs apart from",
     AFTER: "after",
@@ -39,10 +39,10 @@ RELATIONS = {
 _OF_SEVERAL = {WITH: "run with", APART: "run apart from", NEEDS: "need the ticket"}
 _AMONG_THEMSELVES = {WITH: "run together", APART: "run apart"}
 DISCOVERY = {
-    "": "and is looked for on every node",
-    "always": "and is looked for on every node",
-    "never": "and is not looked for there",
-    "exclusive": "and is looked for only there",
+    "": "and is probed on every node",
+    "always": "and is probed on every node",
+    "never": "and is not probed there",
+    "exclusive": "and is probed only there",
 }
 # Wording of an order constraint's then-action and first-action.
 THEN = {"start": "starts", "promote": "is promoted", "demote": "is demoted", "stop": "stops"}
@@ -50,17 +50,17 @@ FIRST = {"start": "has started", "promote": "is promoted", "demote": "is demoted
 KINDS = {
     "": "always",
     "Mandatory": "always",
-    "Optional": "if both are due anyway",
-    "Serialize": "or before it, but never at once",
+    "Optional": "if both are scheduled anyway",
+    "Serialize": "or before it, but never in parallel",
 }
 #: Whether the opposite actions have the opposite order.
-SYMMETRICAL = {"": "and both ways round", "true": "and both ways round", "false": "but only this way round"}
+SYMMETRICAL = {"": "and symmetrically", "true": "and symmetrically", "false": "but not in reverse"}
 LOSS = {
     "": "else it stops",
     "stop": "else it stops",
     "demote": "else it is demoted",
     "fence": "else its node is fenced",
-    "freeze": "else it is left alone",
+    "freeze": "else it is frozen",
 }
 HOW_STARTED = {
     "": "in this order",
@@ -69,7 +69,7 @@ HOW_STARTED = {
     "one-in-turn": "in this order (one is enough)",
 }
 HOW_TOGETHER = {
-    "": "each because of the one before",
+    "": "each depending on the previous",
     "any": "(independent of each other)",
     "one": "(one of them is enough)",
     "one-in-turn": "(one is enough)",
@@ -104,7 +104,7 @@ def _location(values: Values) -> Iterator[Piece]:
 
 def _targets(text: str) -> str:
     if text.startswith("/"):
-        return f"each resource like {text.strip('/')}"
+        return f"each resource matching {text.strip('/')}"
     if not text.startswith("{"):
         return text
     names = [word.replace(":", " when ") for word in text.split() if word not in ("{", "}", "(", ")", "[", "]")]
@@ -181,7 +181,7 @@ def _colocation(values: Values) -> Iterator[Piece]:
             yield Piece("with" if relation == WITH else "and from")
         yield from _party(values, part, "where", HOW_TOGETHER)
     attribute = values.get("node-attribute", "")
-    same = f"(nodes of one {attribute} are as one)" if attribute else "(each node for itself)"
+    same = f"(on nodes with the same {attribute})" if attribute else "(compared by node name)"
     yield Piece(same, "node-attribute", not attribute)
     points = values.get("points", "")
     always = points == INFINITY

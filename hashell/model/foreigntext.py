@@ -43,21 +43,21 @@ _SIGNS = 10
 def check_unpacked(size: int, packed: int, limits: TextLimits) -> None:
     """Check the declared size of compressed text before decompressing it. Raises ForeignTextError."""
     if size > limits.size:
-        raise ForeignTextError(f"a text of {size} bytes is longer than {limits.size}")
+        raise ForeignTextError(f"XML of {size} bytes exceeds the limit of {limits.size}")
     if size > limits.unpacked and size > packed * limits.expansion:
-        raise ForeignTextError(f"{packed} compressed bytes would become {size}")
+        raise ForeignTextError(f"compression ratio too high: {packed} bytes would expand to {size}")
 
 
 def parse_foreign(data: bytes, limits: TextLimits) -> etree._Element:
     """Parse an untrusted XML document within the limits. Raises ForeignTextError or lxml.etree.XMLSyntaxError."""
     if len(data) > limits.size:
-        raise ForeignTextError(f"a text of {len(data)} bytes is longer than {limits.size}")
+        raise ForeignTextError(f"XML of {len(data)} bytes exceeds the limit of {limits.size}")
     # This also rejects these strings inside comments, which is acceptable.
     if b"<!DOCTYPE" in data or b"<!ENTITY" in data:
-        raise ForeignTextError("the text has a document type")
+        raise ForeignTextError("the XML has a document type declaration")
     for what, sign, most in (("tags", b"<", limits.tags), ("attributes", b"=", limits.attributes)):
         if len(data) > most and data.count(sign) > most:
-            raise ForeignTextError(f"the text has more than {most} {what}")
+            raise ForeignTextError(f"the XML has more than {most} {what}")
     long = [tag for tag in data.split(b"<") if len(tag) >= limits.of_one * len('a=""')]
     if any(tag.count(b"=") > limits.of_one * _SIGNS for tag in long):
         raise ForeignTextError(f"an element has more than {limits.of_one} attributes")

@@ -78,7 +78,7 @@ def _compile(pattern: str, *, longest: bool, groups: bool) -> Pattern:
     try:
         compiled: Pattern = re2.compile(pattern, options)
     except (re2.error, UnicodeEncodeError) as error:
-        reason = error.args[0] if isinstance(error, re2.error) and error.args else "not text"
+        reason = error.args[0] if isinstance(error, re2.error) and error.args else "invalid encoding"
         raise PatternError(reason.decode(errors="replace") if isinstance(reason, bytes) else str(reason)) from None
     finally:
         re2.purge()  # re2 would cache the last 128 patterns, including untrusted ones
@@ -126,7 +126,7 @@ class _Translation:
 
     def _begin_group(self) -> None:
         if len(self._open) == _DEEPEST:
-            raise PatternError("too many parentheses inside each other")
+            raise PatternError("parentheses are nested too deeply")
         self._groups += 1
         self._open.append((self._parts, "(" if self._groups <= _MOST_GROUPS else "(?:"))
         self._parts, self._repeatable = [], False
@@ -142,7 +142,7 @@ class _Translation:
 
     def _escaped(self) -> str:
         if self._at == len(self._text):
-            raise PatternError("a backslash at the end")
+            raise PatternError("trailing backslash")
         char = self._text[self._at]
         self._at += 1
         if char in "123456789":
@@ -159,7 +159,7 @@ class _Translation:
         low = _count(least, 0 if comma else None)
         high = _count(most, _MOST_REPEATS) if comma else low
         if low > high:
-            raise PatternError("repeated fewer times than at least")
+            raise PatternError("minimum repetition count exceeds the maximum")
         return f"{{{low},}}" if comma and not most else f"{{{low},{high}}}"
 
     def _bracket(self) -> str:
@@ -175,7 +175,7 @@ class _Translation:
                 self._at += 1
                 high, other = self._element()
                 if not single or not other or low > high:
-                    raise PatternError("a range that ends before it begins")
+                    raise PatternError("invalid character range")
                 items.append(f"{_literal(low)}-{_literal(high)}")
             else:
                 items.append(_literal(low) if single else low)
@@ -198,7 +198,7 @@ class _Translation:
         if kind == ":" and name in _CLASSES:
             return f"[:{name}:]", False
         if kind == ":" or len(name) != 1:
-            raise PatternError(f"no class of characters: {name}")
+            raise PatternError(f"unknown character class: {name}")
         return name, True
 
 
@@ -206,7 +206,7 @@ def _count(text: str, default: int | None) -> int:
     if not text and default is not None:
         return default
     if not (text.isascii() and text.isdecimal() and len(text) <= 5 and int(text) <= _MOST_REPEATS):
-        raise PatternError("not a number of repetitions")
+        raise PatternError("invalid repetition count")
     return int(text)
 
 

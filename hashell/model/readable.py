@@ -63,9 +63,9 @@ def fault(
     for name, old, new in zip(COUNTERS, before or (0, 0, 0), CibVersion.of(cib), strict=True):
         text = cib.get(name, "")
         if new > max(old, COUNTER_LIMIT) or (not new and integer(text) > 0):
-            return f"its {name} is {text[:40]}, and nobody could count on from there: at most {COUNTER_LIMIT}"
+            return f"its {name} is {text[:40]}, which could overflow: the limit is {COUNTER_LIMIT}"
     if too_deep(cib):
-        return f"it is nested {depth(cib)} levels deep, and other programs read {LEVELS}"
+        return f"it is nested {depth(cib)} levels deep, and the limit is {LEVELS}"
     return _length_fault([cib] if changed is None else changed)
 
 
@@ -87,16 +87,16 @@ def size_fault(old: etree._Element, new: etree._Element) -> str:
     size = len(bz2.compress(text, _PACKING))
     if size <= MESSAGE_BYTES:
         return ""
-    return f"its configuration would be {size} bytes long when packed, and other programs read {MESSAGE_BYTES}"
+    return f"its configuration would be {size} bytes when compressed, and the limit is {MESSAGE_BYTES}"
 
 
 def message_fault(message: etree._Element) -> str:
     """Describe the depth or element size limit that a message exceeds, or return ''."""
     if too_deep(message, MESSAGE_LEVELS):
-        return f"it is nested {depth(message)} levels deep, and other programs read {MESSAGE_LEVELS}"
+        return f"it is nested {depth(message)} levels deep, and the limit is {MESSAGE_LEVELS}"
     return _length_fault([message])
 
 
 def _length_fault(elements: Iterable[etree._Element]) -> str:
     length = longest_tag(elements)
-    return f"an element of it is {length} bytes long, and other programs read {TAG_BYTES}" if length > TAG_BYTES else ""
+    return f"it has an element of {length} bytes, and the limit is {TAG_BYTES}" if length > TAG_BYTES else ""

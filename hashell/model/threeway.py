@@ -41,7 +41,7 @@ class Clash:
 
     def __str__(self) -> str:
         subject = f"{self.what} of {self.owner}" if self.what else self.owner
-        return f"{subject} is {self.now or 'not there'} now, and was to be {self.wanted or 'deleted'}"
+        return f"{subject} is now {self.now or 'absent'}, but was to be {self.wanted or 'deleted'}"
 
 
 @dataclass(frozen=True)

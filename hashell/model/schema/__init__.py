@@ -59,7 +59,7 @@ class NotACib(CibProblem):
     code: ClassVar[str] = "H301"
     tag: str = ""
     says = "the document is a <{tag}>, not a <cib>"
-    helps = "give the whole output of a CIB query"
+    helps = "use the complete output of a CIB query"
 
 
 class UnknownSchema(CibProblem):
@@ -109,14 +109,14 @@ class UnknownReference(CibProblem):
     attribute: str = ""
     ident: str = ""
     says = "{attribute} of {path} names {ident!r}, which does not exist"
-    helps = "create what it names, or remove the reference first"
+    helps = "create the referenced object, or remove the reference first"
 
 
 class BadId(CibProblem):
     code: ClassVar[str] = "H309"
     ident: str = ""
-    says = "{path} has an id that cannot be one: {ident!r}"
-    helps = "ids start with a letter or _ and go on with letters, digits, '.', '-' and '_'"
+    says = "{path} has an invalid id: {ident!r}"
+    helps = "ids start with a letter or _, followed by letters, digits, '.', '-' and '_'"
 
 
 class BadValue(CibProblem):
@@ -137,7 +137,7 @@ class Unreadable(CibProblem):
     code: ClassVar[str] = "H317"
     reason: str
     says = "the CIB cannot be used: {reason}"
-    helps = "make it flatter or shorter; rules that stand in each other can often be one with more conditions"
+    helps = "reduce its nesting or size; nested rules can often be merged into one"
 
 
 # The allowed children of each section.

@@ -20,7 +20,7 @@ _KINDS = {
     "score": (_SCORE, "an integer, INFINITY or -INFINITY"),
     "int": (_INTEGER, "an integer"),
     "range": (re.compile(r"[0-9-]+"), "FIRST-LAST"),
-    "devices": (re.compile(r"[\w.-]+(,[\w.-]+)*", re.ASCII), "resource ids parted by commas, without blanks"),
+    "devices": (re.compile(r"[\w.-]+(,[\w.-]+)*", re.ASCII), "comma-separated resource ids without spaces"),
     "index": (re.compile(r"\s*0*[1-9]\s*"), "a number from 1 to 9"),
 }
 # The attributes of each element that refer to an id.
@@ -59,7 +59,7 @@ def misshapen(configuration: _Element, version: tuple[int, int]) -> Iterator[Fin
         for name in REFERENCES.get(tag, ()):
             value = element.get(name)
             if value is not None and value not in ids:
-                out = f"`configure delete {element.get('id')}`" if element.getparent() in constraints else "take it out"
+                out = f"`configure delete {element.get('id')}`" if element.getparent() in constraints else "remove it"
                 yield element, f"{name} names {value}, which does not exist", f"define {value}, or {out}"
 
 
@@ -69,9 +69,9 @@ def _attribute_faults(element: _Element, shape: Shape) -> Iterator[Finding]:
         attribute = shape.attributes.get(name)
         if attribute is None:
             names = ", ".join(shape.attributes) or "none"
-            yield element, f"<{element.tag}> has no attribute {name}", f"it has {names}"
+            yield element, f"<{element.tag}> has no attribute {name}", f"valid attributes: {names}"
         elif attribute.kind and (wrong := _wanted(attribute, element.get(name, ""))):
-            yield element, f"{name} cannot be '{element.get(name)}'", f"it is {wrong}"
+            yield element, f"{name} cannot be '{element.get(name)}'", f"expected {wrong}"
     for name in shape.required:
         if name not in given:
             yield element, f"<{element.tag}> has no {name}", f"add {name}="
@@ -92,7 +92,7 @@ def _child_faults(element: _Element, allowed: dict[str, str]) -> Iterator[Findin
         counts[str(child.tag)] = counts.get(str(child.tag), 0) + 1
     for tag, count in counts.items():
         if tag not in allowed:
-            yield element, f"<{tag}> is not allowed in <{element.tag}>", f"it may hold {', '.join(allowed)}"
+            yield element, f"<{tag}> is not allowed in <{element.tag}>", f"allowed children: {', '.join(allowed)}"
         elif count > 1 and allowed[tag] in ("", "!"):
             yield element, f"there is more than one <{tag}> in <{element.tag}>", "write it once"
     for tag, often in allowed.items():
@@ -119,7 +119,7 @@ def _nvpair(element: _Element) -> tuple[str, str] | None:
 def _primitive(element: _Element) -> tuple[str, str] | None:
     if _has(element, "template"):
         both = _has(element, "class", "provider", "type")
-        return ("a primitive has a template and an agent", "take one out") if both else None
+        return ("a primitive cannot have both a template and an agent", "remove one of them") if both else None
     if not _has(element, "class") or not _has(element, "type"):
         return "a primitive has no agent", "name class, provider and type"
     return _agent(element)
@@ -134,7 +134,7 @@ def _agent(element: _Element) -> tuple[str, str] | None:
 
 def _clone(element: _Element) -> tuple[str, str] | None:
     count = sum(tag in ("primitive", "group") for tag in _tags(element))
-    return None if count == 1 else (f"a {element.tag} has {count} resources", "it has exactly one")
+    return None if count == 1 else (f"a {element.tag} has {count} resources", "it must have exactly one")
 
 
 def _bundle(element: _Element) -> tuple[str, str] | None:
@@ -145,14 +145,14 @@ def _bundle(element: _Element) -> tuple[str, str] | None:
 def _location(element: _Element) -> tuple[str, str] | None:
     sets = "resource_set" in _tags(element)
     if sum((sets, _has(element, "rsc"), _has(element, "rsc-pattern"))) != 1:
-        return "a location names one resource, one pattern or one set", "write RESOURCE, /PATTERN/ or { SET }"
+        return "a location must name exactly one resource, pattern or set", "write RESOURCE, /PATTERN/ or { SET }"
     ruled = "rule" in _tags(element)
     if ruled == _has(element, "node"):
-        return "a location has a rule or a node with a score", "write SCORE: NODE or rule …"
+        return "a location must have either a rule or a node with a score", "write SCORE: NODE or rule …"
     if ruled and _has(element, "score", "score-attribute"):
-        return "a location with a rule has no score of its own", "give the rule a score"
+        return "a location with a rule cannot have its own score", "give the rule a score"
     if sets and _has(element, "role"):
-        return "a location of sets has no role", "write RESOURCE:ROLE in the set"
+        return "a location with resource sets cannot have a role", "write RESOURCE:ROLE in the set"
     if not ruled and (not _has(element, "score") or _has(element, "score-attribute")):
         name = element.get("score-attribute", "")
         return f"'{name}' is not a score", "scores are numbers, inf or -inf"
@@ -163,15 +163,15 @@ def _pair(first: str, second: str) -> Callable[[_Element], tuple[str, str] | Non
     def check(element: _Element) -> tuple[str, str] | None:
         sets = "resource_set" in _tags(element)
         if sets and _has(element, first, second):
-            return "a constraint has sets and single resources", "write one of both"
+            return "a constraint cannot mix sets and single resources", "use one or the other"
         if not sets and not (_has(element, first) and _has(element, second)):
-            return "a constraint does not name two resources", "name two, or sets"
+            return "a constraint does not name two resources", "name two resources, or use sets"
         if sets and _has(element, "node-attribute"):
-            return "a colocation of sets has no node-attribute", "write one colocation for each pair"
+            return "a colocation with resource sets cannot have a node-attribute", "write one colocation for each pair"
         if sets and _has(element, "rsc-role", "with-rsc-role", "first-action", "then-action"):
-            return "roles and actions belong to the resources of sets", "write RESOURCE:ROLE or RESOURCE:ACTION"
+            return "roles and actions must be inside the resource sets", "write RESOURCE:ROLE or RESOURCE:ACTION"
         if _has(element, "kind") and _has(element, "score"):
-            return "an order has a kind and a score", "write one of both"
+            return "an order cannot have both a kind and a score", "use one or the other"
         return None
 
     return check
@@ -179,13 +179,13 @@ def _pair(first: str, second: str) -> Callable[[_Element], tuple[str, str] | Non
 
 def _ticket(element: _Element) -> tuple[str, str] | None:
     if _has(element, "rsc") == ("resource_set" in _tags(element)):
-        return "a ticket constraint names one resource or sets", "write one of both"
+        return "a ticket constraint must name either one resource or sets", "use one or the other"
     return None
 
 
 def _rule(element: _Element) -> tuple[str, str] | None:
     if _has(element, "score") and _has(element, "score-attribute"):
-        return "a rule has a score and a score attribute", "write one of both"
+        return "a rule cannot have both a score and a score attribute", "use one or the other"
     return None if _tags(element) else ("a rule has no expression", "write one, such as #uname eq node1")
 
 
@@ -202,9 +202,9 @@ def _date(element: _Element) -> tuple[str, str] | None:
 
 def _permission(element: _Element) -> tuple[str, str] | None:
     if sum(_has(element, name) for name in ("xpath", "reference", "object-type")) != 1:
-        return "a permission names one of xpath, reference and object-type", "write one of xpath:, ref:, type:"
+        return "a permission needs either xpath, reference or object-type", "write one of xpath:, ref:, type:"
     if _has(element, "attribute") and not _has(element, "object-type"):
-        return "an attribute stands without the type of object", "write type:ELEMENT attr:NAME"
+        return "a permission's attribute requires an object type", "write type:ELEMENT attr:NAME"
     return None
 
 
@@ -212,21 +212,21 @@ def _level(element: _Element) -> tuple[str, str] | None:
     by_attribute = _has(element, "target-attribute") and _has(element, "target-value")
     half = _has(element, "target-attribute", "target-value") and not by_attribute
     if half or sum((by_attribute, _has(element, "target"), _has(element, "target-pattern"))) != 1:
-        return "a fencing level has one target", "write NODE:, pattern:RE or attr:NAME=VALUE"
+        return "a fencing level must have exactly one target", "write NODE:, pattern:RE or attr:NAME=VALUE"
     return None
 
 
 def _mapping(element: _Element) -> tuple[str, str] | None:
     if _has(element, "port") == _has(element, "range"):
-        return "a port mapping has a port or a range", "write port= or range="
+        return "a port mapping must have either a port or a range", "write port= or range="
     if _has(element, "internal-port") and not _has(element, "port"):
-        return "internal-port stands without port", "write port= too"
+        return "internal-port requires port", "write port= too"
     return None
 
 
 def _storage(element: _Element) -> tuple[str, str] | None:
     if _has(element, "source-dir") == _has(element, "source-dir-root"):
-        return "a storage mapping has one source", "write source-dir= or source-dir-root="
+        return "a storage mapping must have exactly one source", "write source-dir= or source-dir-root="
     return None
 
 
@@ -234,9 +234,9 @@ def _operation(element: _Element) -> tuple[str, str] | None:
     if not _has(element, "name"):
         return "an operation has no name", "write op NAME"
     if not _has(element, "interval"):
-        return f"the {element.get('name')} operation has no interval", "add interval=10s or the like"
+        return f"the {element.get('name')} operation has no interval", "add one, such as interval=10s"
     if _has(element, "start-delay") and _has(element, "interval-origin"):
-        return "an operation has start-delay and interval-origin", "take one out"
+        return "an operation cannot have both start-delay and interval-origin", "remove one of them"
     return None
 
 

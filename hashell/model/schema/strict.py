@@ -128,7 +128,7 @@ def _ends(element: _Element) -> Iterator[CibProblem]:
     for name in names:
         value = element.get(name)
         if sets and value is not None:
-            yield _bad(element, name, value, "left out where there are sets")
+            yield _bad(element, name, value, "omitted when there are resource sets")
         elif not sets and value is None:
             yield _lacks(element, name)
 
@@ -141,10 +141,10 @@ def _location(element: _Element) -> Iterator[CibProblem]:
     if not ways:
         yield _lacks(element, "rsc")
     elif len(ways) > 1:
-        yield _bad(element, ways[0], element.get(ways[0]) or "", f"left out beside {ways[1]}")
+        yield _bad(element, ways[0], element.get(ways[0]) or "", f"omitted when {ways[1]} is used")
     node, rules = element.get("node"), element.find("rule") is not None
     if rules and node is not None:
-        yield _bad(element, "node", node, "left out where there are rules")
+        yield _bad(element, "node", node, "omitted when there are rules")
     elif not rules:
         yield from (_lacks(element, name) for name in ("node", "score") if element.get(name) is None)
 

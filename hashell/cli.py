@@ -53,7 +53,10 @@ def main(argv: list[str] | None = None) -> int:
     except Exception as error:  # noqa: BLE001
         if isinstance(error, OSError) and error.errno in _UNWRITABLE and error.filename is None:
             discard_output()
-            print(f"error: the output cannot be written: {error.strerror} (make room where it goes)", file=sys.stderr)
+            print(
+                f"error: the output cannot be written: {error.strerror} (free space at its destination)",
+                file=sys.stderr,
+            )
             return 74
         from hashell.shell.crash import report_crash
 

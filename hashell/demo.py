@@ -60,10 +60,10 @@ class StepFailed(Diagnostic):
     step: str
     seconds: float
     seen: str = ""
-    helps = "the nodes' logs are below the folder printed at the start"
+    helps = "the nodes' logs are in the directory printed at the start"
 
     def text(self) -> str:
-        return f"the demo stopped: {self.step} was not reached in {self.seconds:.0f} s" + (
+        return f"the demo stopped: timed out after {self.seconds:.0f} s waiting for {self.step}" + (
             f"; last seen: {self.seen}" if self.seen else ""
         )
 
@@ -114,18 +114,18 @@ class Demo:
 
     async def start(self) -> None:
         self.say(f"starting {NODES} nodes on this machine (state and logs: {self._base})")
-        with self.busy("starting them"):
+        with self.busy("starting the nodes"):
             await self._nodes.start()
-        await self.wait("a ring of all nodes with a DC", self._all_online, 90)
+        await self.wait("all nodes to join and elect a DC", self._all_online, 90)
         board = await self.board()
-        self.say(f"ring formed, DC is {board.dc}, online: {' '.join(n.name for n in board.nodes)}")
+        self.say(f"cluster formed, DC is {board.dc}, online: {' '.join(n.name for n in board.nodes)}")
 
     async def configure(self) -> None:
-        self.say(f"loading {self._script.name} through the crm grammar")
+        self.say(f"loading the crm configuration {self._script.name}")
         self._site = await asyncio.to_thread(free_site, self._site, self.has_address)
         script = self._base / self._script.name
         script.write_text(at_site(self._script.read_text(encoding="utf-8"), self._site), encoding="utf-8")
-        with self.busy("checking it, and telling the cluster"):
+        with self.busy("validating and committing the configuration"):
             code, said = await self._hashell("configure", "load", "update", str(script))
         if code:
             raise HashellError(ScriptFailed(script=self._script.name, said=said.strip()))
@@ -147,9 +147,9 @@ class Demo:
         return subprocess.run([*agent, "start"], env=environ, capture_output=True).returncode == 0
 
     async def show_status(self) -> None:
-        with self.busy("asking for the state of the cluster"):
+        with self.busy("reading the cluster status"):
             _, said = await self._hashell("status")
-        self.say("hashell status, in the words of Pacemaker's crm_mon; all daemons are hashell's")
+        self.say("hashell status, in the format of Pacemaker's crm_mon; all daemons are hashell's")
         for line in said.rstrip().splitlines():
             self._console.out(f"          {line}", highlight=False)
 
@@ -184,7 +184,7 @@ class Demo:
         self.say(f"starting {node} again")
         with self.busy(f"starting {node}"):
             await self._nodes.start_node(node)
-        await self.wait(f"{node} back in the cluster", self._all_online, 120)
+        await self.wait(f"{node} to rejoin the cluster", self._all_online, 120)
         self.say(f"{node} is back and online")
 
     async def stop(self) -> None:
@@ -324,7 +324,7 @@ def free_site(site: tuple[str, int], has_address: Callable[[str], bool]) -> tupl
     raise HashellError(
         Lacking(
             what=f"no port of {address} from {first} to {first + _PORTS - 1} is free, and the demo needs one",
-            how="end another program, or a cluster with the same example: hashell cluster stop",
+            how="stop the program that uses them, or a cluster with the same example: hashell cluster stop",
         )
     )
 
@@ -337,15 +337,15 @@ def check_machine(folder: Path, address: str) -> None:
         except OSError as error:
             what = f"{address} cannot be reached on this machine: {error.strerror}"
             raise HashellError(Lacking(what=what, how="as root: ip link set lo up")) from None
-    elsewhere = "name another folder, as in: HASHELL_EMBEDDED_DIR=/tmp/hashell/embedded hashell demo"
+    elsewhere = "choose another directory, as in: HASHELL_EMBEDDED_DIR=/tmp/hashell/embedded hashell demo"
     try:
         folder.mkdir(parents=True, exist_ok=True)
         free = shutil.disk_usage(folder).free
     except OSError as error:
-        raise HashellError(Lacking(what=f"{folder} cannot be made: {error.strerror}", how=elsewhere)) from None
+        raise HashellError(Lacking(what=f"cannot create {folder}: {error.strerror}", how=elsewhere)) from None
     if free < _LEAST_FREE:
         what = f"{folder} has {free // 1_000_000} MB left, and the demo needs {_LEAST_FREE // 1_000_000}"
-        raise HashellError(Lacking(what=what, how=f"make room, or {elsewhere}"))
+        raise HashellError(Lacking(what=what, how=f"free some space, or {elsewhere}"))
 
 
 def port_is_free(site: tuple[str, int]) -> bool:
@@ -370,8 +370,8 @@ async def _run(console: Console, interactive: bool) -> int:
     check_machine(_folder(), site[0])
     demo = Demo(_folder(), script, site, console)
     if demo.runs():
-        how = "end it with: hashell demo --stop"
-        raise HashellError(Lacking(what="a demo runs already, or was left behind", how=how))
+        how = "stop it with: hashell demo --stop"
+        raise HashellError(Lacking(what="a demo is already running, or was left behind", how=how))
     _end_with_the_terminal()
     demo.forget()
     try:
@@ -434,10 +434,10 @@ async def _stop() -> int:
 HELP = """\
 usage: hashell demo [--stop]
 
-Starts three nodes on this machine, loads a web cluster, kills the node that serves, and shows the failover.
-On a terminal the shell opens then; the cluster ends with it.
+Starts three nodes on this machine, loads a web cluster, kills the serving node, and shows the failover.
+On a terminal it then opens the shell; leaving the shell stops the cluster.
 
-  --stop      end a cluster that an earlier demo left behind
+  --stop      stop a cluster that an earlier demo left behind
   -h, --help  print this help"""
 
 

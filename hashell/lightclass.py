@@ -18,7 +18,7 @@ class _Field:
 
     def __init__(self, **options: Any) -> None:
         if unknown := options.keys() - {"default", "default_factory", "compare", "repr"}:
-            raise TypeError(f"a field of a light class has no {', '.join(unknown)}")
+            raise TypeError(f"unsupported lightclass field options: {', '.join(unknown)}")
         self.options = options
 
 

@@ -1,1 +1,1 @@
-"""The interactive shell: its command table, its levels, and what it asks and prints."""
+"""The crmsh-compatible shell: command table, dispatch, prompt and output."""

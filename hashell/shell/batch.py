@@ -1,4 +1,4 @@
-"""Batch mode: command lines from a file, standard input or the arguments. If a line fails, so does the whole."""
+"""Batch mode: run commands from a file, standard input or the arguments. One failed line fails the batch."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from hashell.shell.session import Session
 
 
 def read_script(path: str) -> Iterator[LogicalLine]:
-    """The lines of a script, `-` for standard input. Raises HashellError (UnreadableFile)."""
+    """Return the logical lines of a script file (`-` is standard input). Raises HashellError (UnreadableFile)."""
     return iter_lines(read_source(path, urls=False), "stdin" if path == "-" else path)
 
 
 def run_script(session: Session, lines: Iterable[LogicalLine]) -> ExitCode:
-    """Run every line; the exit code of the first that failed, ERROR at most once."""
+    """Run the lines, commit pending changes, and return the exit code of the first failure."""
     failed = ExitCode.OK
     unrecognized = 0
     for line in apply_definitions(session, lines):
@@ -30,7 +30,7 @@ def run_script(session: Session, lines: Iterable[LogicalLine]) -> ExitCode:
                 session.note("the pending changes were not committed")
             return failed
         code = run_line(session, line)
-        # Commands that fail do not count: a script may well delete many objects that are gone already.
+        # Only unknown commands count towards the limit: a script may delete many objects that are already gone.
         if code is not ExitCode.OK and not _names_command(session, line):
             unrecognized += 1
         if failed is ExitCode.OK and code is not ExitCode.OK:
@@ -48,7 +48,7 @@ def _names_command(session: Session, line: LogicalLine) -> bool:
 
 
 def run_arguments(session: Session, words: list[str]) -> tuple[ExitCode, bool]:
-    """One line given as arguments: its exit code, and whether it ended at a level (a session starts there)."""
+    """Run the command given as arguments. Return its exit code, and whether it only entered a level."""
     line = words_as_line(words, parse_quotes=words[0] == "cfg" or "configure".startswith(words[0]))
     if not session.preferences.on("core.add_quotes"):
         line = next(iter(logical_lines(" ".join(words))), line)
@@ -58,5 +58,5 @@ def run_arguments(session: Session, words: list[str]) -> tuple[ExitCode, bool]:
 
 
 def finish(session: Session) -> ExitCode:
-    """Leave all levels, committing what is pending."""
+    """Leave all levels, which commits pending changes."""
     return guarded(session, lambda: leave_all(session))

@@ -1,4 +1,4 @@
-"""Colours for configuration text: keywords, ids, names and values of statements."""
+"""ANSI syntax colouring of configuration statements."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _CODES = {"black": 30, "red": 31, "green": 32, "yellow": 33, "blue": 34, "magent
 
 @dataclass(frozen=True)
 class Scheme:
-    """ANSI numbers for the parts of statements."""
+    """The ANSI colour codes for the parts of a statement."""
 
     keyword: int = 36
     ident: int = 37
@@ -29,13 +29,13 @@ class Scheme:
 
     @classmethod
     def of(cls, text: str) -> Scheme:
-        """The scheme of five colour names joined by commas. Unknown names give the default."""
+        """Parse five comma-separated colour names. Return the default scheme if they are invalid."""
         found = [_CODES.get(word) for word in text.split(",")]
         return cls(*(n for n in found if n is not None)) if len(found) == 5 and None not in found else cls()
 
 
 def colour_statements(text: str, scheme: str = "") -> str:
-    """The text with ANSI colours, line by line."""
+    """Return configuration text with ANSI colours added."""
     colours = Scheme.of(scheme)
     return "\n".join(_line(line, colours) for line in text.split("\n"))
 

@@ -1,4 +1,4 @@
-"""The command line of `hashell` itself: its options, and what `--help` prints."""
+"""The global options of the `hashell` command and its `--help` text."""
 
 from __future__ import annotations
 

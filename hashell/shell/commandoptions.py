@@ -15,7 +15,7 @@ class Option(NamedTuple):
     spellings: str  #: separated by blanks, as in "-n --name"
     about: str
     value: str = ""  #: the placeholder of its value; empty for a flag
-    implied: str | None = None  #: makes the value optional, and stands in for it
+    implied: str | None = None  # makes the value optional; used when it is omitted
     words: tuple[str, ...] = ()  #: values to complete
     completer: str = ""  #: a source of further values in `completionvalues`
     hidden: bool = False  #: recognized for compatibility, but not advertised

@@ -1,9 +1,8 @@
-"""The command table: what a level, a command and an argument are, and the tree they form.
+"""The types that make up the command table: levels, commands and arguments.
 
-Every command of every level is declared once, in `commandtable/`; interactive use, batch, one-shot calls, help and the
-shell completions all read the table. Handlers are named by dotted path and imported when they are first called, so
-that help and completion stay light. For the same reason the classes compare by identity: making more takes longer than
-half of the table.
+Each command is declared once, in `commandtable/`; the prompt, batch mode, help and completion all read that table.
+Handlers are named by dotted path and imported on first call, so that help and completion start quickly. For the same
+reason the classes compare by identity: generating comparison methods takes longer than building half the table.
 """
 
 from __future__ import annotations
@@ -46,19 +45,19 @@ class Command:
     aliases: tuple[str, ...] = ()
     hidden: bool = False
     statement: bool = False  #: the words are a statement of the configure language
-    explains: str = ""  #: a handler that is asked for help on the word before --help
-    forms: bool = False  #: gives --output-as=json|xml a form of its own; of others the lines are handed out
+    explains: str = ""  # a handler that prints help on the word before --help
+    forms: bool = False  # the handler formats JSON and XML itself; otherwise its text lines are wrapped in a document
     changes: bool = False  #: makes a running cluster act, so -w waits after it
     changes_hosts: bool = False  #: may modify files or services of hosts, so its result has `changed`
-    tells: bool = False  #: only tells something, whatever its arguments are: changes nothing, and writes no file
-    edits: bool = False  #: changes the CIB and touches nothing else, so that it can be tried on a copy
-    grave: str = ""  #: what to beware of, if it cannot be taken back
+    tells: bool = False  # read-only with any arguments: changes nothing and writes no file
+    edits: bool = False  # changes only the CIB, so it can be previewed on a copy
+    grave: str = ""  # the warning to show if the command is irreversible
     confirmed: bool = False  #: its handler calls `Session.confirm`; -y or -F among its words answers it
     example: str = ""  #: lines as typed at its level; the manual shows them and a test runs them
-    #: what an example needs beyond a CIB file: a running `cluster`, an `embedded` one that may be stopped, a
-    #: `terminal`, a `machine` of one's own, or a `disk` that machines share
+    # What the example needs beyond a CIB file: a running `cluster`, an `embedded` one that may be stopped, a
+    # `terminal`, a dedicated `machine`, or a shared `disk`.
     needs: str = ""
-    #: what somebody who knows crmsh 5.0 is told: `same`, `better: WHAT`, `other: REASON`, `new` or `new: HOW THERE`
+    # Comparison with crmsh 5.0: `same`, `better: WHAT`, `other: REASON`, `new` or `new: CRMSH EQUIVALENT`.
     crmsh: str = ""
     options: tuple[Option, ...] = ()
     #: Every word with a leading dash is an option, which may be abbreviated or combined. Otherwise only the exact
@@ -103,7 +102,7 @@ class Command:
         return sum(not a.optional for a in self.args)
 
     def most(self) -> int | None:
-        """How many arguments are possible, None for any number."""
+        """Return the maximum number of arguments, or None if it is unlimited."""
         return None if any(a.repeat for a in self.args) else len(self.args)
 
     def load(self) -> Callable[..., Any]:
@@ -111,7 +110,7 @@ class Command:
 
 
 def load_handler(place: str) -> Callable[..., Any]:
-    """A handler by its `module:function` below `hashell.shell.commands`."""
+    """Import and return the handler `module:function`, relative to `hashell.shell.commands`."""
     module, _, function = place.partition(":")
     found: Callable[..., Any] = getattr(importlib.import_module(f"hashell.shell.commands.{module}"), function)
     return found
@@ -119,7 +118,7 @@ def load_handler(place: str) -> Callable[..., Any]:
 
 @dataclass(frozen=True, eq=False)
 class Below:
-    """A level that is made when it is first needed. place: `module:function` below `hashell.shell.commandtable`."""
+    """A sublevel that is built on first use. place: `module:function` below `hashell.shell.commandtable`."""
 
     name: str
     place: str
@@ -132,7 +131,7 @@ class Below:
 
 @dataclass(frozen=True, eq=False)
 class Level:
-    """One level: its commands, the levels below, and what is done on leaving it."""
+    """A command level, such as `configure`: its commands, its sublevels and the handler to run on leaving it."""
 
     name: str
     summary: str
@@ -140,8 +139,8 @@ class Level:
     below: tuple[Below, ...] = ()
     help: str = ""
     leave: str = ""
-    skill: str = "operator"  #: the least skill-level that is let in
-    #: what crmsh 5.0 has at this level and we do not: name -> reason, and what does it instead
+    skill: str = "operator"  # the minimum skill-level needed to enter
+    # Unsupported crmsh 5.0 commands of this level, as (name, reason and alternative).
     refused: tuple[tuple[str, str], ...] = ()
     _index: dict[str, Command] = field(default_factory=dict, compare=False, repr=False)
     _loaded: dict[str, Level] = field(default_factory=dict, compare=False, repr=False)
@@ -155,7 +154,7 @@ class Level:
         return self._index.get(name)
 
     def level(self, name: str) -> Level | None:
-        """The level below of that name, made when it is first asked for."""
+        """Return the named sublevel, building it on first use, or None."""
         for below in self.below:
             if below.name == name:
                 if name not in self._loaded:
@@ -168,7 +167,7 @@ class Level:
         return tuple(level for below in self.below if (level := self.level(below.name)) is not None)
 
     def children(self) -> list[str]:
-        """Names that may be typed here, without aliases and hidden commands, in order."""
+        """Return the sorted names of commands and sublevels, without aliases and hidden commands."""
         names = [c.name for c in self.commands if not c.hidden] + [below.name for below in self.below]
         return sorted(names)
 
@@ -177,14 +176,14 @@ class Level:
         return found.summary if found else ""
 
     def walk(self, path: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], Level]]:
-        """This level and all below it with their paths."""
+        """Yield (path, level) for this level and all its descendants."""
         yield path, self
         for level in self.levels:
             yield from level.walk((*path, level.name))
 
 
 def shown_levels(root: Level) -> Iterator[tuple[tuple[str, ...], Level]]:
-    """Every level once, even if it can be reached in several ways."""
+    """Yield (path, level) once for each level, with its shortest path."""
     seen: set[str] = set()
     for path, level in sorted(root.walk(), key=lambda item: len(item[0])):
         if level.name not in seen:

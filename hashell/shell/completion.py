@@ -1,4 +1,4 @@
-"""Completion of command lines from the command table: words before the cursor in, candidates out."""
+"""Tab completion of command lines, driven by the command table."""
 
 from __future__ import annotations
 
@@ -32,10 +32,7 @@ _COMMON = (
 
 
 def complete(source: Source, here: Level, root: Level, text: str) -> list[Candidate]:
-    """Candidates for the word at the end of `text`, those that begin with what is typed, in order, without doubles.
-
-    here: the level where it is typed.
-    """
+    """Return the distinct completions of the last word of `text`, which is typed at the level `here`."""
     words, current = split_partial(text)
     return _select(_candidates(source, here, root, words, current), current)
 
@@ -84,7 +81,7 @@ def _children(level: Level) -> list[Candidate]:
 
 
 def argument_at(command: Command, position: int) -> Argument | None:
-    """The argument a word at `position` (0 = first) is, None beyond the last."""
+    """Return the declared argument at a zero-based position, or None if there is none."""
     if position < len(command.args):
         return command.args[position]
     return command.args[-1] if command.args and command.args[-1].repeat else None
@@ -161,7 +158,7 @@ def _complete_option(
 
 
 def print_candidates(arguments: list[str]) -> int:
-    """For the completion scripts: candidates for a command line given as one word, with tab and description."""
+    """Print `candidate<TAB>description` lines for the command line in `arguments[0]`, for the completion scripts."""
     from hashell.shell.session import Options, Session
 
     line = arguments[0] if arguments else ""
@@ -185,7 +182,7 @@ def print_candidates(arguments: list[str]) -> int:
 
 
 def print_commands() -> int:
-    """For the other faces: the commands of all levels, in the same form."""
+    """Print `command<TAB>summary` lines for the commands of all levels, for other front ends."""
     from hashell.shell.session import Session
 
     for name, command in _commands_below(Session().root):
@@ -194,7 +191,7 @@ def print_commands() -> int:
 
 
 def _commands_below(level: Level) -> Iterator[tuple[str, Command]]:
-    """The commands of the levels below, each with the words that lead to it."""
+    """Yield (full name, command) for the commands of all sublevels."""
     for below in level.below:
         inside = level.level(below.name)
         assert inside is not None

@@ -1,4 +1,4 @@
-"""Completion scripts for bash, zsh and fish. All of them ask `hashell _complete`, so all have the same candidates."""
+"""Completion scripts for bash, zsh and fish. All get their candidates from `hashell _complete`."""
 
 from __future__ import annotations
 
@@ -47,6 +47,6 @@ complete -c hashell -f -a '(hashell _complete (commandline -cp) 2>/dev/null)'
 
 
 def completion_script(shell: str) -> str:
-    """The script of one of SHELLS."""
+    """Return the completion script for one of SHELLS."""
     head = _HEAD.format(shell=shell)
     return {"bash": head + _BASH, "zsh": "#compdef hashell\n" + head + _ZSH, "fish": head + _FISH}[shell]

@@ -1,6 +1,6 @@
-"""Values for completion in one session: of its working copy, of agents, and of what the user keeps on disk.
+"""Completion values from a session's configuration, the installed agents and the user's files.
 
-Never raises, never asks.
+Completion never raises or prompts.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 class SessionValues:
-    """A source of candidates that reads what it is asked for."""
+    """A source of completion candidates that reads them on demand."""
 
     def __init__(self, session: Session) -> None:
         self._session = session
@@ -34,9 +34,10 @@ class SessionValues:
 
     @property
     def _cib(self) -> Cib:
-        """Names are found without a working copy: the login shell's completion is a process of its own each time.
+        """The CIB to take names from, read as cheaply as possible.
 
-        For the same reason no daemon is asked for what is on this machine's disk.
+        The login shell starts a new process for each completion, so this creates no working copy and prefers the local
+        CIB file to asking a daemon.
         """
         copy, connection = self._session.working_copy, self._session.connection
         if copy is not None:
@@ -49,7 +50,7 @@ class SessionValues:
         return self._session.workspace.agents
 
     def values(self, name: str, word: str = "") -> list[Candidate]:
-        """Candidates of a completer named in the command table; [] if the cluster cannot be read."""
+        """Return the candidates of the named completer, or [] if the cluster cannot be read."""
         if name == "files":
             return _files(word)
         try:

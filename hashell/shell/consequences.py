@@ -1,4 +1,4 @@
-"""What the cluster would do if the working copy were committed now."""
+"""Preview of the actions that committing the working copy would cause."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def show_plan(session: Session) -> None:
-    """Show the plan, where there is one. Raises HashellError when the commit would fail on what the cluster is now."""
+    """Print the actions that a commit would cause. Raises HashellError if it conflicts with the current CIB."""
     plan = _plan(session, session.workspace.outcome())
     if plan is not None:
         tell_plan(session, plan)
@@ -30,9 +30,9 @@ def show_disruption(session: Session, cib: _Element) -> None:
 
 
 def disturbs(session: Session, *, replace: bool = False) -> bool:
-    """Whether a commit would stop, move or restart something that runs; then its plan is shown, unless it just was.
+    """Return whether a commit would interrupt a resource or fence a node, and if so print the plan.
 
-    Raises HashellError when the commit would fail on what the cluster is now.
+    A plan that the user has just seen does not count. Raises HashellError if the commit conflicts with the current CIB.
     """
     plan = _plan(session, session.workspace.outcome(replace=replace))
     if plan is None or not (plan.disturbed or plan.fencing) or session.workspace.knows(plan):
@@ -42,12 +42,12 @@ def disturbs(session: Session, *, replace: bool = False) -> bool:
 
 
 def tell_plan(session: Session, plan: Plan, *, replace: bool = False) -> None:
-    """The plan, and what changes for the time when a node is lost."""
+    """Print a plan, its warnings, and how the commit would change failover."""
     for line in plan.lines():
         session.out(line)
     workspace = session.workspace
     tell_doubled(session, workspace.present(), workspace.outcome(replace=replace))
-    if plan.stopped and not session.terminal:  # on one it is a question
+    if plan.stopped and not session.terminal:  # at a terminal, the user is asked instead
         from hashell.status.simulation.leaving import disconnected
 
         if harm := disconnected(workspace.present(), workspace.outcome(replace=replace)):
@@ -61,7 +61,7 @@ def tell_plan(session: Session, plan: Plan, *, replace: bool = False) -> None:
 
 
 def tell_doubled(session: Session, before: _Element, after: _Element) -> bool:
-    """Warn of services that would run twice, as their remote node becomes another machine. Whether there are any."""
+    """Warn about resources that would run twice because their remote node changes host. Return whether any would."""
     from hashell.status.newmachines import new_machines, warning
 
     found = list(new_machines(before, after))
@@ -73,7 +73,10 @@ def tell_doubled(session: Session, before: _Element, after: _Element) -> bool:
 
 
 def _plan(session: Session, cib: _Element) -> Plan | None:
-    """None for a CIB without state, and for one that the policy engine refuses: that is told, and holds nobody up."""
+    """Return the scheduler's plan for a CIB, or None if the CIB has no status or the scheduler rejects it.
+
+    A rejection is printed but does not block the commit.
+    """
     if cib.find("status/node_state") is None:
         return None
     from hashell.status.simulation.forgiven import plan_in_the_end

@@ -1,4 +1,4 @@
-"""Crash files: the details of a defect go to a file, and the user gets one line that names it."""
+"""Crash reports: the traceback of an internal error goes to a file, and the user sees one line with its path."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from hashell.shell.diagnostics import Crashed
 
 
 def report_crash(error: BaseException) -> Crashed:
-    """Write a crash file; a diagnostic with its path, or without if no file could be written."""
+    """Write a crash file and return a diagnostic, which includes the path if the file could be written."""
     from hashell.settings import cache_dir
 
     what = f"{type(error).__name__}: {error}".splitlines()[0][:200]

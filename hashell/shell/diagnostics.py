@@ -1,4 +1,4 @@
-"""What the shell says about command lines: unknown commands, wrong arguments, refused questions (H1xx)."""
+"""Errors about command lines (H1xx): unknown commands, wrong arguments, missing confirmation."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ class UnknownCommand(Diagnostic):
     word: str = ""
     near: str = ""
     known: tuple[str, ...] = ()
-    elsewhere: tuple[str, ...] = ()  #: commands of that name at other levels, from the top level on
+    elsewhere: tuple[str, ...] = ()  # full paths of commands with that name at other levels
     equivalent: str = ""  #: hashell's command, if the line is one of pcs
 
     def text(self) -> str:
@@ -62,7 +62,7 @@ class WrongArguments(Diagnostic):
 
 
 class BadOption(Diagnostic):
-    """An option of `hashell` itself."""
+    """An invalid global option of `hashell`."""
 
     code: ClassVar[str] = "H104"
     exit_code: ClassVar[ExitCode] = ExitCode.USAGE
@@ -72,7 +72,7 @@ class BadOption(Diagnostic):
 
 
 class NotConfirmed(Diagnostic):
-    """Something that cannot be taken back, and nobody to be asked."""
+    """An irreversible action needs confirmation, but there is no terminal to ask on."""
 
     code: ClassVar[str] = "H114"
     question: str = ""
@@ -81,7 +81,7 @@ class NotConfirmed(Diagnostic):
 
 
 class OutputLost(Diagnostic):
-    """Standard output takes no more."""
+    """Writing to standard output failed."""
 
     code: ClassVar[str] = "H113"
     exit_code: ClassVar[ExitCode] = ExitCode.IOERR
@@ -91,7 +91,7 @@ class OutputLost(Diagnostic):
 
 
 class Crashed(Diagnostic):
-    """A defect of hashell itself. The details are in the crash file."""
+    """A bug in hashell. The details are in the crash file."""
 
     code: ClassVar[str] = "H199"
     exit_code: ClassVar[ExitCode] = ExitCode.SOFTWARE

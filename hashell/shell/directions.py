@@ -1,7 +1,7 @@
-"""Commands named in a hint, written so that they work where the user stands; and where a command of another level is.
+"""Adapts the commands in hints to the user's current level, and finds commands at other levels.
 
-Hints name commands from the top level on (`configure monitor web 10s`). A shell needs `hashell` before them, and at the
-prompt of a level the name of that level has to be left out.
+Hints give full command paths (`configure monitor web 10s`). A login shell needs `hashell` in front of them, and at the
+prompt of a level the name of that level must be omitted.
 """
 
 from __future__ import annotations
@@ -11,13 +11,13 @@ from collections.abc import Sequence
 
 from hashell.shell.commandtypes import Level, shown_levels
 
-#: Where a hint begins to quote a command, and its first two words.
+# Matches the start of a command in a hint, and its first two words.
 _QUOTED = re.compile(r"(^|`|[:;,] |\bor )([a-z]+)(?: ([a-z][\w-]*))?(?![\w=-])")
 _MOST = 4
 
 
 def from_here(hint: str, root: Level, path: Sequence[str], outside: bool) -> str:
-    """The hint for somebody at the level of that path, or `outside`, in a shell."""
+    """Rewrite the commands in a hint to work at the level `path`, or in the login shell if `outside` is set."""
     above, here = "", root
     for step in path:
         here = here.level(step) or here
@@ -42,12 +42,15 @@ def from_here(hint: str, root: Level, path: Sequence[str], outside: bool) -> str
 
 
 def without_prompt(hint: str) -> str:
-    """The hint for somebody whose commands are all given at once: what he wants nevertheless he gives again."""
+    """Rewrite a hint for non-interactive use, where forcing a commit means repeating the command with -F."""
     return hint.replace("`configure commit force`", "the option -F")
 
 
 def elsewhere(root: Level, path: str, word: str) -> tuple[str, ...]:
-    """The commands of that name at other levels, from the top level on, those of `configure` first; or the level."""
+    """Return the full paths of commands named `word` at other levels, or just `word` if it names a main level.
+
+    Top-level commands come first, then those of `configure`.
+    """
     if path and root.level(word) is not None:
         return (word,)
     found = []

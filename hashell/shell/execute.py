@@ -1,4 +1,4 @@
-"""Carrying out one command line: words, levels, the command and its arguments.
+"""Execution of one command line: level navigation, command lookup, argument parsing and help.
 
 See docs/reference/crm-language.md 1.2 and 8.
 """
@@ -34,7 +34,7 @@ _QUIT = ("quit", "bye", "exit")
 _PROGRAMS = ("crm", "hashell")
 #: Levels whose commands act on the cluster unless they are declared read-only.
 _CHANGING_LEVELS = frozenset({"configure", "resource", "node"})
-#: What can be typed at every level, by all its names.
+# Help for the commands available at every level, keyed by name and aliases.
 _EVERYWHERE = {
     _QUIT: "leave the shell; at the prompt you are asked about what is not committed",
     _UP: "one level up; that commits what was configured, at the prompt after a question",
@@ -44,7 +44,7 @@ _EVERYWHERE = {
 
 
 def run_line(session: Session, line: LogicalLine) -> ExitCode:
-    """One line of input: the exit code, messages already told. The stack returns to where the line began."""
+    """Run one input line, print any errors, and return the exit code. A command leaves the current level unchanged."""
     if session.options.echo:
         session.out(f".INP: {_redact(line)}")
     began = time.monotonic()
@@ -66,7 +66,10 @@ def _redact(line: LogicalLine) -> str:
 
 
 def guarded(session: Session, work: Callable[[], ExitCode]) -> ExitCode:
-    """Call `work`; errors are told, defects leave a crash file. Never raises but KeyboardInterrupt."""
+    """Call `work`, print any error, and close the connection.
+
+    An unexpected exception leaves a crash file; only KeyboardInterrupt propagates.
+    """
     try:
         return report_errors(session, work)
     finally:
@@ -74,7 +77,7 @@ def guarded(session: Session, work: Callable[[], ExitCode]) -> ExitCode:
 
 
 def run_words(session: Session, words: list[Word]) -> ExitCode:
-    """The words of one line. Entering a level without a command stays there; a command returns to the start."""
+    """Run the words of one line. A level name alone enters that level; a command returns to the previous level."""
     words = without_program(words)
     start = list(session.stack)
     session.standing = [level.name for level in start[1:]]
@@ -89,7 +92,7 @@ def run_words(session: Session, words: list[Word]) -> ExitCode:
                 else:
                     show_help(session, [w.text for w in words[index + 1 :]])
             finally:
-                return_to(session, start)  # who looks at a level does not stay there
+                return_to(session, start)  # asking for a level's help does not enter it
             break
         if is_navigation(text) and (text not in _UP or len(session.stack) > 1):
             return _navigate(session, text, [w.text for w in words[index + 1 :]])
@@ -188,23 +191,23 @@ def _asks_for_help(command: Command, words: list[Word]) -> bool:
 
 
 def without_program(words: list[Word]) -> list[Word]:
-    """The words of a line that was copied from elsewhere with the name of the shell: `crm status`."""
+    """Remove a leading `crm` or `hashell`, so that a pasted line such as `crm status` works."""
     return words[1:] if words and words[0].text in _PROGRAMS else words
 
 
 def _in_short(words: list[str]) -> str:
-    """The beginning of a command as the record of changes has it: whom it is about, and no values."""
+    """Return the first words of a command for the change log: its name and object, but no values."""
     most = 4 if words[:1] in (["resource"], ["node"]) else 3
     return " ".join(itertools.takewhile(lambda word: re.fullmatch(r"[\w.:-]+", word), words[:most]))
 
 
 def is_navigation(word: str) -> bool:
-    """Whether a word leads to another level, or out of the shell."""
+    """Return whether a word changes the level or exits the shell."""
     return word in (*_UP, *_QUIT, "cd")
 
 
 def _navigate(session: Session, word: str, arguments: list[str]) -> ExitCode:
-    """Carry out `up`, `cd` or `quit`."""
+    """Run `up`, `cd` or `quit`."""
     session.standing = session.standing[:-1]
     if word in _QUIT:
         try:
@@ -244,9 +247,9 @@ def _run_navigation(session: Session, move: Callable[[], object], *, ups: int) -
 
 
 def find_child(session: Session, text: str) -> Command | Level | None:
-    """The command or level meant by a word: its name, an alias, or what is unmistakably short for a name.
+    """Return the command or level that a name, alias or unique abbreviation refers to, or None.
 
-    More than half of a name's letters, with others missing between them, are a typing error: nothing is done then.
+    A word that skips letters but has more than half of the name is treated as a typo and matches nothing.
     """
     level = session.level
     found: Command | Level | None = level.command(text) or level.level(text)
@@ -266,14 +269,14 @@ def find_child(session: Session, text: str) -> Command | Level | None:
 
 
 def _known_there(level: Level, names: list[str]) -> list[str]:
-    """Those that crmsh has, too, where there are several: what fingers know means the same here."""
+    """Narrow several matches to those that crmsh also has, so that familiar abbreviations keep their meaning."""
     commands = {name: level.command(name) for name in names}
     old = [name for name, command in commands.items() if command is None or not command.crmsh.startswith("new")]
     return old if len(names) > 1 and old else names
 
 
 def _shortens(text: str, name: str) -> bool:
-    """Whether the letters of a word stand in a name in this order, with the same first one: `cfg`, `rsc`."""
+    """Return whether `text` is a subsequence of `name` with the same first letter, such as `cfg` or `rsc`."""
     rest = iter(name)
     return text[0] == name[0] and all(letter in rest for letter in text)
 
@@ -318,7 +321,7 @@ def _takes_raw_arguments(command: Command) -> bool:
 
 def _call(session: Session, command: Command, words: list[Word], given: list[str]) -> ExitCode:
     if command.statement and words[0].text.lower() not in command.aliases:
-        words = [words[0].named(command.name), *words[1:]]  # an abbreviation of it was accepted
+        words = [words[0].named(command.name), *words[1:]]  # the user may have typed an abbreviation
     result = command.load()(session, words if command.statement else given)
     if isinstance(result, ExitCode):
         return result
@@ -326,7 +329,7 @@ def _call(session: Session, command: Command, words: list[Word], given: list[str
 
 
 def return_to(session: Session, stack: list[Level]) -> None:
-    """Back to the levels where the line began, leaving the others as `up` would; whoever cancels that stays there."""
+    """Restore the levels `stack`, leaving deeper ones as `up` does. If the user cancels, stay at that level."""
     error: HashellError | None = None
     while len(session.stack) > len(stack):
         try:
@@ -343,7 +346,7 @@ def return_to(session: Session, stack: list[Level]) -> None:
 
 
 def leave(session: Session, depth: int) -> bool:
-    """Go up until `depth` levels are left, running what a level does on leaving. False: one is not to be left."""
+    """Go up until `depth` levels remain, running their leave handlers. Return False if a handler refuses."""
     while len(session.stack) > depth:
         level = session.stack[-1]
         if level.leave:
@@ -371,7 +374,7 @@ def change_level(session: Session, path: str) -> None:
 
 
 def check_skill(session: Session, level: Level) -> None:
-    """Raises HashellError when the user keeps off a level by his own option. No protection: see access roles."""
+    """Raise HashellError if the user's skill-level option excludes a level. This is not access control; ACLs are."""
     order = ("operator", "administrator", "expert")
     own = session.preferences.get("core.skill_level")
     if order.index(own) < order.index(level.skill):
@@ -397,7 +400,7 @@ def help_text(command: Command) -> str:
 
 
 def level_help(level: Level) -> str:
-    """All that can be typed at a level, with summaries."""
+    """Return the help page of a level, which lists its commands with their summaries."""
     lines = [f"{level.name}: {level.summary}", ""]
     if level.help:
         lines += [level.help, ""]
@@ -408,7 +411,7 @@ def level_help(level: Level) -> str:
 
 
 def show_help(session: Session, topic: list[str]) -> None:
-    """`help [COMMAND…|TOPIC]`: from the level where we are, or from the root; then every level, then the topics."""
+    """Print help for a command, level or topic. Search the current level, the root, the topics, then all levels."""
     for start in (session.level, session.root):
         found: Level | Command | None = start
         for word in topic:
@@ -443,7 +446,7 @@ def _topic_text(session: Session, words: str) -> str:
 
 
 def _anywhere(root: Level, words: list[str]) -> str:
-    """The help of a command whose level was left out: all that have the name, where several levels do."""
+    """Return the help of every command with the given name, at any level."""
     found = [
         (path, command)
         for path, level in shown_levels(root)

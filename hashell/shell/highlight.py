@@ -1,6 +1,6 @@
-"""Colours for a line that is being typed: commands by the command table, statements by `authoring.marks`.
+"""Syntax highlighting of the line being typed, from the command table and `authoring.marks`.
 
-Pure: it looks at the command table and at what is known of the cluster, in memory.
+It does no I/O and uses only cached cluster data.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ _LEVEL_ONLY = ("cd", "help", "?")
 
 
 def spans(text: str, level: Level, known: Known) -> list[Span]:
-    """The pieces of a text typed at a level, in order, overlapping only where one is marked as wrong."""
+    """Return the highlighted spans of text typed at a level, in order. Only error spans overlap others."""
 
     def look(marks: Marks, words: list[Word], finished: bool) -> None:
         nonlocal level
@@ -27,18 +27,18 @@ def spans(text: str, level: Level, known: Known) -> list[Span]:
 
 
 class _Line:
-    """One logical line being looked at."""
+    """The highlighter for one logical line."""
 
     def __init__(self, marks: Marks, known: Known, finished: bool) -> None:
         self._marks, self._known, self._finished = marks, known, finished
         self._last: Word | None = None
 
     def _typing(self, word: Word) -> bool:
-        """Whether the word may still become another one."""
+        """Return whether the user is still typing this word."""
         return word is self._last and not self._finished
 
     def read(self, words: list[Word], level: Level) -> Level | None:
-        """Look at every word; the level that the line goes to, if it does."""
+        """Mark every word, and return the level that the line enters, if any."""
         self._last = words[-1] if words else None
         words = without_program(words)
         for index, word in enumerate(words):

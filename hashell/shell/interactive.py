@@ -1,6 +1,6 @@
-"""The prompt: menus with descriptions, colours, live marking, fuzzy history, continuation lines, a toolbar.
+"""The interactive prompt, built on prompt_toolkit: completion, highlighting, history search and a toolbar.
 
-On prompt_toolkit. Nothing a key does reads a file or asks a daemon: everything shown comes from `authoring.knowledge`.
+No keystroke reads a file or queries a daemon; all data comes from the cache in `authoring.knowledge`.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ _HISTORY_SHOWN = 200
 
 
 def prompt_style(scheme: str) -> Style:
-    """The styles of words, in the user's colours."""
+    """Return the prompt_toolkit style for the user's colour scheme."""
     keyword, ident, name, value, reference = (f"ansi{c}" if c != "white" else "bold" for c in scheme.split(","))
     return Style.from_dict(
         {
@@ -70,7 +70,7 @@ def prompt_style(scheme: str) -> Style:
 
 
 class Painter(Lexer):
-    """Colours and marks from the command table, the language's splitter and parser, and the knowledge at hand."""
+    """A lexer that colours the input and marks errors, using the command table, the parser and cached cluster data."""
 
     def __init__(self, session: Session, knowledge: Knowledge) -> None:
         self._session, self._knowledge = session, knowledge
@@ -78,7 +78,7 @@ class Painter(Lexer):
         self._spans: list[Span] = []
 
     def look(self, text: str) -> list[Span]:
-        """The pieces of the text, remembered until it or the knowledge changes."""
+        """Return the highlighted spans of the text, cached until the text or the cluster data changes."""
         key = (text, self._session.level.name, self._knowledge.version)
         if key != self._of:
             try:
@@ -103,7 +103,7 @@ class Painter(Lexer):
 
 
 class TableCompleter(Completer):
-    """Completion from the command table; of whole lines out of the history while that is searched."""
+    """Completes words from the command table or, during a history search, whole lines from the history."""
 
     def __init__(self, session: Session, source: Source) -> None:
         self._session, self._source = session, source
@@ -131,7 +131,7 @@ class TableCompleter(Completer):
 
 
 def fuzzy(pattern: str, lines: list[str]) -> list[str]:
-    """Lines that hold the letters of the pattern in order, closest together first, then the latest; each once."""
+    """Return the distinct lines that contain the pattern's letters in order, tightest match first, then newest."""
     wanted = [c for c in pattern.lower() if not c.isspace()]
     found: dict[str, tuple[int, int]] = {}
     for age, line in enumerate(reversed(lines)):
@@ -141,7 +141,7 @@ def fuzzy(pattern: str, lines: list[str]) -> list[str]:
 
 
 def _spread(wanted: list[str], line: str) -> int | None:
-    """How many characters the shortest match from each beginning takes, None without one."""
+    """Return the width of the tightest match of the letters `wanted` in a line, or None."""
     if not wanted:
         return 0
     best: int | None = None
@@ -172,20 +172,20 @@ def _history() -> History:
 
 
 class PrivateHistory(FileHistory):
-    """Lines hold passwords: nobody else may read them."""
+    """A history file that only its owner can read, because commands may contain passwords."""
 
     def append_string(self, string: str) -> None:
         if not has_secret_argument(string):
             super().append_string(string)
 
     def store_string(self, string: str) -> None:
-        with contextlib.suppress(OSError):  # a full disk costs a line of the past, not the prompt
+        with contextlib.suppress(OSError):  # a full disk should only lose the history entry
             _keep_private(self.filename)
             super().store_string(string)
 
 
 def _keep_private(path: str | bytes | os.PathLike[str] | os.PathLike[bytes]) -> None:
-    """Make the file when it is not there; close it to others. Raises OSError."""
+    """Create the file if needed and set its mode to 0600. Raises OSError."""
     handle = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
     try:
         os.fchmod(handle, 0o600)
@@ -207,7 +207,7 @@ def _keys(completer: TableCompleter, history: History) -> KeyBindings:
         searched, completer.history = completer.history, None
         if selected(event):
             buffer.complete_state = None
-        elif searched is not None:  # the menu may be a moment behind the letters, so it is not asked
+        elif searched is not None:  # the menu may lag behind the typed text, so search again
             buffer.cancel_completion()
             for line in fuzzy(buffer.text, searched.get_strings())[:1]:
                 buffer.document = Document(line)
@@ -234,7 +234,7 @@ def _keys(completer: TableCompleter, history: History) -> KeyBindings:
 
 
 def _continued(width: int, number: int, wrapped: int) -> str:
-    """Before the further rows of a line: only those that were typed as such have a prompt."""
+    """Return the continuation prompt, or "" for a row that is only wrapped."""
     return "" if wrapped else "   > "
 
 
@@ -243,7 +243,7 @@ class Prompt:
 
     def __init__(self, session: Session) -> None:
         self._session = session
-        self._pending = 0  #: objects of the working copy that are changed
+        self._pending = 0  # number of changed objects in the working copy
         self.knowledge = Knowledge(lambda: PromptReader(session), self._working, self._redraw)
         self.painter = Painter(session, self.knowledge)
         history = _history()
@@ -268,7 +268,7 @@ class Prompt:
         return space.config if space is not None else None
 
     def _redraw(self, asked: bool) -> None:
-        """Called by the knowledge's thread: show what it has found, in an open menu too."""
+        """Redraw the prompt and any open menu. The cache's thread calls this when it has new data."""
         app = self._prompt.app
         if app.loop is None or not app.is_running:
             return
@@ -296,7 +296,7 @@ class Prompt:
         )
 
     def read(self) -> list[LogicalLine]:
-        """The logical lines of one input, several when several were pasted. Raises EOFError, KeyboardInterrupt."""
+        """Read one input and return its logical lines; a paste may have several. Raises EOFError, KeyboardInterrupt."""
         self.completer.history = None
         space = self._session.working_copy
         self._pending = len(changed_statements(space.config, space.original)) if space and space.pending else 0
@@ -305,7 +305,7 @@ class Prompt:
 
 
 def run_rc(session: Session) -> None:
-    """Run the lines of the user's rc file; a line that fails is told and the others go on."""
+    """Run the user's rc file, reporting failed lines and continuing after them."""
     path = preferences_file().with_name("rc")
     if not path.is_file():
         return
@@ -317,7 +317,7 @@ def run_rc(session: Session) -> None:
 
 
 def run_interactive(session: Session) -> ExitCode:
-    """Read and run lines until the user leaves. Always OK, as in the original."""
+    """Read and run lines until the user quits. Always returns OK, as crmsh does."""
     prompt = Prompt(session)
     run_rc(session)
     prompt.knowledge.start()

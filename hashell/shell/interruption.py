@@ -1,4 +1,4 @@
-"""Which running services would stop if objects were deleted from the configuration."""
+"""Checks that prevent running resources from being deleted from the configuration."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ Element = etree._Element
 
 
 class WouldInterrupt(HashellError):
-    """Something that runs is missing from a text."""
+    """The new configuration omits a running resource."""
 
 
 def running(session: Session, names: Collection[str]) -> str:
-    """The first of the names that is active, judged by the recorded operations; '' if none is."""
+    """Return the first of the named resources that is active according to the operation history, or ""."""
     if not names or session.workspace.present().find("status/node_state") is None:
         return ""
     active = {view.id for view in session.board().resources if view.nodes}
@@ -30,9 +30,9 @@ def running(session: Session, names: Collection[str]) -> str:
 
 
 def _refuse_unclean(session: Session, gone: Collection[str]) -> None:
-    """Raise HashellError when a remote node goes with its connection, on which services may run.
+    """Raise HashellError if the connection resource of an UNCLEAN remote node is being deleted.
 
-    The cluster would know nothing of them then, and start them elsewhere.
+    The cluster would forget the resources that may still run there, and start them elsewhere.
     """
     if not gone or session.workspace.present().find("status/node_state") is None:
         return
@@ -46,11 +46,12 @@ def _refuse_unclean(session: Session, gone: Collection[str]) -> None:
 
 
 def refuse_interruption(session: Session, before: Element, forced: str = "", *, fencing: bool = True) -> None:
-    """Raise HashellError when the working copy lacks something that runs and that was in `before`.
+    """Raise HashellError if the working copy omits a running resource that `before` has.
 
-    The option -F changes nothing about that: it answers questions, and nobody was asked whether what a text lacks was
-    left out on purpose. forced: how all of it is deleted all the same, '' to name the resource in a command. fencing:
-    of fencing devices, too, which leave nothing behind.
+    -F does not override this: it answers prompts, and the user was never asked whether the omission is intended.
+
+    forced: the command to suggest for deleting anyway; "" suggests `configure delete --force`.
+    fencing: also protect fence devices, although deleting them leaves nothing running.
     """
     devices = [] if fencing else [e.get("id", "") for e in find_fence_primitives(CibQuery(before))]
     gone = taken_away(before, session.workspace.config.root)
@@ -67,7 +68,7 @@ def refuse_interruption(session: Session, before: Element, forced: str = "", *, 
 
 
 def refuse_nothing(statements: Collection[Statement]) -> None:
-    """Raise HashellError when a text that is to replace others is empty: whatever should have written it has failed."""
+    """Raise HashellError if a replacement configuration is empty, which suggests that generating it failed."""
     if not statements:
         raise failed(
             "there is nothing in it: nothing was changed",

@@ -1,4 +1,4 @@
-"""What is to be expected of leases, for the commands that speak of lost nodes."""
+"""The state of fencing leases, for commands that predict the effect of losing a node."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ if TYPE_CHECKING:
 
 
 def ring_lease(session: Session) -> LeaseView | None:
-    """None where there are no leases: in a file, in an embedded cluster, with Corosync."""
+    """Return the cluster's fencing lease state, or None for a CIB file, an embedded cluster or Corosync."""
     from hashell.status.ring.lease import expected_lease
 
     return session.run(expected_lease(_place(session)))
 
 
 def silent_now(session: Session, cib: _Element) -> frozenset[int]:
-    """The ids of the nodes that are lost in a CIB and known to be silent."""
+    """Return the ids of the lost nodes in a CIB whose leases are known to have expired."""
     from hashell.status.ring import lease
 
     return session.run(lease.silent_now(_place(session), cib))

@@ -1,6 +1,6 @@
-"""Says what a command line would do, out of the command table, without doing it.
+"""Classifies a command line (read-only, CIB edit, irreversible) from the command table, without running it.
 
-The other faces ask a process for it, so that a command is read by those who carry it out.
+Other front ends call this in a subprocess, so that the same code classifies and executes a command.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ from hashell.shell.commandtypes import Command, Level
 from hashell.shell.execute import HELP, find_child, is_navigation
 from hashell.shell.session import Session
 
-#: Of a command that asks before services stop for good.
+# With this option, a command that needs confirmation affects the whole cluster.
 _EVERYWHERE = "--all"
 
 
 def meaning_of(words: list[str]) -> Meaning:
-    """What these words are as arguments of `hashell`. Raises HashellError for an abbreviation of several commands."""
+    """Classify the arguments of a `hashell` call. Raises HashellError for an ambiguous abbreviation."""
     session = Session()
     for index, word in enumerate(words):
         if word in HELP:
@@ -56,7 +56,7 @@ def _of(command: Command, path: list[str], given: list[str]) -> Meaning:
 
 
 def print_meaning(words: list[str]) -> int:
-    """For the other faces: a line of JSON."""
+    """Print the classification of a command as one line of JSON, for other front ends."""
     try:
         print(json.dumps(asdict(meaning_of(words))))
     except HashellError as error:

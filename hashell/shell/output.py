@@ -1,4 +1,4 @@
-"""Where the shell's words go: results and notes to stdout, warnings and errors to stderr, in colour on terminals."""
+"""Shell output: results and notes go to stdout, warnings and errors to stderr, in colour on terminals."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from hashell.model.terminaltext import show_controls
 from hashell.shell.diagnostics import OutputLost
 
 T = TypeVar("T")
-#: A word in a column of its own, before what is said about it.
+# Matches the first column of a table row, up to its description.
 _COLUMN = re.compile(r" *\S+ {2,}(?=\S)")
 _NARROWEST = 40
 _COLOURS = {Severity.ERROR: "31", Severity.WARNING: "33", Severity.NOTE: "32"}
 
 
 def broken(text: str, stream: TextIO) -> str:
-    """The text in lines that fit on the stream's terminal; continued lines keep their indentation."""
+    """Wrap text to the width of the stream's terminal, keeping the indentation on continuation lines."""
     if not stream.isatty():
         return text
     import shutil
@@ -54,7 +54,7 @@ def broken(text: str, stream: TextIO) -> str:
 
 
 def table(rows: Iterable[tuple[str, str]], least: int = 18, margin: str = "  ") -> list[str]:
-    """Lines of a name and what is said about it; the first column is as wide as its longest name needs."""
+    """Format (name, description) rows as two aligned columns."""
     listed = list(rows)
     width = max(least, *(len(name) + 2 for name, _ in listed)) if listed else least
     return [f"{margin}{name:<{width}}{about}".rstrip() for name, about in listed]
@@ -68,7 +68,7 @@ class Output:
     form: str = "text"
     stdout: TextIO = field(default_factory=lambda: sys.stdout)
     stderr: TextIO = field(default_factory=lambda: sys.stderr)
-    collecting: bool = False  #: what commands put out is being made a document of; notes go to stderr meanwhile
+    collecting: bool = False  # output is being captured for a JSON or XML document, so notes go to stderr
 
     def coloured(self, stream: TextIO) -> bool:
         if "color-always" in self.style:
@@ -85,11 +85,11 @@ class Output:
         self._write(self.stdout, value, exact=not self.stdout.isatty())
 
     def prose(self, text: str) -> None:
-        """Print sentences: on a terminal they are broken between words."""
+        """Print text, word-wrapped on a terminal."""
         self._write(self.stdout, broken(text, self.stdout))
 
     def collected(self, work: Callable[[], T]) -> tuple[T, list[str]]:
-        """The result of `work` and the lines it put out instead of printing them."""
+        """Run `work` with standard output captured, and return its result and the captured lines."""
         kept, self.stdout = self.stdout, io.StringIO()
         was_collecting, self.collecting = self.collecting, True
         try:
@@ -139,6 +139,6 @@ class Output:
         except BrokenPipeError:
             raise
         except OSError as error:
-            # What the stream still holds would fail again at the end of the program.
+            # Buffered output would fail again when it is flushed at exit.
             os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
             raise HashellError(OutputLost(reason=error.strerror or str(error))) from None

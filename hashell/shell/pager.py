@@ -12,7 +12,7 @@ from hashell.model.terminaltext import show_controls
 
 
 def pager_command(preferred: str = "") -> list[str]:
-    """The user's pager as a command, [] if there is none."""
+    """Return the command line of the user's pager, or [] if there is none."""
     chosen = preferred or os.environ.get("PAGER", "")
     if chosen:
         return shlex.split(chosen)

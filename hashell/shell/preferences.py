@@ -1,4 +1,4 @@
-"""The user's options: known names, defaults, the file they are kept in, and -o on the command line.
+"""User preferences: their names, defaults, validation and file.
 
 See docs/reference/crm-language.md 7.
 """
@@ -24,9 +24,9 @@ class Preference:
     choices: tuple[str, ...] = ()
 
     def normal(self, value: str) -> str:
-        """The value in its normal form. Raises HashellError."""
+        """Validate a value and return its normalized form. Raises HashellError."""
         if self.name == "color.scheme":
-            # crm has a sixth, for scores, and a colour `normal`.
+            # crmsh has a sixth colour, for scores, and the colour name `normal`.
             names = value.replace("normal", "white").split(",")
             if len(names) not in (5, 6) or any(name not in COLOURS for name in names):
                 raise failed(
@@ -105,7 +105,7 @@ def preferences_file() -> Path:
 
 
 def known(name: str) -> Preference:
-    """The option of that name, with or without its section. Raises HashellError."""
+    """Return the preference with this name, whose section prefix is optional. Raises HashellError."""
     name = _OTHER_NAMES.get(name, name)
     found = PREFERENCES.get(name) or PREFERENCES.get(_SHORT.get(name.replace("_", "-"), ""))
     if found is None:
@@ -115,7 +115,7 @@ def known(name: str) -> Preference:
 
 
 class Preferences:
-    """The options in force: defaults, then the file, then what was set in this session."""
+    """The effective preferences: defaults, overridden by the file, overridden by this session's settings."""
 
     def __init__(self) -> None:
         self.values: dict[str, str] = {}
@@ -158,7 +158,7 @@ class Preferences:
         self.values[preference.name] = preference.normal(value)
 
     def save(self) -> Path:
-        """Write what differs from the defaults. Raises HashellError."""
+        """Write the non-default values to the preferences file and return its path. Raises HashellError."""
         import configparser
 
         from hashell.atomicfile import write_atomically

@@ -1,4 +1,4 @@
-"""Commands that are programs with options of their own."""
+"""Subcommands that are separate programs and parse their own options."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ PROGRAMS = {
 
 
 def run_program(name: str, arguments: list[str]) -> int:
-    """One of PROGRAMS."""
+    """Run one of PROGRAMS and return its exit code."""
     try:
         module = importlib.import_module(PROGRAMS[name])
         program = module.main

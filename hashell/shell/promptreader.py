@@ -1,4 +1,4 @@
-"""Reads the cluster for the prompt, in a session of its own, in the thread of `authoring.knowledge`."""
+"""Reads cluster data for the prompt, in the background thread of `authoring.knowledge`."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _PARTLY = "you may see a part of the cluster only"
 
 
 class PromptReader:
-    """Reads the cluster that `session` works on, beside it."""
+    """Reads the cluster that `session` works on, through a separate session."""
 
     def __init__(self, session: Session) -> None:
         self._asking = session
@@ -52,7 +52,7 @@ class PromptReader:
             session.end_line()
 
     def _written_last(self) -> Configuration | None:
-        """The configuration of a cluster that does not run."""
+        """Return the last saved configuration of a stopped cluster, or None."""
         try:
             return Configuration(self._session.connection.read_cib())
         except HashellError:

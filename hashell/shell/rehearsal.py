@@ -1,7 +1,7 @@
-"""A command tried on a copy of the CIB, in a process that can reach nothing else.
+"""A sandbox for the dry run of a command on a copy of the CIB.
 
-Only what the command table declares as a pure change of the CIB is tried. The process itself holds to it, too: outside
-the folder of the copy it writes nothing, it talks to nobody, and of programs it starts only agents for their metadata.
+Only commands declared as pure CIB edits are run. An audit hook enforces this too: the process cannot write outside the
+copy's directory, use sockets, or start programs other than agents for their metadata.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from hashell.model.commandcodes import ExitCode
 from hashell.shell.meaning import meaning_of
 
 _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_APPEND
-#: Events of the interpreter whose arguments begin with paths, and how many.
+# Audit events, with the number of leading arguments that are paths.
 _ON_PATHS = {
     "os.chmod": 1, "os.chown": 1, "os.link": 2, "os.mkdir": 1, "os.remove": 1, "os.rename": 2, "os.rmdir": 1,
     "os.symlink": 2, "os.truncate": 1,
@@ -25,11 +25,11 @@ _NEVER = (
     "os.exec", "os.fork", "os.forkpty", "os.kill", "os.killpg", "os.system", "socket.bind", "socket.connect",
     "socket.sendmsg", "socket.sendto",
 )  # fmt: skip
-_STARTS = {"subprocess.Popen": 1, "os.posix_spawn": 1}  #: where the words of the program are
+_STARTS = {"subprocess.Popen": 1, "os.posix_spawn": 1}  # index of argv among the event's arguments
 
 
 def begin(words: list[str]) -> int:
-    """Confine this process to the folder of CIB_file. An exit code for what may do more than change the CIB."""
+    """Confine this process to the directory of CIB_file. Return an error code unless the command is a pure CIB edit."""
     if not meaning_of(words).edits:
         print("it may do more than change the configuration", file=sys.stderr)
         return int(ExitCode.USAGE)
@@ -39,7 +39,7 @@ def begin(words: list[str]) -> int:
 
 
 def confined_to(folder: Path) -> Callable[[str, tuple[Any, ...]], None]:
-    """An audit hook that refuses whatever reaches beyond a folder."""
+    """Return an audit hook that denies any effect outside a directory."""
     inside = os.path.realpath(folder)
 
     def is_inside(path: object) -> bool:

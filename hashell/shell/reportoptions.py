@@ -1,4 +1,4 @@
-"""The options of `report`: those of `crm report`, and what is said where one of them has no place here."""
+"""The options of `report`, compatible with `crm report`."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from hashell.shell.commandtable.reporthelp import REPORT_OPTIONS, REPORT_USAGE
 from hashell.shell.diagnostics import WrongArguments
 from hashell.status.times import parse_time
 
-#: What a name may end in, and how the file is packed then.
+# Compression method by file name suffix.
 PACKINGS = {".tar.gz": "gz", ".tgz": "gz", ".tar.bz2": "bz2", ".tar.xz": "xz", ".tar": ""}
 
 
 @dataclass
 class ReportOptions:
-    """What one report is to hold, and where it goes. start, end: epoch seconds."""
+    """The contents and destination of a report. start, end: epoch seconds."""
 
     start: float
     end: float
@@ -32,21 +32,21 @@ class ReportOptions:
     skip: list[str] = field(default_factory=list)
     patterns: list[str] = field(default_factory=lambda: list(SECRET_NAMES))
     ssh: list[str] = field(default_factory=list)
-    flags: set[str] = field(default_factory=set)  #: letters of those without a value
+    flags: set[str] = field(default_factory=set)  # letters of the given options that take no value
 
     @property
     def ending(self) -> str:
-        """How the file's name ends, '' where that is left to us."""
+        """The archive suffix of the destination, or "" if the user gave none."""
         return next((ending for ending in PACKINGS if self.dest.endswith(ending)), "")
 
     @property
     def name(self) -> str:
-        """The name of the report, which is also that of its folder."""
+        """The name of the report and of its top directory."""
         return Path(self.dest).name.removesuffix(self.ending)
 
     @property
     def path(self) -> Path:
-        """The file or, with -d, the folder that is made."""
+        """The archive to create or, with -d, the directory."""
         ending = "" if "d" in self.flags else self.ending or ".tar.gz"
         return Path(self.dest).expanduser().with_name(self.name + ending)
 
@@ -95,7 +95,7 @@ def _take(found: ReportOptions, letter: str, value: str, now: float) -> None:
 
 
 def _place(found: ReportOptions, now: float) -> None:
-    """A name where none is given, or only a folder."""
+    """Add a timestamped default name if the destination is missing or is a directory."""
     name = time.strftime("hashell-report-%Y%m%d-%H%M%S", time.localtime(now))
     if not found.dest:
         found.dest = name

@@ -1,4 +1,4 @@
-"""The state of one shell session: options, where the cluster is, the stack of levels, the working copy."""
+"""The state of a shell session: options, cluster connection, current level and working copy."""
 
 from __future__ import annotations
 
@@ -45,13 +45,13 @@ class Options:
     shadow: str = ""
     node: str = ""
     history: str = ""
-    profile: str = ""  #: a file for what took how long
-    scripts: str = ""  #: folders with scripts of one's own, joined by ;
+    profile: str = ""  # the file to write a Python profile to
+    scripts: str = ""  # additional wizard directories, separated by ;
     temporary: dict[str, str] = field(default_factory=dict)
 
 
 class Session:
-    """One session. Handlers get it as their first argument."""
+    """A shell session, passed to every command handler as its first argument."""
 
     def __init__(
         self,
@@ -65,15 +65,15 @@ class Session:
         self.output = output or Output(self.options.style or "color", self.options.form)
         self.preferences = Preferences()
         self.interactive = interactive  #: lines are typed at the prompt
-        self.terminal = interactive  #: somebody at a terminal can be asked, and edit
-        self.one_line = False  #: a single command was given as arguments: what lasts as long as the session is lost
+        self.terminal = interactive  # there is a terminal for prompts and editors
+        self.one_line = False  # a single command was given as arguments, so session state does not outlive it
         self.connection = Connection(self.environ, self._warn_if_asked)
         self.connection.before_change = self._confirm_without_quorum
         self.root = root or root_level()
         self.stack: list[Level] = [self.root]
         self.left = False
-        self.standing: list[str] = []  #: names of the levels where the user is once the present line is done
-        self.ignore_shadow = False  #: `cib use live` was said, whatever CIB_shadow is
+        self.standing: list[str] = []  # the level path that the user will be at after the current line
+        self.ignore_shadow = False  # `cib use live` has overridden CIB_shadow
         self.trial: TrialStatus | None = None  #: what the cibstatus level has loaded and changed
         self.history: Records | None = None  #: the source and limits of the history level
         self.template = ""  #: the template in use, for commands that name none
@@ -85,7 +85,7 @@ class Session:
         self.apply_preferences()
 
     def apply_preferences(self) -> None:
-        """Let the preferences decide what the command line left open."""
+        """Apply the preferences to all settings that the command line did not specify."""
         force, wait, debug, style = self._given
         self.options.force = force or self.preferences.on("core.force")
         self.options.wait = wait or self.preferences.on("core.wait")
@@ -95,7 +95,7 @@ class Session:
             self._workspace.choose(self._choices())
 
     def _choices(self) -> Choices:
-        """What the preferences say of the configure level."""
+        """Return the preferences that affect the configure level."""
         from hashell.authoring.workspace import Choices
 
         return Choices(
@@ -117,7 +117,7 @@ class Session:
         return " ".join(level.name for level in self.stack[1:])
 
     def prompt(self) -> str:
-        """`hashell(live/node1)configure# `, docs/reference/crm-language.md's form."""
+        """Return the prompt, such as `hashell(live/node1)configure# `."""
         return f"hashell({self.cib_name()}){self.path()}# "
 
     def cib_name(self) -> str:
@@ -155,7 +155,7 @@ class Session:
                 self.output.tell(diagnostic, self.directed)
 
     def directed(self, hint: str) -> str:
-        """A text whose commands work where the user is."""
+        """Rewrite the commands in a hint so that they work at the user's current level."""
         from hashell.shell.directions import from_here, without_prompt
 
         hint = hint if self.interactive else without_prompt(hint)
@@ -165,7 +165,7 @@ class Session:
         self.tell(Note(message=message))
 
     def ask(self, question: str, default: bool = False) -> bool:
-        """A yes/no question. -F and -y answer yes, -n no; without a terminal the answer is `default`."""
+        """Ask a yes/no question. -F and -y answer yes, -n no; without a terminal the answer is `default`."""
         question = question.rstrip("?")
         if self.options.yes:
             return True
@@ -182,13 +182,14 @@ class Session:
             return default
 
     def insist(self, question: str) -> bool:
-        """Ask about something that is wrong, to which -y does not agree."""
+        """Ask whether to proceed despite an error. -y counts as no."""
         return not self.options.yes and self.ask(question)
 
     def answer(self, question: str, answers: Sequence[str]) -> str:
-        """Which of the answers is typed, in full or by its first letter alone; anything else is asked about again.
+        """Prompt until the user types one of `answers` or its first letter, and return that answer.
 
-        What was typed ahead for another prompt must not count. Raises EOFError and KeyboardInterrupt.
+        Matching is exact so that a command typed ahead is not taken for an answer. Raises EOFError and
+        KeyboardInterrupt.
         """
         while True:
             typed = input(question).strip().lower()
@@ -200,13 +201,13 @@ class Session:
 
     @property
     def has_agreed(self) -> bool:
-        """Whoever says yes beforehand does not wait for an answer of a cluster that may be sick."""
+        """Whether -F or -y was given. Callers then skip preparing a prompt, which could hang on a broken cluster."""
         return self.options.force or self.options.yes
 
     def confirm(self, question: str, *, yes: bool = False) -> None:
-        """Ask before something is lost for good. Raises HashellError unless somebody agreed.
+        """Ask for confirmation of an irreversible action, and raise HashellError unless it is given.
 
-        -F, -y or `yes` agree; without a terminal nobody else can.
+        -F, -y or `yes` confirm in advance, which is the only way without a terminal.
         """
         if yes or self.has_agreed:
             return
@@ -219,29 +220,29 @@ class Session:
 
     @property
     def command(self) -> str:
-        """What is being done, in short and without values; "" while nothing was typed."""
+        """A short form of the current command, without values; "" before the first command."""
         return self.connection.purpose
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
-        """Run one piece of asynchronous work to its end."""
+        """Run a coroutine to completion and return its result."""
         return self.connection.run(work)
 
     def cluster(self) -> Cluster:
-        """The connection, opened on first use and kept until the command line ends. Raises HashellError."""
+        """Return the cluster connection, opened on first use and kept until the line ends. Raises HashellError."""
         return self.connection.cluster()
 
     def cib(self) -> Cib:
-        """The CIB as it is now. Raises HashellError."""
+        """Return the current CIB. Raises HashellError."""
         return self.connection.cib()
 
     def board(self) -> Board:
-        """What the cluster looks like now. Raises HashellError."""
+        """Return the current cluster status. Raises HashellError."""
         from hashell.status.board.build import read_board
 
         return self.connection.result_of(read_board(self.cluster()))
 
     def troubled_board(self) -> Board:
-        """The same for whoever tells or counts problems: with what the ring knows of some. Raises HashellError."""
+        """Return the cluster status with the membership data needed to report problems. Raises HashellError."""
         from hashell.status.board.build import read_with_ring
 
         return self.connection.result_of(read_with_ring(self.cluster()))
@@ -252,12 +253,12 @@ class Session:
             self.confirm("There is no quorum, so the change may be discarded when other nodes rejoin. Make it anyway")
 
     def _warn_if_asked(self, warning: Diagnostic) -> None:
-        """Nobody is warned of what the prompt reads by itself."""
+        """Print a warning, unless it comes from a background read by the prompt."""
         if self.command:
             self.tell(warning)
 
     def environ(self) -> dict[str, str]:
-        """The environment, with the shadow CIB of -c in it."""
+        """Return the environment, with CIB_shadow set from -c."""
         environ = self.base_environ() if self.ignore_shadow else self._environ()
         if self.options.shadow:
             environ.pop("CIB_file", None)
@@ -277,11 +278,11 @@ class Session:
             self.options.shadow, self.ignore_shadow = saved
 
     def base_environ(self) -> dict[str, str]:
-        """The environment without shadow CIBs: where the cluster itself is."""
+        """Return the environment without CIB_shadow, so that it selects the cluster itself."""
         return {name: value for name, value in self._environ().items() if name != "CIB_shadow"}
 
     def _environ(self) -> dict[str, str]:
-        """The environment, with the node of -N in it."""
+        """Return the environment, with HASHELL_TALK_TO set from -N."""
         return {**os.environ, **({"HASHELL_TALK_TO": self.options.node} if self.options.node else {})}
 
     @property
@@ -305,14 +306,14 @@ class Session:
 
     @property
     def pending(self) -> bool:
-        """Whether the working copy differs from what was read, without reading anything."""
+        """Whether there are uncommitted changes. Does not read the CIB."""
         return self._workspace is not None and self._workspace.pending
 
     def drop_workspace(self) -> None:
         self._workspace = None
 
     def end_line(self) -> None:
-        """After a line: close the connection, and outside the configure level forget the working copy."""
+        """Close the connection after a line and, outside the configure level, discard the working copy."""
         if all(level.name != "configure" for level in self.stack):
             self._workspace = None
         cluster = self.connection.opened

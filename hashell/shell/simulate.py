@@ -1,4 +1,4 @@
-"""`hashell simulate`: what the cluster would do, with the options of crm_simulate."""
+"""`hashell simulate`: predicts the cluster's actions, with the options of crm_simulate."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _NO_VALIDATION = (
 
 
 class SimulationProblem(Diagnostic):
-    """Input or option that a simulation cannot work with."""
+    """The input or an option of a simulation is invalid."""
 
     code: ClassVar[str] = "H710"
     exit_code: ClassVar[ExitCode] = ExitCode.USAGE
@@ -74,7 +74,7 @@ def build_parser() -> argparse.ArgumentParser:
 
 
 class _Formatter(argparse.HelpFormatter):
-    """Help in the width of the terminal's environment: asking the terminal would load more than the whole parser."""
+    """A help formatter that takes its width from $COLUMNS, because querying the terminal needs a slow import."""
 
     def __init__(self, prog: str) -> None:
         columns = os.environ.get("COLUMNS", "")
@@ -111,7 +111,7 @@ def _event_options(add: Callable[..., object]) -> None:
 
 
 def main(argv: list[str], source: Source | None = None) -> int:
-    """Run with the options of crm_simulate; an exit code of ExitCode. `source` overrides the live cluster."""
+    """Run a simulation with crm_simulate's options and return the exit code. `source` overrides the live cluster."""
     try:
         options = build_parser().parse_args(argv, argparse.Namespace(source=source))
     except SystemExit as end:
@@ -175,7 +175,7 @@ def _drawing(name: str) -> Path | None:
 
 
 def _drawn(path: Path) -> _Element:
-    """A file of statements, as the cluster that it would be."""
+    """Return the CIB for a .crm file, with all nodes online and all resources started."""
     from hashell.client.crmfile import CrmFile
     from hashell.client.source import FileSource
     from hashell.status.simulation.started import as_if_started
@@ -188,7 +188,7 @@ def _drawn(path: Path) -> _Element:
 
 
 def _live_cib(source: Source | None) -> _Element:
-    """The CIB of whatever cluster commands work on here: a file or shadow named by the environment, or a live one."""
+    """Return the CIB of `source`, by default of the file, shadow CIB or cluster that the environment selects."""
     import asyncio
 
     from hashell.client.connect import open_cluster
@@ -205,7 +205,7 @@ def _live_cib(source: Source | None) -> _Element:
 
 
 def _silent(cib: _Element, lost: Sequence[str], source: Source | None) -> Collection[str] | None:
-    """The silent nodes of the live cluster once these are lost, too. None where there is only a CIB, and no DC."""
+    """Return the nodes whose leases would be expired if `lost` also failed, or None without a live cluster."""
     import asyncio
 
     from hashell.client.source import LiveSource, find_source
@@ -270,14 +270,14 @@ def _request(options: argparse.Namespace, now: DateTime) -> Request:
 
 
 def _boolean(option: str, text: str | None) -> str | None:
-    """The text of a boolean as it was typed. Raises HashellError for any other."""
+    """Return `text` unchanged, or raise HashellError if it is not a boolean."""
     if text is not None and boolean(text) is None:
         raise _fail(option, f"'{text}' is no boolean", "use true or false")
     return text
 
 
 def _quorum(text: str | None) -> str | None:
-    """The text of `have-quorum`, whose schema knows fewer words than other booleans."""
+    """Return a valid value for `have-quorum`, whose schema accepts fewer spellings than other booleans."""
     value = boolean(_boolean("--quorum", text))
     return text if value is None or text in ("0", "1", "true", "false") else str(value).lower()
 
@@ -320,7 +320,7 @@ def _run(options: argparse.Namespace) -> ExitCode:
 
 
 def _decide(options: argparse.Namespace, request: Request, simulation: Simulation) -> bool:
-    """Schedule and perhaps execute; whether the transition could be completed."""
+    """Schedule a transition and execute it if requested. Return False if it could not complete."""
     result = simulation.decide()
     if options.save_graph and result.graph is not None:
         from hashell.model.xmltext import pretty
@@ -343,7 +343,7 @@ def _warn(text: str) -> None:
 
 
 def write_file(name: str, text: str) -> None:
-    """Replace a file in one step. Raises HashellError when that is not possible."""
+    """Replace a file atomically. Raises HashellError."""
     from pathlib import Path
 
     try:

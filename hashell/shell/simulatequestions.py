@@ -1,4 +1,4 @@
-"""The questions that `hashell simulate` answers beyond its model: --why RSC[@NODE] and --survive N."""
+"""The options of `hashell simulate` that crm_simulate lacks: --why RSC[@NODE] and --survive N."""
 
 from __future__ import annotations
 
@@ -42,7 +42,9 @@ def asked(options: argparse.Namespace) -> bool:
 
 
 def answer(options: argparse.Namespace, cib: _Element, now: DateTime) -> None:
-    """Print the answers about the CIB, with all changes made to it. Raises HashellError on unknown names."""
+    """Print the results of --why and --survive for a CIB with its events injected. Raises HashellError on unknown
+    names.
+    """
     for question in options.why:
         from hashell.status.why import explain
 
@@ -62,7 +64,7 @@ def _survive(options: argparse.Namespace, cib: _Element, now: DateTime) -> None:
 
 
 def _ring(options: argparse.Namespace) -> RingView | None:
-    """That of the live cluster, where the question is about it and the nodes that it has now."""
+    """Return the live membership, or None if the input is a file or the options add nodes or override quorum."""
     import asyncio
 
     from hashell.client.source import LiveSource, find_source
@@ -75,7 +77,7 @@ def _ring(options: argparse.Namespace) -> RingView | None:
 
 
 def _followed(outcomes: Iterable[Outcome], total: int) -> list[Outcome]:
-    """All outcomes; on a terminal with a bar that says how far it is."""
+    """Collect the outcomes, showing a progress bar on a terminal."""
     if not sys.stderr.isatty():
         return list(outcomes)
     from rich.console import Console

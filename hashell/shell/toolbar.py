@@ -1,4 +1,4 @@
-"""The line below the prompt: cluster, DC, quorum, nodes, pending changes; or what is wrong with what is typed."""
+"""The toolbar below the prompt, which shows a cluster summary or the first error in the input."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _GOOD, _BAD, _NOTE, _PLAIN = (f"class:bottom-toolbar{kind}" for kind in (".good"
 def toolbar(
     seen: Snapshot, pending: int, fault: str, columns: int, *, searching: bool = False, top: bool = True
 ) -> StyleAndTextTuples:
-    """At most `columns` wide; what matters least is left out first. top: `status` can be typed here."""
+    """Return the toolbar, dropping the least important parts to fit `columns`. top: the user is at the top level."""
     if searching:
         return [(_NOTE, _cut(" history: type letters of the line, Enter takes it, Esc leaves", columns))]
     if fault:
@@ -34,7 +34,7 @@ def _cut(text: str, columns: int) -> str:
 
 
 def _parts(seen: Snapshot, pending: int, top: bool) -> list[tuple[str, str, int]]:
-    """(style, text, how soon it may go: the higher the sooner)."""
+    """Return the toolbar's parts as (style, text, rank). The highest rank is dropped first."""
     parts: list[tuple[str, str, int]] = []
     if seen.problem:
         parts.append((_BAD, seen.problem, 0))

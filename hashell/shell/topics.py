@@ -1,4 +1,4 @@
-"""`help TOPIC`: short texts on subjects that concern several commands, under the names that crmsh has."""
+"""The texts of `help TOPIC`, on subjects that span several commands. Topic names follow crmsh."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from hashell.lightclass import dataclass
 
 @dataclass(frozen=True)
 class Topic:
-    """name: as typed after `help`. text: paragraphs; indented lines are examples, which a test reads."""
+    """A help topic. `name` is typed after `help`. Indented lines of `text` are examples, which a test checks."""
 
     name: str
     summary: str
     text: str
 
     def page(self) -> str:
-        """All of it, paragraphs broken as the help of commands is."""
+        """Return the topic's help page, wrapped like the help of commands."""
         parts = [
             part if part.startswith(("    ", "- ")) else textwrap.fill(part, 100, break_on_hyphens=False)
             for part in self.text.split("\n\n")
@@ -170,7 +170,7 @@ TOPICS = (
 
 
 def topic(words: str) -> Topic | None:
-    """The topic of that name, in any case, or of its unmistakable beginning of at least four letters."""
+    """Return the topic with this name or unique prefix of at least four letters, ignoring case, or None."""
     wanted = words.lower()
     found = [t for t in TOPICS if t.name.lower() == wanted]
     found = found or [t for t in TOPICS if len(wanted) > 3 and t.name.lower().startswith(wanted)]

@@ -1,4 +1,4 @@
-"""Nodes that only vote are in no CIB. Whoever names one is told what it is, and not that it does not exist."""
+"""Lookup of voters in corosync.conf. They are not in the CIB, so commands would otherwise call them unknown nodes."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ if TYPE_CHECKING:
 
 
 def voters_by_id(session: Session) -> dict[str, str]:
-    """Their names by their node ids, as corosync.conf has them; none where that cannot be read."""
+    """Return the voters' names by node id, or {} if corosync.conf cannot be read."""
     return _listed(session, voting=True)
 
 
 def servers_by_id(session: Session) -> dict[str, str]:
-    """The same of the other nodes, for whoever has no CIB to ask."""
+    """Return the names of the nodes that can run resources by node id, from corosync.conf rather than the CIB."""
     return _listed(session, voting=False)
 
 
@@ -38,7 +38,7 @@ def _listed(session: Session, *, voting: bool) -> dict[str, str]:
 
 
 def knowing_voters(session: Session, told: Iterable[Diagnostic]) -> Iterator[Diagnostic]:
-    """The same diagnostics, but for those that deny a voter."""
+    """Yield the diagnostics, replacing "no such node" with an explanation where the node is a voter."""
     for one in told:
         if isinstance(one, NoNode) and one.node in voters_by_id(session).values():
             message = f"{one.node} only votes: it runs no resources, and is never fenced"

@@ -1,4 +1,4 @@
-"""Waiting for the cluster, and telling the user for what and how long."""
+"""Waiting for the cluster to become idle, with progress messages."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ DEFAULT_SECONDS = 300.0
 _POLL_SECONDS = 0.2
 #: How long an idle cluster may take to begin an expected action, such as a promotion that waits for an agent's score.
 _PENDING_SECONDS = 30.0
-#: States of the DC in words.
+# Progress messages by DC state.
 _STATES = {
     "S_POLICY_ENGINE": "the DC is deciding what to do",
     "S_TRANSITION_ENGINE": "actions are being carried out",
@@ -110,9 +110,9 @@ def _refuse_stalled_transition(cib: Cib) -> None:
 
 
 def _refuse_losses(session: Session, before: Board, after: Board) -> None:
-    """What was stopped is down when its node was fenced for it, too.
+    """Raise HashellError if a failure since `before` got a node fenced, even though the resource is now stopped.
 
-    Where nothing had failed before, the fencing has other causes, such as a node that does not come.
+    Fencing without a preceding failure, such as of a node that never joined, is not the command's fault.
     """
     known = {(event.target, event.state, event.when) for event in before.fencing}
     new = [event for event in after.fencing if (event.target, event.state, event.when) not in known]
@@ -124,7 +124,7 @@ def _refuse_losses(session: Session, before: Board, after: Board) -> None:
 
 def _refuse_new_failures(before: Board, after: Board) -> None:
     if not {*after.failures} - {*before.failures}:
-        return  # what is down for want of a node, or on purpose, is as it was asked for
+        return  # nothing failed, so a stopped resource was stopped on purpose or has no eligible node
     known = {problem.what for problem in problems_of(before)}
     new = [problem for problem in problems_of(after) if problem.down and problem.what not in known]
     if new:
@@ -134,7 +134,7 @@ def _refuse_new_failures(before: Board, after: Board) -> None:
 
 
 def wait_for_startup(session: Session, seconds: float) -> ExitCode:
-    """Wait until the cluster answers, then until it has nothing left to do. Raises HashellError."""
+    """Wait until the cluster accepts connections, then until it is idle. Raises HashellError."""
     deadline = time.monotonic() + seconds
     while True:
         try:

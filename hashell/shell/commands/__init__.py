@@ -1,1 +1,1 @@
-"""The handlers behind the command table: what each command does, one file for each subject."""
+"""The handlers of the commands in the command table, grouped by level."""

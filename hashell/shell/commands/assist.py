@@ -1,4 +1,4 @@
-"""Handlers of the assist level: templates of what primitives share, and bonds without dependence."""
+"""Handlers of `configure assist`: extracting resource templates and creating weak colocations."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from hashell.shell.session import Session
 
 
 def weak_bond(session: Session, words: list[str]) -> None:
-    """A dummy that runs where it likes, with which all of them are colocated: none depends on another."""
+    """Colocate the resources with a new Dummy resource, so that they run together without depending on each other."""
     space = session.workspace
     primitives(space.config, words)
     dummy, bond = free_id(space.config, "place-dummy-"), free_id(space.config, "place-constraint-")
@@ -22,7 +22,7 @@ def weak_bond(session: Session, words: list[str]) -> None:
 
 
 def template(session: Session, words: list[str]) -> None:
-    """A new rsc_template with what the primitives share; they refer to it afterwards."""
+    """Move the primitives' common settings into a new rsc_template, and make them refer to it."""
     space = session.workspace
     with space.change():
         name = make_template(space.config, words)

@@ -32,7 +32,7 @@ from hashell.shell.session import Session
 
 
 def shadow_path(session: Session, name: str) -> Path:
-    """The file of a shadow CIB. Raises HashellError for a name that cannot be one."""
+    """Return the path of a shadow CIB. Raises HashellError for an invalid name."""
     if not re.fullmatch(r"[A-Za-z0-9_][\w.-]*", name):
         raise failed(
             f"'{name}' cannot be the name of a shadow CIB", "use letters, digits, . _ -", reason="invalid-name"
@@ -53,7 +53,7 @@ def _existing(session: Session, name: str) -> Path:
 
 
 def shadows(session: Session) -> list[str]:
-    """Names of the shadow CIBs there are."""
+    """Return the names of the existing shadow CIBs."""
     try:
         return list_shadows(session.environ())
     except OSError:
@@ -61,7 +61,7 @@ def shadows(session: Session) -> list[str]:
 
 
 def _source(session: Session) -> Source:
-    """The cluster behind the shadows: the one of the session without -c and CIB_shadow."""
+    """Return the session's cluster, ignoring -c and CIB_shadow."""
     return find_source(session.base_environ())
 
 
@@ -80,7 +80,7 @@ async def _cib_of(session: Session) -> etree._Element:
 
 
 def _read_origin(session: Session) -> etree._Element:
-    """The CIB of the cluster, or what was written last of one that does not run. Raises HashellError."""
+    """Return the live CIB, or the last saved one if the cluster is stopped. Raises HashellError."""
     try:
         return session.run(_cib_of(session))
     except HashellError as error:
@@ -88,7 +88,7 @@ def _read_origin(session: Session) -> etree._Element:
 
 
 def _empty() -> etree._Element:
-    """A CIB with nothing in it, as the original's crm_shadow makes one."""
+    """Return an empty CIB, like the one that crm_shadow creates."""
     cib = etree.Element(
         "cib",
         {
@@ -151,7 +151,7 @@ def new(session: Session, words: list[str]) -> None:
 
 
 def _switch(session: Session, name: str, made: str = "") -> None:
-    """Work on a shadow CIB from now on, '' for the cluster; say what a single command cannot do."""
+    """Switch to a shadow CIB, or to the live CIB for "". After a single command, explain how to select it again."""
     session.end_line()
     session.drop_workspace()
     session.options.shadow = name
@@ -176,7 +176,7 @@ def use(session: Session, words: list[str]) -> None:
 
 
 def _with_state(cib: etree._Element, origin: etree._Element) -> etree._Element:
-    """The CIB with the state of another."""
+    """Replace the status section of `cib` with that of `origin`, and return `cib`."""
     old, state = cib.find("status"), origin.find("status")
     if old is not None and state is not None:
         cib.replace(old, state)
@@ -223,7 +223,10 @@ def _refuse_new_cycles(before: Cib, after: Cib, *, force: bool) -> None:
 
 
 async def _lost(session: Session, path: Path) -> list[str]:
-    """What would be deleted while it runs; it may be newer than the shadow. Raises HashellError for an empty one."""
+    """Return the running resources that committing a shadow CIB would delete, such as those added after it was made.
+
+    Raises HashellError if there are some and the shadow CIB has no resources at all.
+    """
     from hashell.status.board.build import read_board
 
     wanted, cluster = await _file(path), await _origin(session)
@@ -242,7 +245,7 @@ async def _lost(session: Session, path: Path) -> list[str]:
 
 
 def _taking(path: Path, wanted: etree._Element) -> Callable[[Cib], None]:
-    """The change that gives a CIB the configuration of a shadow. Raises HashellError when that has none."""
+    """Return an edit that replaces a CIB's configuration with that of `wanted`. Raises HashellError if it has none."""
     configuration = wanted.find("configuration")
     if configuration is None:
         raise failed(f"{path} has no configuration", reason="invalid-file")
@@ -304,7 +307,7 @@ def import_(session: Session, words: list[str]) -> None:
 
 
 def take_in(session: Session, source: Path, name: str) -> None:
-    """Make a shadow CIB of a saved scheduler input or another file. Raises HashellError."""
+    """Create a shadow CIB from a saved scheduler input or another CIB file. Raises HashellError."""
     from hashell.status.history.records import read_input
 
     _write(shadow_path(session, name), read_input(source), True)

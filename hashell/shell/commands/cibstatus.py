@@ -1,7 +1,7 @@
-"""Handlers of the cibstatus level: a trial status of the cluster, and what would be done in it.
+"""Handlers of the cibstatus level: edit a simulated status section and see how the scheduler would respond.
 
-It lives in the session, with the configuration that it came with: `run` and `simulate` decide on both.
-`configure ptest` decides on the working copy with the same status.
+The session keeps the status with the configuration it was loaded with; `run` and `simulate` use both. `configure ptest`
+combines the same status with the working copy.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _STATUS = {"pending": -1, "done": 0, "cancelled": 1, "timeout": 2, "notsupported
 
 
 def _trial(session: Session) -> TrialStatus:
-    """The trial status of this session, that of the cluster if none was loaded."""
+    """Return the session's simulated status, which defaults to the live status."""
     found = session.trial
     if found is None or (found.live and not found.changed):
         found = session.trial = TrialStatus.of(session.connection.read_cib(), session.cib_name(), live=True)
@@ -44,7 +44,7 @@ def _trial(session: Session) -> TrialStatus:
 
 
 def with_trial_status(session: Session, cib: Element) -> Element:
-    """A CIB with the status that was loaded or changed in this session; itself when there was none."""
+    """Return the CIB with the status that this session loaded or changed, if any."""
     trial = session.trial
     return trial.given_to(cib) if trial is not None and (trial.changed or not trial.live) else cib
 
@@ -62,7 +62,7 @@ def load(session: Session, words: list[str]) -> None:
 
 
 def save(session: Session, words: list[str]) -> None:
-    """Into a file that has a CIB already goes the state only; a new one gets the working copy, too."""
+    """Save the status. In an existing CIB file only the status is replaced; a new file also gets the configuration."""
     trial = _trial(session)
     path = _file(session, words[0] if words else trial.origin)
     if not words and (trial.live or not path.exists()):
@@ -87,7 +87,7 @@ def save(session: Session, words: list[str]) -> None:
 
 
 def origin(session: Session, words: list[str]) -> None:
-    """A question that needs no cluster."""
+    """Print where the status came from, without contacting the cluster."""
     session.out(session.trial.origin if session.trial is not None else session.cib_name())
 
 
@@ -158,7 +158,7 @@ def ticket(session: Session, words: list[str]) -> None:
 
 
 def op(session: Session, words: list[str]) -> None:
-    """`op OPERATION[:INTERVAL] RESOURCE RESULT [STATUS] [NODE]`; what follows RESOURCE in any order."""
+    """Inject a result: `op OPERATION[:INTERVAL] RESOURCE RESULT [STATUS] [NODE]`, the last three in any order."""
     from hashell.model.durations import milliseconds
     from hashell.status.simulation.events import parse_injection
 
@@ -185,7 +185,7 @@ def op(session: Session, words: list[str]) -> None:
 
 
 def _outcome(words: list[str], nodes: list[str]) -> tuple[int, int | None, str]:
-    """Return code, status number and node out of words. Raises HashellError."""
+    """Parse arguments into (return code, operation status, node). Raises HashellError."""
     rc = state = None
     target = ""
     for word in words:
@@ -219,7 +219,7 @@ def _outcome(words: list[str], nodes: list[str]) -> tuple[int, int | None, str]:
 
 
 def run(session: Session, words: list[str]) -> None:
-    """`run [nograph] [v…] [scores] [utilization]`: what would be done first."""
+    """Print the actions of the next transition for the simulated status."""
     from hashell.status.simulation.plans import plan_of, score_lines
 
     _known(words, "run")
@@ -244,7 +244,7 @@ def _known(words: list[str], command: str) -> None:
 
 
 def simulate(session: Session, words: list[str]) -> None:
-    """`simulate …`: every action in order, and the state after them."""
+    """Print every action of the next transition in order, and the resulting status."""
     from hashell.status.simulation.run import Request, Simulation
     from hashell.status.times import host_now
 

@@ -1,4 +1,4 @@
-"""Handlers of the cluster level: starting and stopping, on this machine or as an embedded cluster."""
+"""Handlers that start, stop and report on the cluster services, on real hosts or in an embedded cluster."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def _folder(session: Session) -> Path:
 
 
 def embedded(session: Session, nodes: int | None = None, remotes: int | None = None) -> EmbeddedCluster | None:
-    """The embedded cluster of this user; None if there is none and no number of nodes is given."""
+    """Return the user's embedded cluster, or None if there is none and `nodes` is not given."""
     from hashell.stack.embedded.cluster import EmbeddedCluster, NoCluster
 
     try:
@@ -55,13 +55,13 @@ def embedded(session: Session, nodes: int | None = None, remotes: int | None = N
 
 
 def _running(session: Session) -> EmbeddedCluster | None:
-    """The embedded cluster if one of its nodes runs."""
+    """Return the embedded cluster if any of its nodes is running, else None."""
     cluster = embedded(session)
     return cluster if cluster is not None and any(n.running for n in cluster.status()) else None
 
 
 def _count(text: str, usage: str, of: str) -> int:
-    """Raises HashellError for what is no number."""
+    """Parse a count of nodes. Raises HashellError if it is not a number."""
     if not text.isdecimal():
         command = f"cluster.{usage.partition(' ')[0]}"
         problem = f"'{text}' is not a number of {of}"
@@ -70,7 +70,7 @@ def _count(text: str, usage: str, of: str) -> int:
 
 
 def _arguments(words: Arguments, command: str) -> tuple[int | None, list[str]]:
-    """The number after --embedded (3 if it stands alone, None without it), and node names or --all.
+    """Return the node count of --embedded (default 3, None without the option), and the node names or --all.
 
     Raises HashellError.
     """
@@ -124,7 +124,7 @@ def _switch_nodes(session: Session, cluster: EmbeddedCluster, work: Coroutine[An
 
 
 def forget_changes(node: NodeSettings) -> None:
-    """A cluster is over: what was changed in it cannot be taken back any more."""
+    """Delete the rollback log of a cluster that no longer exists."""
     from hashell.client.undo.record import Record
 
     Record(LiveSource(node)).forget()
@@ -146,34 +146,34 @@ def _tell_started(session: Session, cluster: EmbeddedCluster) -> None:
 
 
 def _has_services(session: Session) -> bool:
-    """Whether somebody has configured resources, which an example might overwrite."""
+    """Return whether the user has configured resources, which loading an example might overwrite."""
     try:
         query = session.cib().query
-    except HashellError:  # the nodes take longer than usual
+    except HashellError:  # the nodes are still starting
         return False
     return any(not (agent.is_fencing or agent.is_remote) for agent in map(query.agent, query.primitives()))
 
 
 def _is_node() -> bool:
-    """Whether this machine itself is a node of a cluster: then that is what is started, embedded nodes or not."""
+    """Return whether this host is a real cluster node, which `start` prefers to an embedded cluster."""
     return NodeSettings().corosync_conf.exists()
 
 
 def _named(names: list[str]) -> list[str]:
-    """The nodes that are named; none stands for all."""
+    """Return the named nodes, or [] for all nodes."""
     return [] if ALL in names else names
 
 
 def for_members(session: Session, command: str) -> None:
-    """Raise HashellError when this machine is a remote node. command: what is typed on a member instead."""
+    """Raise HashellError if this host is a remote node, suggesting to run `command` on a cluster member."""
     if (own := session.run(own_remote_node(NodeSettings()))) is not None:
         raise own.refusal(command)
 
 
 def _on_machines(session: Session, verb: str, names: list[str], *, agreed: bool = True) -> ExitCode:
-    """`verb` (start, stop, restart) on the named machines, without a name on this one.
+    """Start, stop or restart (`verb`) the cluster services on the named hosts, by default this one.
 
-    agreed: to what is lost by that; else each machine looks at it by itself.
+    agreed: the user has accepted any outage; otherwise each host checks for one itself.
     """
     if verb == "start" and (own := session.run(own_remote_node(NodeSettings()))) is not None:
         session.note(f"this machine is {own.words}; its daemon runs")
@@ -190,7 +190,7 @@ def _on_machines(session: Session, verb: str, names: list[str], *, agreed: bool 
 
 
 async def _serving(cluster: EmbeddedCluster) -> None:
-    """Return when the CIB of every node can be read, so that the next command finds the cluster."""
+    """Wait until every node's CIB is readable, so that the next command finds the cluster."""
     for name in cluster.names:
         for _ in range(_SERVING_POLLS):
             if is_running(cluster.node_settings(name)) or not cluster.node_running(name):
@@ -216,9 +216,9 @@ def _warn_of_unstored_changes(session: Session) -> None:
 
 
 def _agreed(session: Session, cluster: EmbeddedCluster | None, names: list[str]) -> bool:
-    """Whether somebody agrees to what is lost when these nodes stop; False when it cannot be known from here.
+    """Have the user confirm any outage from stopping the nodes. Return False if this host cannot predict the effect.
 
-    Raises HashellError when nobody does.
+    Raises HashellError if the user declines.
     """
     _warn_of_unstored_changes(session)
     every = ALL in names or (cluster is not None and not names)
@@ -262,7 +262,7 @@ def restart(session: Session, words: Arguments) -> ExitCode:
 
 
 def _check_restart(session: Session, words: Arguments) -> None:
-    """Raise HashellError when a node that is stopped now could not start again."""
+    """Raise HashellError if a node's configuration files would prevent it from starting again."""
     from hashell.deploy.ring.conffile import check_files
 
     names = _arguments(words, "restart")[1]
@@ -273,7 +273,7 @@ def _check_restart(session: Session, words: Arguments) -> None:
 
 
 def kill(session: Session, words: list[str]) -> None:
-    """Power loss of an embedded node."""
+    """Simulate a power failure of an embedded node."""
     cluster = embedded(session)
     if cluster is None:
         raise failed(
@@ -301,7 +301,7 @@ def destroy(session: Session, words: list[str]) -> ExitCode:
     forget_changes(cluster.node_settings(cluster.names[0]))
     cluster.remove()
     session.connection.count_change()
-    with contextlib.suppress(OSError):  # what somebody else has put there stays
+    with contextlib.suppress(OSError):  # keep any files that hashell did not create
         cluster.base.rmdir()
     session.note("the embedded cluster and its configuration are deleted")
     return ExitCode.OK
@@ -328,7 +328,7 @@ def status(session: Session, words: list[str]) -> ExitCode:
 
 
 def _own_part(own: NodeSettings) -> tuple[str, bool]:
-    """What this machine does in its cluster, and whether it takes part by now."""
+    """Return a description of this host's cluster state, and whether it is an active member."""
     if is_running(own):
         return "running", True
     if not own.corosync_conf.exists():
@@ -340,7 +340,7 @@ def _own_part(own: NodeSettings) -> tuple[str, bool]:
 
 
 def _tell_ring(session: Session) -> None:
-    """The name of the cluster and the links of its ring, for those who may see them."""
+    """Print the cluster name and link status, or the error if the user may not read them."""
     own = own_cluster(NodeSettings())
     if own is not None:
         session.out(f"cluster: {own.cluster}")

@@ -1,4 +1,4 @@
-"""Handlers of the configure level: show, load, save, edit, commit and changing objects by command."""
+"""Handlers that show, change, verify and commit the working copy of the configuration."""
 
 from __future__ import annotations
 
@@ -145,7 +145,10 @@ def upgrade(session: Session, words: list[str]) -> None:
 
 
 def _edit(session: Session, edit: Callable[[Cib], object], *, forced: str = "") -> None:
-    """forced: the command that deletes even what runs; '' does it without a check."""
+    """Apply an edit to the working copy.
+
+    If `forced` is given, refuse to delete running resources, and suggest `forced` as the command that overrides this.
+    """
     space = session.workspace
     with space.change() as before:
         edit(space.config)
@@ -171,7 +174,7 @@ def delete(session: Session, words: Arguments) -> None:
             lambda cib: objects.delete(cib, names),
             forced="" if force else f"configure delete --force {' '.join(names)}",
         )
-    if missing and session.options.force:  # as crmsh, so that a script may clean up what is gone already
+    if missing and session.options.force:  # as in crmsh, so that a cleanup script may name missing objects
         for each in missing:
             session.note(each.text())
     elif missing:
@@ -182,7 +185,7 @@ def rename(session: Session, words: list[str]) -> None:
     element = session.workspace.config.get(words[0])
     if (
         element.tag != "group" and not session.options.force and running(session, words[:1])
-    ):  # the cluster would start another one beside this one
+    ):  # the cluster would start a second instance under the new name
         raise failed(
             f"resource {words[0]} is running, can't rename it",
             f"stop it first: resource stop {words[0]}; or: hashell -F configure rename {' '.join(words)}",
@@ -288,7 +291,7 @@ def _plan_only(session: Session, *, replace: bool) -> None:
 
 
 def leave(session: Session) -> bool:
-    """On leaving the level: commit what is pending; interactively ask first. False: stay."""
+    """Commit pending changes on leaving the level, asking first at the prompt. Return False to stay at the level."""
     if not session.pending:
         if session.working_copy is not None and not session.working_copy.only_planned:
             _expect_loaded(session)
@@ -317,7 +320,7 @@ def leave(session: Session) -> bool:
             session.drop_workspace()
             return True
     elif session.workspace.was_refused:
-        session.drop_workspace()  # the refusal was said, and gave the script its exit code
+        session.drop_workspace()  # the error was already printed and set the script's exit code
         return True
     elif session.workspace.only_planned:
         session.note("nothing was committed: the last word was `commit --plan`; a `commit` after it makes the change")
@@ -325,7 +328,7 @@ def leave(session: Session) -> bool:
         return True
     disturbing = False
     if not session.interactive:
-        with suppress(HashellError):  # the commit meets the same, and says it
+        with suppress(HashellError):  # the commit hits the same error and reports it
             disturbing = disturbs(session)
     try:
         agree_to_commit(session)

@@ -1,4 +1,4 @@
-"""Handlers of the corosync level: they ask the ring's services directly."""
+"""Handlers of the corosync level that query or reload the running membership daemon."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ T = TypeVar("T")
 
 
 def own_host(session: Session) -> Host:
-    """The node whose file is worked on: the one the session talks to, or this machine."""
+    """Return the host whose corosync.conf is used: the node selected with -N, or this host."""
     hosts = all_hosts(session.environ())
     named = [h for h in hosts if h.name == session.options.node]
     local = [h for h in hosts if h.local]
@@ -45,7 +45,7 @@ def _settings(session: Session) -> NodeSettings:
 
 
 def answer(session: Session, work: Coroutine[Any, Any, T]) -> T:
-    """What the ring of this node answers. Raises HashellError."""
+    """Run a query of the membership daemon and return its result, converting failures to HashellError."""
     from hashell.status.ring.errors import translate_errors
 
     with translate_errors():
@@ -53,7 +53,7 @@ def answer(session: Session, work: Coroutine[Any, Any, T]) -> T:
 
 
 def ring_values(session: Session, keys: tuple[str, ...]) -> list[str] | None:
-    """Values of the ring's map as text, "" for what is not there; None for an embedded cluster."""
+    """Return the values of cmap keys as text ("" if unset), or None for an embedded cluster."""
     from hashell.status.ring.services import read_map
 
     settings = _settings(session)
@@ -64,14 +64,14 @@ def ring_values(session: Session, keys: tuple[str, ...]) -> list[str] | None:
 
 
 def may_race(session: Session) -> bool:
-    """Whether each of two nodes has quorum alone, and would fence the other one at once. Raises HashellError."""
+    """Return whether a fence race is possible: two_node is set and neither node delays fencing. Raises HashellError."""
     from hashell.grammar.fencingrace import fence_at_once
 
     return fence_at_once(session.cib()) and ring_values(session, ("quorum.two_node",)) == ["1"]
 
 
 def ring_addresses(session: Session) -> dict[str, Sequence[str]]:
-    """The addresses of each node of the node list, by link. Raises HashellError."""
+    """Return each node's addresses from the node list, in link order. Raises HashellError."""
     from hashell.status.ring.services import node_list
 
     return {node.name: node.addresses for node in answer(session, node_list(_settings(session))).values()}
@@ -138,7 +138,7 @@ def _quorum(session: Session, settings: NodeSettings) -> None:
 
 
 def _device(session: Session, settings: NodeSettings) -> None:
-    """The quorum device of this node: what corosync.conf says of it, and whether it votes."""
+    """Print this node's quorum device configuration, and whether the device is voting."""
     from hashell.deploy.ring.quorumdevice import configured
     from hashell.status.ring.services import device_votes
 
@@ -173,7 +173,7 @@ def show(session: Session, words: list[str]) -> None:
 
 
 def get(session: Session, words: list[str]) -> None:
-    """A value of corosync.conf, else the keys of the run-time map that begin so."""
+    """Print a value from corosync.conf or, failing that, the runtime cmap keys with that prefix."""
     if values := CorosyncText(own_host(session).conf()).get(words[0]):
         session.out("\n".join(values))
         return

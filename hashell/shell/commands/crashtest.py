@@ -23,7 +23,7 @@ from hashell.shell.session import Session
 if TYPE_CHECKING:
     from hashell.status.board.views import Board
 
-#: Daemons by the original's option: ours and the original's process name.
+# Process names under hashell and under Pacemaker or Corosync, by crmsh's option.
 _DAEMONS = {
     "--kill-corosync": ("hashelld-membership", "corosync"),
     "--kill-pacemakerd": ("hashelld", "pacemakerd"),
@@ -36,7 +36,7 @@ _CRASH = (
     "--split-brain|--fence-node NODE [NODE]"
 )
 _AGAIN_SECONDS = 20.0
-#: crmsh's name has its way of doing it, which is not the only one.
+# crmsh's option is named after iptables, which is not used here.
 _SPLIT = "--split-brain"
 _SPLIT_SECONDS = 30
 _LEAST_SECONDS = 5.0
@@ -44,7 +44,7 @@ _SECONDS = 180.0
 
 
 def crash_test(session: Session, words: Arguments) -> ExitCode:
-    """Break something and tell how the cluster gets over it, at most three minutes."""
+    """Inject a fault and report the recovery, for at most three minutes."""
     options = list(filter(words.has, (*_DAEMONS, _SPLIT, "--fence-node")))
     names = list(words)
     if len(options) != 1 or len(names) > 1:
@@ -63,7 +63,7 @@ def crash_test(session: Session, words: Arguments) -> ExitCode:
         end = time.monotonic() + _AGAIN_SECONDS * words.has("--kill-loop")
         while time.monotonic() < end:
             time.sleep(1.0)
-            with contextlib.suppress(HashellError):  # it has not come back yet
+            with contextlib.suppress(HashellError):  # the daemon has not restarted yet
                 _kill(session, options[0], names)
     session.connection.count_change()
     before = {r.key: r.nodes for r in board.resources if r.nodes}
@@ -71,7 +71,7 @@ def crash_test(session: Session, words: Arguments) -> ExitCode:
 
 
 def _split(session: Session) -> None:
-    """Cut this machine off from the other nodes for a while. The way comes back even if this process ends."""
+    """Isolate this host from the other nodes for a while. The routes are restored even if this process exits."""
     from hashell.client.hosts import this_machine
 
     text = own_cluster(NodeSettings())
@@ -134,7 +134,7 @@ def _name(pid: int) -> str:
 
 
 def _watch(session: Session, before: dict[str, tuple[str, ...]], least: float) -> ExitCode:
-    """Tell each new state until everything is as well as before, for at least so many seconds."""
+    """Print each state change until the cluster has recovered, watching for at least `least` seconds."""
     began = time.monotonic()
     seen = ""
     calm = 0

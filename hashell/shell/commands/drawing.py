@@ -1,4 +1,4 @@
-"""Handler of `configure graph`: the configuration as a Graphviz drawing, to the screen, a file or a picture."""
+"""The handler of `configure graph`, which renders the configuration with Graphviz."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from hashell.shell.session import Session
 
 
 def graph(session: Session, words: list[str]) -> None:
-    """`graph [dot [FILE [FORMAT]]]`."""
+    """Print or save the configuration graph: `graph [dot [FILE [FORMAT]]]`."""
     from hashell.grammar.drawing import dot_of
 
     if words and words[0] != "dot":
@@ -33,7 +33,7 @@ def graph(session: Session, words: list[str]) -> None:
 
 
 def draw(session: Session, text: str, path: Path, form: str = "") -> None:
-    """Write a dot text, or the picture made of it when a format is given or the file's ending names one."""
+    """Write dot source to a file, or render it as an image if `form` or the file's suffix names a format."""
     form = form or (path.suffix.lstrip(".") if path.suffix in (".png", ".svg", ".pdf") else "")
     if not form or form == "dot":
         try:

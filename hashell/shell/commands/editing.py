@@ -31,12 +31,12 @@ Element = etree._Element
 
 
 def chosen_editor(preferred: str = "") -> str:
-    """The editor that the user has named, '' if none."""
+    """Return the editor from the preference, $VISUAL or $EDITOR, or ""."""
     return preferred or os.environ.get("VISUAL") or os.environ.get("EDITOR") or ""
 
 
 def editor_command(preferred: str = "") -> list[str]:
-    """The user's editor as a command. Raises HashellError when there is none."""
+    """Return the command line of the user's editor or of a default one. Raises HashellError if there is none."""
     chosen = chosen_editor(preferred)
     if chosen:
         return shlex.split(chosen)
@@ -47,7 +47,7 @@ def editor_command(preferred: str = "") -> list[str]:
 
 
 def edit(session: Session, words: list[str]) -> None:
-    """`edit [xml] [SPEC…]`: again and again until the text is in order or discarded."""
+    """Open the selected objects in an editor, repeating until the text is valid or the user discards it."""
     if not session.terminal:
         raise failed("edit needs a terminal", "use load, filter or set in scripts", reason="terminal-required")
     as_xml, elements, text = _selection(session, words)
@@ -63,19 +63,19 @@ def edit(session: Session, words: list[str]) -> None:
             if not session.interactive:
                 disturbs(session)
                 agree_to_commit(session)
-                session.workspace.commit()  # here, so that what is refused can be edited again
+                session.workspace.commit()  # commit here, so that rejected text can be edited again
             return
         except HashellError as error:
             session.workspace.config.root = before
             if session.options.force or session.options.yes:
-                raise  # the answer to the question below would be yes for ever
+                raise  # the prompt below would be answered with yes forever
             session.tell(*error.diagnostics)
             if not session.ask("Edit or discard changes (yes to edit, no to discard)?"):
                 return
 
 
 def filter_(session: Session, words: list[str]) -> None:
-    """`filter COMMAND [xml] [SPEC…]`."""
+    """Pipe the selected objects through a shell command, and replace them with its output."""
     as_xml, elements, text = _selection(session, words[1:], one_line=True)
     try:
         result = subprocess.run(  # noqa: S602
@@ -107,7 +107,7 @@ def _selection(session: Session, words: list[str], one_line: bool = False) -> tu
 
 
 def run_editor(command: list[str], path: str) -> None:
-    """Have the user edit a file. Raises HashellError when the editor fails."""
+    """Open a file in the editor. Raises HashellError if the editor fails."""
     try:
         status = subprocess.run([*command, path]).returncode
     except OSError as error:
@@ -132,7 +132,7 @@ def _edited(command: list[str], text: str, as_xml: bool) -> str:
 
 
 def replace_selection(session: Session, elements: list[Element], text: str, as_xml: bool) -> None:
-    """Take the edited text for the selected objects: changed, new, and deleted where taken away."""
+    """Replace the selected objects with those in the edited text, deleting any that it omits."""
     space = session.workspace
     statements = (
         xml_statements(text, "the edited text") if as_xml else space.parser.parse_text(text, "(edited text)").check()

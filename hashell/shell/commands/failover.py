@@ -1,4 +1,4 @@
-"""`history failover`: what happened when a node was lost, and where the time went."""
+"""The handler of `history failover`, which shows the timeline of a node loss and its recovery."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _SHORTLY = 300.0  #: seconds
 
 
 def failover(session: Session, words: list[str]) -> None:
-    """The last loss, or the last one of the node, or that struck the resource, that is named."""
+    """Print the timeline of the latest node loss, optionally the latest that affected the named node or resource."""
     wanted, form = words, session.options.form
     found = records(session)
     inputs = found.inputs()
@@ -36,13 +36,17 @@ def failover(session: Session, words: list[str]) -> None:
 
 
 def _names_at(loss: Loss, found: Records, names: Names) -> Names:
-    """With what was configured then, and has been deleted since."""
+    """Return `names` extended with the objects that existed at the time of the loss but were deleted since."""
     then = next((one for one in found.inputs() if one.when >= loss.when), None)
     return names.beside(Names.of(read_input(then.path))) if then else names
 
 
 def _moved_before(loss: Loss, found: Records, names: Names) -> str:
-    """A slow device switches off a node that is back. That is a second loss, and the first one had the outage."""
+    """Return a resource that failed over when the same node was lost shortly before, or "".
+
+    A slow fence device can power off a node that has already rejoined. That is a second loss, but the outage belongs to
+    the first.
+    """
     for other in losses(found.lines(), names):
         if other.when < loss.when - _SHORTLY:
             break
@@ -54,7 +58,7 @@ def _moved_before(loss: Loss, found: Records, names: Names) -> str:
 
 
 def _chosen(found: Records, names: Names, name: str) -> tuple[Loss, frozenset[str]]:
-    """The loss that is asked for, with the primitives that `name` stands for. Raises HashellError."""
+    """Return the latest loss that concerns `name`, and the primitives that `name` stands for. Raises HashellError."""
     known = losses(found.lines(), names)
     resources: frozenset[str] = frozenset()
     if not name:

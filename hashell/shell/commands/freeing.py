@@ -1,6 +1,6 @@
-"""The end of a maintenance, by whatever change: it may be all that keeps services running, or a node unfenced.
+"""Confirmation before a change ends maintenance mode that is keeping resources running or a node from being fenced.
 
-That of a remote node also ends with its connection.
+A remote node's maintenance also ends when its connection stops.
 """
 
 from __future__ import annotations
@@ -17,18 +17,18 @@ from hashell.model.nodekinds import has_resting_remote_node
 from hashell.model.values import is_true
 from hashell.shell.session import Session
 
-#: The options that leave the cluster, a node or a resource to itself, with the value by which they do.
+# The options that make the cluster, a node or a resource unmanaged, with the value that does so.
 _LEFT_WHEN = {"maintenance-mode": True, "maintenance": True, "is-managed": False}
 
 
 class _InDoubt(Exception):
-    """The change was not made, as there may be something to ask first."""
+    """Aborts a change that may need confirmation first."""
 
 
 def change_if_agreed(session: Session, edit: Callable[[Cib], object]) -> tuple[etree._Element, Cib]:
-    """Have `edit` change the cluster: the CIB before, and the changed one. Raises HashellError.
+    """Apply `edit` after any needed confirmation, and return the CIB before and after. Raises HashellError.
 
-    It is read once where nothing is held back.
+    If maintenance mode is not suppressing any recovery, the CIB is read only once.
     """
 
     def undoubted(cib: Cib) -> None:
@@ -46,7 +46,7 @@ def change_if_agreed(session: Session, edit: Callable[[Cib], object]) -> tuple[e
 
 
 def agree_to_edit(session: Session, before: etree._Element, edit: Callable[[Cib], object]) -> None:
-    """The same as `agree_to_free` for a change that is still to be made. Raises HashellError."""
+    """Ask for confirmation if applying `edit` would end maintenance mode harmfully. Raises HashellError."""
     if _holds_back(before):
         after = Cib(deepcopy(before))
         edit(after)
@@ -54,21 +54,24 @@ def agree_to_edit(session: Session, before: etree._Element, edit: Callable[[Cib]
 
 
 def agree_to_transient(session: Session, node: str, attribute: str, value: str | None) -> None:
-    """The same for an attribute that lasts until its node restarts; None deletes it. Raises HashellError."""
+    """Ask for confirmation if setting a transient attribute would end maintenance mode harmfully.
+
+    A value of None deletes the attribute. Raises HashellError.
+    """
     if attribute == "maintenance" and not session.has_agreed and not session.is_file:
         agree_to_edit(session, session.cib().root, lambda cib: set_transient(cib.root, node, attribute, value))
 
 
 def agree_to_commit(session: Session, *, replace: bool = False) -> None:
-    """The same for the working copy, where somebody is there to answer: a script is committed unasked."""
+    """Ask at a terminal if committing would end maintenance mode harmfully. Scripts are not asked."""
     if session.terminal and not session.is_file:
         agree_to_free(session, session.workspace.present(), session.workspace.outcome(replace=replace))
 
 
 def agree_to_free(session: Session, before: etree._Element, after: etree._Element) -> None:
-    """Ask when a maintenance ends between two CIBs and services would stop or run twice, or a node be fenced.
+    """Ask if maintenance ends between two CIBs so that resources would stop or run twice, or a node would be fenced.
 
-    Raises HashellError unless somebody agreed.
+    Raises HashellError unless the user confirms.
     """
     if session.has_agreed or not _holds_back(before):
         return
@@ -94,7 +97,10 @@ def agree_to_free(session: Session, before: etree._Element, after: etree._Elemen
 
 
 def _holds_back(cib: etree._Element) -> bool:
-    """Whether something may be left to itself while the quorum or a node is missing, or a remote node is."""
+    """Return whether maintenance mode may be suppressing recovery.
+
+    That is so if a remote node is in maintenance, or if anything is unmanaged while quorum or a node is missing.
+    """
     if has_resting_remote_node(cib):
         return True
     whole = all(is_member(state) and state.get("crmd") != "0" for state in cib.iterfind("status/node_state"))

@@ -24,7 +24,7 @@ def _require(words: Arguments, usage: str, *needed: str) -> None:
 
 
 def geo_init(session: Session, words: Arguments) -> None:
-    """The first site: configuration, key and resources."""
+    """Set up the first site of a geo cluster: the booth configuration, its key and its resources."""
     _require(words, _INIT, "--clusters")
     running, hosts, clusters = SessionCluster(session), all_hosts(session.environ()), geo.sites(words.get("--clusters"))
     address = geo.own_address(running, hosts, clusters)
@@ -33,7 +33,7 @@ def geo_init(session: Session, words: Arguments) -> None:
 
 
 def geo_join(session: Session, words: Arguments) -> None:
-    """Another site: configuration and key of the first, and resources of its own."""
+    """Join a geo cluster: copy the booth configuration and key from another site, and create the local resources."""
     _require(words, _JOIN, "--cluster-node", "--clusters")
     running, hosts = SessionCluster(session), all_hosts(session.environ())
     address = geo.own_address(running, hosts, geo.sites(words.get("--clusters")))
@@ -42,6 +42,6 @@ def geo_join(session: Session, words: Arguments) -> None:
 
 
 def geo_init_arbitrator(session: Session, words: Arguments) -> None:
-    """The machine that decides between two sites: configuration and key, and the service."""
+    """Set up this host as the booth arbitrator, with the configuration and key of a site."""
     _require(words, _ARBITRATOR, "--cluster-node")
     carry_out(geo.plan_arbitrator(words.get("--cluster-node")), session.tell)

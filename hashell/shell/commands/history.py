@@ -1,4 +1,4 @@
-"""Handlers of the history level: where the records are, which period is looked at, and the logs of all nodes."""
+"""Handlers that select the history source and period, and show the merged logs of all nodes."""
 
 from __future__ import annotations
 
@@ -32,11 +32,11 @@ from hashell.status.history.records import Records, read_input, stored_records
 from hashell.status.times import parse_time
 
 _REMEDY = "run it as root (sudo; the other nodes: report -u root), or join the groups haclient and systemd-journal"
-_LAST = 10  #: events that are shown unasked
+_LAST = 10  # number of events shown by default
 
 
 def records(session: Session) -> Records:
-    """The source in use: the cluster itself if no other was named. Its records are fetched anew where they are old."""
+    """Return the session's history records, by default the live cluster's, refreshed if they are stale."""
     found = session.history
     if isinstance(found, LiveRecords):
         renew(session, found)
@@ -48,14 +48,14 @@ def records(session: Session) -> Records:
 
 
 def of_cluster(session: Session, nodes: Sequence[str] = ()) -> LiveRecords:
-    """The cluster's records of the last twelve hours, of all nodes or those named."""
+    """Fetch the last twelve hours of history from the named nodes, by default from all."""
     found = live_records(cluster_source(session), session.environ(), nodes)
     renew(session, found)
     return found
 
 
 def cluster_source(session: Session) -> Source:
-    """Where the cluster itself is, whichever shadow CIB is in use."""
+    """Return the cluster as a source, ignoring any shadow CIB."""
     return find_source(session.base_environ())
 
 
@@ -65,7 +65,7 @@ def renew(session: Session, found: LiveRecords, *, force: bool = False) -> None:
 
 @contextmanager
 def progress(session: Session, title: str, nodes: list[str]) -> Iterator[Progress]:
-    """A line for each node on a terminal, gone when all have answered."""
+    """Show a temporary progress line for each node on a terminal, and yield the callback that updates it."""
     from rich.console import Console
     from rich.progress import FileSizeColumn, SpinnerColumn, TextColumn
     from rich.progress import Progress as Bars
@@ -81,7 +81,7 @@ def progress(session: Session, title: str, nodes: list[str]) -> Iterator[Progres
 
 
 def tell_gaps(session: Session, answers: list[Answer]) -> None:
-    """Say which nodes are silent, and what the others would not let this user read."""
+    """Warn about nodes that did not respond, and about unreadable or truncated files."""
     for answer in answers:
         if answer.problem:
             session.tell(Warned(message=f"{answer.node}: {answer.problem}", hint=answer.hint))
@@ -95,7 +95,7 @@ def tell_gaps(session: Session, answers: list[Answer]) -> None:
 
 
 def tell_forgotten(session: Session) -> None:
-    """Source, period and the like hold for one session of the shell, and a single command is a whole one."""
+    """Note, after a single command, that history settings last only as long as the shell session."""
     if session.one_line:
         session.note("this is forgotten with the command; to go on with it, type it at the prompt of: hashell history")
 
@@ -111,7 +111,7 @@ def source(session: Session, words: list[str]) -> None:
 
 
 def limit(session: Session, words: list[str]) -> None:
-    """`limit [FROM [TO]]`: without a word all that there is."""
+    """Restrict the history to a period, `limit [FROM [TO]]`. Without arguments, remove the limit."""
     now = time.time()
     start = parse_time(words[0], now) if words else 0.0
     end = parse_time(words[1], now) if len(words) > 1 else float("inf")
@@ -139,7 +139,7 @@ def period_between(start: float, end: float) -> str:
 
 
 def refresh(session: Session, words: list[str]) -> None:
-    """Ask every node again, also those that were silent."""
+    """Fetch the history again from every node, including those that did not respond before."""
     found = records(session)
     if isinstance(found, LiveRecords):
         renew(session, found, force=True)
@@ -206,7 +206,7 @@ def log(session: Session, words: list[str]) -> None:
 
 
 def events(session: Session, words: list[str]) -> None:
-    """`events [all|log] [NODE…]`: the last things that happened, all of them, or what the logs have of them."""
+    """Print the latest events, `all` events, or their `log` lines, optionally only for the named nodes."""
     if session.output.form == "text":
         _print_events(session, words)
         return
@@ -249,10 +249,10 @@ def _redact(event: Event) -> Event:
 
 
 def names_of(session: Session, found: Records) -> Names:
-    """What the logs leave to the configuration, by its last state.
+    """Return the node and resource names needed to interpret the logs, from the latest scheduler input.
 
-    Only a DC saves states, and it may be the node that is lost: then the running cluster has the names, and
-    on a voter or a stopped node corosync.conf those of the nodes.
+    Only the DC saves inputs, and it may be the lost node. The names then come from the live CIB or, on a voter or a
+    stopped node, from corosync.conf.
     """
     inputs = found.inputs()
     names = Names.of(read_input(inputs[-1].path)) if inputs else Names()
@@ -265,7 +265,7 @@ def names_of(session: Session, found: Records) -> Names:
 
 
 def node(session: Session, words: list[str]) -> None:
-    """What happened to nodes, by names or regular expressions."""
+    """Print the events of the nodes that match names or regular expressions."""
     found = records(session)
     wanted = [_pattern(rf"\b(?:{word})\b") for word in words]
     _print(session, [e for e in found.events() if _is_about_nodes(e) and any(p.search(e.text) for p in wanted)])
@@ -276,7 +276,7 @@ def _is_about_nodes(line: LogLine) -> bool:
 
 
 def resource(session: Session, words: list[str]) -> None:
-    """Operations of resources, by names or regular expressions; groups and clones stand for their members."""
+    """Print the operations of resources that match names or regular expressions, including group and clone members."""
     found = records(session)
     inputs = found.inputs()
     cib = read_input(inputs[-1].path) if inputs else None
@@ -298,7 +298,7 @@ def _expand_failures(lines: list[LogLine]) -> Iterator[LogLine]:
 
 
 def _members(cib: etree._Element | None, word: str) -> list[str]:
-    """Expressions for the primitives that a word stands for; the word itself where the CIB has nothing of it."""
+    """Return patterns for the primitives inside the resources that match `word`, or `[word]` if none matches."""
     whole = _pattern(rf"^(?:{word})$")
     out = []
     for element in cib.iterfind("configuration/resources//*[@id]") if cib is not None else ():

@@ -18,7 +18,7 @@ from hashell.shell.session import Session
 
 
 def run(session: Session, words: list[str]) -> ExitCode:
-    """`run COMMAND [NODE…]`: at the same time on all, told node by node."""
+    """Run a shell command on the named nodes, or on all, in parallel, and print the output node by node."""
     hosts = chosen_hosts(session.environ(), words[1:])
     session.connection.count_change()  # the effect of an arbitrary command is unknown
     bad = 0
@@ -51,7 +51,7 @@ def _others(session: Session, names: list[str], what: str) -> list[Host]:
 
 
 def copy(session: Session, words: list[str]) -> None:
-    """`copy FILE [NODE…]`: to the same place on the other machines."""
+    """Copy a local file to the same path on the named nodes, or on all other nodes."""
     path = Path(words[0]).absolute()
     try:
         data, mode = path.read_bytes(), path.stat().st_mode & 0o777
@@ -69,7 +69,7 @@ def copy(session: Session, words: list[str]) -> None:
 
 
 def diff(session: Session, words: Arguments) -> None:
-    """`diff FILE [--checksum] [NODE…]`: a file on all nodes, or on those named, beside the one here."""
+    """Compare a file across the named nodes, or all nodes, as a diff or by checksum."""
     name, *names = words
     path = Path(name).absolute()
     hosts = chosen_hosts(session.environ(), names)
@@ -82,7 +82,7 @@ def diff(session: Session, words: Arguments) -> None:
 def compare(
     session: Session, what: str, texts: Mapping[str, bytes], base: tuple[str, bytes], *, checksum: bool
 ) -> None:
-    """Print how texts of several nodes differ from that of one, or the checksum of each."""
+    """Print a diff of each node's text against `base`, or the checksum of each."""
     if checksum:
         for name, data in texts.items():
             session.out(f"{hashlib.sha1(data, usedforsecurity=False).hexdigest()}  {name}")

@@ -1,4 +1,4 @@
-"""Handler of `from-keepalived`: statements for a cluster that takes over from keepalived."""
+"""The handler of `from-keepalived`, which converts keepalived.conf to cluster configuration."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _NODE_AND_FILE = re.compile(r"(\w[\w.-]*)=(.*)")
 
 
 def translate(session: Session, words: list[str]) -> None:
-    """`from-keepalived [NODE=]FILE…`"""
+    """Print the crm statements equivalent to the keepalived configurations `[NODE=]FILE…`."""
     sources = [(found[1], found[2]) if (found := _NODE_AND_FILE.fullmatch(word)) else ("", word) for word in words]
     nodes = [node for node, _ in sources]
     preprocessors = {node or path: Preprocessor(node, nodes, _read_includes) for node, path in sources}

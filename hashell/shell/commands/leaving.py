@@ -1,6 +1,6 @@
-"""What leaves a running service without a node: the services are named, and somebody has to agree.
+"""Confirmation before an action leaves running resources without a node to run on.
 
-Whoever names every node means the cluster as a whole, and is not asked.
+A user who names every node intends to stop the whole cluster, and is not asked.
 """
 
 from __future__ import annotations
@@ -25,9 +25,9 @@ if TYPE_CHECKING:
 
 
 def agree_to_stop(session: Session, names: Sequence[str]) -> bool:
-    """Ask before nodes stop that others cannot replace. Raises HashellError unless somebody agreed.
+    """Ask before stopping nodes whose resources cannot run elsewhere. Raises HashellError unless the user confirms.
 
-    False: no cluster runs here that could tell what is lost.
+    Return False if the effect cannot be predicted because no cluster is running here.
     """
     from hashell.status.simulation.leaving import bared_by_stop, left_by_stop
 
@@ -48,7 +48,7 @@ def agree_to_stop(session: Session, names: Sequence[str]) -> bool:
 
 
 def _agree_by_votes(session: Session, names: Sequence[str]) -> bool:
-    """For a machine that is told nothing of services; one that votes knows the votes."""
+    """On a voter without access to a CIB, ask if stopping the nodes would lose quorum. Return whether it would."""
     try:
         lost = bool(_servers(session)) and _takes_quorum(session, names)
     except HashellError:
@@ -61,13 +61,13 @@ def _agree_by_votes(session: Session, names: Sequence[str]) -> bool:
 
 
 def _servers(session: Session) -> tuple[str, ...]:
-    """The nodes that run resources, if this machine only votes; else none."""
+    """Return the nodes that can run resources if this host is a voter, else ()."""
     source = find_source(session.base_environ(), session.options.node)
     return nodes_to_ask(source.settings) if isinstance(source, LiveSource) else ()
 
 
 def _known_cib(session: Session) -> Cib:
-    """The CIB; on a machine that only votes, that of a node in its ring. Raises HashellError."""
+    """Return the CIB, which a voter fetches from another member. Raises HashellError."""
     from hashell.deploy.witness import witness_among
 
     if servers := _servers(session):
@@ -78,7 +78,7 @@ def _known_cib(session: Session) -> Cib:
 
 
 def agree_to_standby(session: Session, names: Sequence[str]) -> None:
-    """Ask before nodes are put in standby that run what others cannot. Raises HashellError unless somebody agreed."""
+    """Ask before putting nodes in standby whose resources cannot run elsewhere. Raises HashellError if declined."""
     from hashell.status.simulation.leaving import in_standby
 
     if not session.has_agreed and not session.is_file:
@@ -87,7 +87,7 @@ def agree_to_standby(session: Session, names: Sequence[str]) -> None:
 
 
 def agree_to_change(session: Session, edit: Callable[[Cib], object], *, agreed: bool = False) -> None:
-    """Ask before a change that leaves services without a node. Raises HashellError unless somebody agreed."""
+    """Ask before a change that leaves running resources without a node. Raises HashellError if declined."""
     from hashell.status.simulation.leaving import changed
 
     if not agreed and not session.has_agreed and not session.is_file:
@@ -95,8 +95,10 @@ def agree_to_change(session: Session, edit: Callable[[Cib], object], *, agreed: 
 
 
 def agree_to_start_voters(session: Session, names: Sequence[str]) -> None:
-    """Ask before voters give a part of the cluster the quorum with which it fences the rest. Raises HashellError unless
-    somebody agreed."""
+    """Ask before starting voters whose votes would let this partition fence absent nodes.
+
+    Raises HashellError unless the user confirms.
+    """
     from hashell.shell.voters import voters_by_id
 
     if session.has_agreed or not {*names} & {*voters_by_id(session).values()}:
@@ -117,8 +119,10 @@ def agree_to_start_voters(session: Session, names: Sequence[str]) -> None:
 
 
 def agree_to_address(session: Session, edit: Callable[[Cib], object]) -> None:
-    """Ask before a remote node becomes another machine, if its services would run twice. Raises HashellError unless
-    somebody agreed."""
+    """Ask before pointing a remote node at another host, if its resources would then run twice.
+
+    Raises HashellError unless the user confirms.
+    """
     if session.is_file:
         return
     before = session.cib()
@@ -129,7 +133,7 @@ def agree_to_address(session: Session, edit: Callable[[Cib], object]) -> None:
 
 
 def also_lost(session: Session, names: Sequence[str]) -> str:
-    """What stops for good with these nodes, to be added to a question."""
+    """Return a clause for a confirmation prompt that names the resources that cannot run without these nodes, or ""."""
     if session.has_agreed:
         return ""
     from hashell.status.simulation.leaving import unseen
@@ -149,7 +153,7 @@ def _is_all(cib: Cib, names: Sequence[str]) -> bool:
 
 
 def _lost_without(session: Session, cib: Cib, names: Sequence[str]) -> Leaving | None:
-    """What would be lost if nodes stopped; None when they are all there are. Raises HashellError."""
+    """Predict the effect of stopping nodes. Return None for all nodes or for a CIB file. Raises HashellError."""
     from hashell.status.simulation.leaving import stopping
 
     if _is_all(cib, names) or (not _servers(session) and session.is_file):
@@ -158,7 +162,7 @@ def _lost_without(session: Session, cib: Cib, names: Sequence[str]) -> Leaving |
 
 
 def _ring(session: Session) -> Quorum:
-    """The votes as the ring of this machine counts them. Raises HashellError."""
+    """Return the local membership daemon's vote count. Raises HashellError."""
     from hashell.shell.commands.corosync import answer
     from hashell.status.ring.services import quorum
 
@@ -168,7 +172,7 @@ def _ring(session: Session) -> Quorum:
 
 
 def _takes_quorum(session: Session, names: Sequence[str]) -> bool:
-    """Whether the votes of the nodes that stay are too few, and were enough."""
+    """Return whether stopping the nodes would make a quorate partition lose quorum."""
     found = _ring(session)
     going = sum(node.votes for node in found.nodes if node.name in names and node.state == "member")
     return found.quorate and found.total - going < found.needed

@@ -28,7 +28,7 @@ METHODS = ("update", "replace", "push")
 
 
 def load(session: Session, words: list[str]) -> None:
-    """`load [xml] METHOD FILE|URL|-`."""
+    """Load statements or XML into the working copy: `load [xml] METHOD FILE|URL|-`."""
     as_xml = words[:1] == ["xml"]
     rest = words[1:] if as_xml else words
     usage = "load [xml] update|replace|push FILE|URL|-"
@@ -51,13 +51,13 @@ def load(session: Session, words: list[str]) -> None:
         _take(session, statements, method)
         _tell_changed(session, "standard input" if path == "-" else path)
     except HashellError as error:
-        if error.diagnostics[0].place is None:  # the text is not to blame
+        if error.diagnostics[0].place is None:  # the error is not in the loaded text
             raise
         raise _with_all_faults(session, error, text, file, method) from None
 
 
 def _tell_changed(session: Session, file: str) -> None:
-    """Say to somebody at a terminal what has come of it: no statement of a file is seen."""
+    """Print how many objects are new or changed, so that a user at a terminal sees the effect of loading a file."""
     from hashell.grammar.selection import changed_statements
 
     space = session.workspace
@@ -71,7 +71,7 @@ def _tell_changed(session: Session, file: str) -> None:
 
 
 def _with_all_faults(session: Session, error: HashellError, text: str, file: str, method: str) -> HashellError:
-    """The error, and whatever else is wrong with the text that was to be loaded."""
+    """Return `error` extended with all other problems in the loaded text."""
     from hashell.grammar.filecheck import check_text
 
     space = session.workspace
@@ -86,13 +86,13 @@ def _with_all_faults(session: Session, error: HashellError, text: str, file: str
 
 
 def tally(found: Collection[Diagnostic]) -> str:
-    """`2 errors, 1 warning`."""
+    """Return a count of diagnostics by severity, such as `2 errors, 1 warning`."""
     numbers = ((sum(one.severity is kind for one in found), kind) for kind in (Severity.ERROR, Severity.WARNING))
     return ", ".join(f"{number} {kind}{'s' * (number != 1)}" for number, kind in numbers)
 
 
 def _take(session: Session, statements: list[Statement], method: str, *, in_order: bool = False) -> None:
-    """Apply what was loaded, once somebody agrees to the loss of what is pending."""
+    """Apply loaded statements, asking first if `replace` would discard pending changes."""
     if (
         method == "replace"
         and session.interactive
@@ -104,10 +104,11 @@ def _take(session: Session, statements: list[Statement], method: str, *, in_orde
 
 
 def apply_loaded(session: Session, statements: list[Statement], method: str, *, in_order: bool = False) -> None:
-    """Apply parsed statements by method; on any failure the working copy is as before.
+    """Apply statements with the method update, replace or push. A failure leaves the working copy unchanged.
 
-    With the option -F, one that is to replace what runs is added to it, as crmsh does. in_order: their order is that of
-    a document, not of a sorted text.
+    With -F, a `replace` that would delete running resources falls back to `update`, as in crmsh.
+
+    in_order: the statements are in CIB order, not sorted for display.
     """
     if method != "update":
         refuse_nothing(statements)
@@ -159,7 +160,7 @@ def _delete_unnamed(cib: Cib, statements: list[Statement], present: etree._Eleme
 
 
 def xml_statements(text: str | bytes, path: str) -> list[Statement]:
-    """The objects of a CIB document as statements. Raises HashellError."""
+    """Convert the objects in a CIB document to statements. Raises HashellError."""
     try:
         root = parse(text)
     except (etree.XMLSyntaxError, ValueError) as error:

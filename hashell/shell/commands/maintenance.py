@@ -42,7 +42,7 @@ def _in_maintenance(session: Session, element: etree._Element) -> bool:
 
 
 def action(session: Session, words: list[str]) -> ExitCode:
-    """Run one action of an agent here and now, with the configured parameters."""
+    """Run an agent action on this host with the resource's configured parameters, bypassing the cluster."""
     from hashell.shell.localjobs import build_local_job
 
     name, what = words[0], words[1]
@@ -66,7 +66,7 @@ def action(session: Session, words: list[str]) -> ExitCode:
 
 
 def _everywhere(session: Session, name: str, what: str) -> ExitCode:
-    """The action on every node where the resource is active."""
+    """Run an agent action on every node where the resource is active."""
     from hashell.shell.commands.hostfiles import run
     from hashell.shell.commands.resource import where
 
@@ -78,7 +78,7 @@ def _everywhere(session: Session, name: str, what: str) -> ExitCode:
             reason="resource-not-running",
         )
     force = "-F " if session.options.force else ""
-    # Another machine has its program elsewhere; embedded nodes share this one.
+    # Other hosts may have hashell at another path; embedded nodes share this installation.
     embedded = all_hosts(session.environ())[0].settings.embedded
     program = shlex.join(python_command("hashell.cli")) if embedded else "hashell"
     return run(session, [f"{program} {force}maintenance action {shlex.quote(name)} {shlex.quote(what)}", *nodes])

@@ -1,4 +1,4 @@
-"""Handler of `cluster migrate`: another stack runs the nodes."""
+"""The handler of `cluster migrate`, which switches nodes between Pacemaker and hashell."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _CHECK, _MAINTENANCE, _FINISH = "--check", "--maintenance", "--finish"
 
 @dataclass
 class _Words:
-    """What was typed."""
+    """The parsed arguments of `cluster migrate`."""
 
     to: str = ""
     names: list[str] = field(default_factory=list)
@@ -52,7 +52,7 @@ def migrate(session: Session, words: Arguments) -> ExitCode:
 
 
 def _finish(session: Session, begun: Order | None) -> ExitCode:
-    """Use all that hashell can: until then the cluster keeps to what an older Pacemaker knows, which can come back."""
+    """Release the feature set, which was held back so that nodes could return to an older Pacemaker."""
     if begun is not None:
         raise failed("some nodes have not been migrated yet", begun.words, reason="operation-unfinished")
     held = held_feature_set(session.cib().root)
@@ -66,7 +66,7 @@ def _finish(session: Session, begun: Order | None) -> ExitCode:
 
 
 def _parse(words: Arguments) -> _Words:
-    """Raises HashellError."""
+    """Parse the arguments of `cluster migrate`. Raises HashellError."""
     found = _Words(words.get("--to"), list(words), set(filter(words.has, (_CHECK, _MAINTENANCE, _FINISH))))
     if words.has("--to") and found.to not in STACKS:
         raise _wrong(f"invalid --to value '{found.to}': expected {' or '.join(STACKS)}")
@@ -80,7 +80,7 @@ def _wrong(problem: str) -> HashellError:
 
 
 def _ordered(typed: _Words, begun: Order | None, hosts: Sequence[Host]) -> Order:
-    """What is to be done: anew, or what was begun, which may be turned round. Raises HashellError."""
+    """Return the migration to run: a new one, or the interrupted one, possibly reversed. Raises HashellError."""
     if begun is not None and begun.work not in STACKS:
         raise failed("an upgrade was broken off, and comes first", begun.words, reason="operation-unfinished")
     known = [host.name for host in hosts]

@@ -1,9 +1,8 @@
-"""Handlers of move, ban and restart.
+"""Handlers of `resource move`, `ban` and `restart`.
 
-On a running cluster `move` waits until the resource has moved and then removes its constraint, unless --keep or a
-lifetime was given, or unless the resource would go back without it. After an interrupt the cluster goes on with the
-move, and the constraint stays. That of `ban` stays until `clear`, or until its lifetime ends. `restart` restores the
-target roles of before.
+On a live cluster, `move` waits for the resource and then removes its constraint, unless --keep or a lifetime was given
+or the resource would move back. After an interrupt, the move continues and the constraint stays. A `ban` stays until
+`clear` or until its lifetime expires. `restart` restores the previous target roles.
 """
 
 from __future__ import annotations
@@ -28,7 +27,7 @@ from hashell.status.moving import SECONDS, Move
 
 
 class Target:
-    """NODE, LIFETIME, force and --keep out of the optional words of move and ban."""
+    """The optional arguments of `move` and `ban`: NODE, LIFETIME, force and --keep."""
 
     def __init__(self, words: Arguments, nodes: list[str]) -> None:
         self.node, self.force = "", False
@@ -100,14 +99,14 @@ def move(session: Session, words: Arguments) -> None:
 
 
 def _origins(session: Session, name: str) -> tuple[list[str], bool]:
-    """The nodes that a move takes it from, and whether it is promoted there: then all its copies go on running."""
+    """Return the nodes that a resource would move from, and whether only its promoted role moves."""
     board = session.board()
     primaries = board.primaries(name)
     return primaries or list(board.places(name)), bool(primaries)
 
 
 def _carry_out(session: Session, name: str, move: Move) -> None:
-    """Move something that runs. Whoever interrupts it no longer waits, and the cluster goes on."""
+    """Move a running resource and wait for it. An error reverts the constraint; an interrupt only ends the wait."""
     baseline = take_baseline(session)
     try:
         session.run(move.begin())
@@ -148,7 +147,7 @@ def ban(session: Session, words: Arguments) -> None:
 
 
 def _quietly(session: Session, work: Callable[[Cib], object]) -> Cib:
-    """Make a change without its notes, because these are about what stays."""
+    """Apply a temporary change without printing its notes, which assume that it is permanent."""
     return change(session, work, quietly=True)
 
 
@@ -156,9 +155,9 @@ def _quietly(session: Session, work: Callable[[Cib], object]) -> Cib:
 
 
 def restart(session: Session, words: list[str]) -> ExitCode | None:
-    """Stop, wait, start, wait. Whatever happens between, the target roles of before come back.
+    """Stop and start resources, waiting for each step, and restore their target roles even after a failure.
 
-    What does not run is started.
+    Resources that are not running are only started.
     """
     words = untagged(session, words)
     if session.is_file:
@@ -189,7 +188,7 @@ def restart(session: Session, words: list[str]) -> ExitCode | None:
 
 
 def tell_moved(session: Session, places: dict[str, list[str]]) -> None:
-    """Say which resources run elsewhere than before: what is stopped has no reason left to stay on its node."""
+    """Report the resources that changed nodes, which happens because a stopped resource has no stickiness."""
     for name, before in places.items():
         now = where(session, name)
         if before and now and {*now} != {*before}:
@@ -197,7 +196,7 @@ def tell_moved(session: Session, places: dict[str, list[str]]) -> None:
 
 
 def _stop_and_wait(session: Session, before: dict[str, dict[str, str]], places: dict[str, list[str]]) -> None:
-    """Stop the resources. Their target roles of before are back when that fails, which raises HashellError."""
+    """Stop the resources and wait. On failure, restore their target roles and raise HashellError."""
     for name in before:
         stops = ", and with it all services on that node" if session.cib().remote_node(name) else ""
         session.note(f"ordering {name} to stop{stops}")
@@ -216,7 +215,7 @@ def _stop_and_wait(session: Session, before: dict[str, dict[str, str]], places: 
 
 
 def _left(session: Session, name: str, before: list[str]) -> list[str]:
-    """The nodes that did not stop it. From a lost one nobody expects that, unless it alone had it."""
+    """Return the nodes where a resource is still active. Lost nodes count only if it ran nowhere else."""
     board = session.board()
     others = board.lost() if set(before) - board.lost() else set()
     return [node for node in board.places(name) if node not in others]
@@ -228,13 +227,13 @@ def _stop(cib: Cib, names: list[str]) -> None:
 
 
 def _start(cib: Cib, names: list[str]) -> None:
-    """Members that were stopped on their own stay stopped."""
+    """Set target-role=Started, leaving members stopped that were stopped individually."""
     for name in names:
         roles.set_target_role(cib, name, "Started", follow=False)
 
 
 def _target_roles(cib: Cib, name: str) -> dict[str, str]:
-    """The target-role of everything in the resource's container that has one, by id."""
+    """Return the explicit target-role of the resource (or its enclosing clone) and of its members, by id."""
     found = {}
     for element in roles.whole_clone(cib.resource(name)).iter(*RESOURCES):
         pair = values.find_pair(element, "meta_attributes", "target-role")

@@ -1,4 +1,4 @@
-"""Handlers of the node level."""
+"""Handlers that show and change the state and attributes of nodes."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ from hashell.shell.session import Session
 
 
 def _names(session: Session, words: Arguments) -> list[str]:
-    """The nodes meant; without a name, this machine."""
+    """Return the nodes that a command applies to, by default the local node."""
     if words and not words.has("--all"):
         return words
     cib = session.cib()
     known = cib.node_names()
-    if words.has("--all"):  # what is inside others goes where these go, unless it was given attributes of its own
+    if words.has("--all"):  # guest and bundle nodes follow their hosts, unless they have a node entry
         inside = (NodeKind.GUEST, NodeKind.BUNDLE)
         return [name for name in known if cib.find_node(name) is not None or cib.node_kind(name) not in inside]
     here = session.options.node or os.uname().nodename
@@ -92,7 +92,7 @@ def standby(session: Session, words: Arguments) -> None:
 
 
 def _end(session: Session, words: Arguments, attribute: str) -> list[str]:
-    """Take away what keeps nodes from their work, for however long it was to last."""
+    """Clear both the permanent and the transient standby or maintenance attribute, and return the nodes."""
     names = _names(session, words)
 
     def work(cib: Cib) -> None:
@@ -113,7 +113,7 @@ def online(session: Session, words: Arguments) -> None:
 
 
 def _tell_unused(session: Session, names: list[str]) -> None:
-    """Say of nodes that do not run, or that a failure keeps in standby, that this has not changed it."""
+    """Warn about nodes that remain offline, or in standby because of a resource failure."""
     if session.is_file:
         return
     board = session.board()
@@ -142,7 +142,7 @@ def ready(session: Session, words: Arguments) -> None:
 
 
 def _refuse_inside(session: Session, name: str, what: str) -> None:
-    """Raise HashellError for a guest or bundle node, which ends with the resource that it runs in."""
+    """Raise HashellError for a guest or bundle node, which is recovered by restarting its container resource."""
     remote = session.cib().remote_node(name)
     if remote is not None and remote.kind is not NodeKind.REMOTE:
         raise failed(
@@ -162,7 +162,7 @@ def fence(session: Session, words: list[str]) -> None:
             "`help Fencing` tells more",
             reason="no-fence-device",
         )
-    asked = None if answered else time.time()  # nobody who was not asked means a fencing of before
+    asked = None if answered else time.time()  # without a prompt, no earlier fencing can satisfy the request
     if not session.is_file:
         session.confirm(f"Fencing {words[0]} cuts it off or restarts it{also_lost(session, words[:1])}. Do it")
     session.run(session.cluster().fence(words[0], asked=asked))
@@ -191,7 +191,7 @@ def clearstate(session: Session, words: Arguments) -> None:
 
 
 def delete(session: Session, words: Arguments) -> None:
-    """`delete NODE [--all]`: with --all, what the configuration says of that node alone goes, too."""
+    """Delete a node from the CIB and, with --all, the objects that concern only that node."""
     name = words[0]
     if name not in session.cib().member_names():
         _refuse_needed(session.cib().remote_node(name))
@@ -221,7 +221,7 @@ def delete(session: Session, words: Arguments) -> None:
 
 
 def _refuse_needed(remote: RemoteNode | None) -> None:
-    """Raise HashellError for a node that comes with a resource: it would be there again at once."""
+    """Raise HashellError for a node that a resource defines, because it would reappear immediately."""
     if remote is None:
         return
     ways = {
@@ -236,7 +236,7 @@ def _refuse_needed(remote: RemoteNode | None) -> None:
 
 
 def server(session: Session, words: list[str]) -> None:
-    """The addresses of members out of the ring's own map, and of remote nodes and guests out of the configuration."""
+    """Print node addresses: from cmap for members, and from the CIB for remote and guest nodes."""
     from hashell.shell.commands.corosync import ring_addresses
 
     cib = session.cib()
@@ -281,7 +281,7 @@ def _attribute(session: Session, words: list[str], tag: str, label: str) -> None
 
 
 def _tell_in_vain(session: Session, cib: Cib, name: str, attribute: str, value: str) -> None:
-    """The policy engine takes a status attribute before the permanent one of that name, and nonsense for no."""
+    """Warn if a permanent attribute has no effect, because it is an invalid boolean or a transient one overrides it."""
     if attribute in ("standby", "maintenance") and boolean(value) is None:
         session.tell(Warned(message=f"{attribute}={value} counts as off", hint=f"`node {attribute} {name}` sets it"))
     other = next((pair.get("value", "") for pair in nodes.transient(cib.root, name, attribute)), value)
@@ -310,7 +310,7 @@ def status_attr(session: Session, words: list[str]) -> None:
         return
     if (verb == "set" and len(words) == 4) or verb == "delete":
         value = words[3] if verb == "set" else None
-        # The attribute manager takes any name, and keeps a value for a node that there is not.
+        # The attribute manager would store a value even for a nonexistent node.
         known = session.cib().node_names() if value is not None else [name]
         if name.lower() not in map(str.lower, known):
             raise no_node(name, hint(name, known))

@@ -1,4 +1,4 @@
-"""What `cluster migrate` and `cluster upgrade` have in common: they look, show the plan, ask, and go node by node."""
+"""The steps shared by `cluster migrate` and `cluster upgrade`: check, show the plan, confirm, run node by node."""
 
 from __future__ import annotations
 
@@ -30,22 +30,22 @@ from hashell.shell.session import Session
 
 @dataclass(frozen=True)
 class Job:
-    """An order, the work that it asks for, and what is looked at besides what is looked at always."""
+    """A rolling operation: the request, the work on each node, and its additional preflight checks."""
 
     ordered: Order
     work: Work
-    findings: Callable[[Cib, str, Sequence[Facts]], Iterable[Diagnostic]]  #: of the CIB, corosync.conf and the machines
-    files: Callable[[Cib], Collection[Sequence[str]]] = lambda _: ()  #: that the machines need
-    alone: bool = False  #: nobody changes another node from the first look on: several machines may order this at once
+    findings: Callable[[Cib, str, Sequence[Facts]], Iterable[Diagnostic]]  # checks the CIB, corosync.conf, hosts
+    files: Callable[[Cib], Collection[Sequence[str]]] = lambda _: ()  # the files that the hosts must have
+    alone: bool = False  # take the cluster-wide lock before the checks: several hosts may start this at once
 
 
 @dataclass(frozen=True)
 class _Look:
-    """What was seen before anything is done."""
+    """The results of the preflight checks."""
 
     machines: Sequence[Facts]
-    waiting: Sequence[Host]  #: nodes that had no turn yet
-    steps: Sequence[str]  #: of each of them, in words
+    waiting: Sequence[Host]  # the nodes still to be processed
+    steps: Sequence[str]  # descriptions of the steps on each node
     findings: Sequence[Diagnostic]
 
     @property
@@ -54,7 +54,7 @@ class _Look:
 
 
 def members(session: Session) -> list[Host]:
-    """The machines that run resources. Raises HashellError on an embedded cluster."""
+    """Return the hosts that can run resources. Raises HashellError on an embedded cluster."""
     hosts = all_hosts(session.environ())
     if hosts[0].settings.embedded:
         raise failed(
@@ -66,7 +66,7 @@ def members(session: Session) -> list[Host]:
 
 
 def check_names(names: Sequence[str], hosts: Sequence[Host]) -> None:
-    """Raise HashellError for a name that no node has."""
+    """Raise HashellError for an unknown node name."""
     known = [host.name for host in hosts]
     for name in names:
         if name not in known:
@@ -74,7 +74,7 @@ def check_names(names: Sequence[str], hosts: Sequence[Host]) -> None:
 
 
 def look(session: Session, hosts: list[Host], job: Job, form: str) -> ExitCode:
-    """Only look, and show what was seen."""
+    """Run the preflight checks and print the results, without changing anything."""
     found = _look(session, WatchedCluster(session), hosts, job)
     _show(session, found, job, form)
     if found.obstacles:
@@ -85,7 +85,7 @@ def look(session: Session, hosts: list[Host], job: Job, form: str) -> ExitCode:
 
 
 def go(session: Session, hosts: list[Host], job: Job, *, begun: bool) -> ExitCode:
-    """Do it, or go on with what was begun. Raises HashellError when something speaks against it, or fails."""
+    """Start or resume a rolling operation. Raises HashellError if a check or a step fails."""
     here = next((host.name for host in hosts if host.local), "")
     with order.held(NodeSettings()), locked(session.tell, hosts) if job.alone else nullcontext():
         return _go(session, hosts, replace(job, ordered=replace(job.ordered, by=here)), begun=begun)
@@ -126,11 +126,11 @@ def _go(session: Session, hosts: list[Host], job: Job, *, begun: bool) -> ExitCo
     return ExitCode.OK
 
 
-# -- looking -----------------------------------------------------------------------------------------------------
+# Preflight checks
 
 
 def _look(session: Session, cluster: WatchedCluster, hosts: list[Host], job: Job) -> _Look:
-    """Raises HashellError when a machine is not reached."""
+    """Inspect the hosts and the cluster, and return the findings. Raises HashellError if a host is unreachable."""
     ordered, cib = job.ordered, Cib(session.connection.read_cib())
     needed, chosen = job.files(cib), [host for host in hosts if host.name in ordered.nodes]
     machines = at_once(hosts, lambda host: facts.look(host, needed))
@@ -150,7 +150,7 @@ def _look(session: Session, cluster: WatchedCluster, hosts: list[Host], job: Job
 
 
 def _of_services(cib: Cib, waiting: Sequence[Host]) -> Iterator[Diagnostic]:
-    """Services that would stop because no other node can run them."""
+    """Yield an error for each node whose standby would stop resources that cannot run elsewhere."""
     from hashell.status.simulation.leaving import in_standby
 
     for host in waiting:
@@ -164,7 +164,7 @@ def _of_services(cib: Cib, waiting: Sequence[Host]) -> Iterator[Diagnostic]:
 
 
 def _of_state(cluster: WatchedCluster, cib: Cib, ordered: Order) -> Iterator[Diagnostic]:
-    """What is wrong with the cluster by now, unless a turn that was broken off explains it."""
+    """Yield the cluster's current problems, or only a note if an interrupted run explains them."""
     left = dict.fromkeys([*([ordered.turn] if ordered.turn else []), *turns.in_standby(cib.root)])
     if left:
         yield Note(message=f"the turn of {' '.join(left)} was broken off, and is finished first")
@@ -177,7 +177,7 @@ def _of_state(cluster: WatchedCluster, cib: Cib, ordered: Order) -> Iterator[Dia
         yield CommandFailed(message=trouble, hint="`cluster health` tells more", reason="cluster-unhealthy")
 
 
-# -- showing -----------------------------------------------------------------------------------------------------
+# Output
 
 
 def _show(session: Session, found: _Look, job: Job, form: str) -> None:

@@ -23,12 +23,12 @@ def show(session: Session, words: list[str]) -> None:
 def set_(session: Session, words: list[str]) -> None:
     session.preferences.set(words[0], words[1])
     session.apply_preferences()
-    if session.one_line:  # nothing is left of the session that it would hold for
+    if session.one_line:  # the session ends now, so an unsaved setting would be lost
         save(session, [])
 
 
 def _single(name: str) -> Callable[[Session, list[str]], None]:
-    """The handler of a command that sets one option."""
+    """Return a handler that sets the named preference."""
 
     def handler(session: Session, words: list[str]) -> None:
         set_(session, [name, words[0]])

@@ -1,4 +1,4 @@
-"""Commands that are programs of their own, and the completion scripts."""
+"""Handlers that launch `monitor`, `simulate` and `demo`, or print a completion script."""
 
 from __future__ import annotations
 

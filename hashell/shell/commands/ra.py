@@ -65,7 +65,7 @@ def info(session: Session, words: list[str]) -> None:
 
 
 def _property_lines() -> list[str]:
-    """The properties of a cluster in the form of an agent's parameters."""
+    """Return the descriptions of all cluster properties, formatted like agent parameters."""
     from hashell.model.clusteroptions import PROPERTIES
 
     return ["Properties of the cluster ([]: default):", "", *(_explained(o) for o in PROPERTIES.values())]
@@ -77,7 +77,7 @@ def _explained(option: Option) -> str:
 
 
 def property_help(session: Session, words: list[str]) -> None:
-    """`property NAME… --help`."""
+    """Print the descriptions of cluster properties, for `property NAME… --help`."""
     from hashell.model.clusteroptions import PROPERTIES
 
     for word in words:
@@ -88,7 +88,7 @@ def property_help(session: Session, words: list[str]) -> None:
 
 
 def property_names(session: Session) -> None:
-    """The names of all properties, in columns."""
+    """Print the names of all cluster properties in columns."""
     from hashell.model.clusteroptions import PROPERTIES
 
     _columns(session, sorted(PROPERTIES))
@@ -102,7 +102,7 @@ def _columns(session: Session, names: list[str]) -> None:
 
 
 def validate(session: Session, words: list[str]) -> ExitCode:
-    """`validate AGENT [NAME=VALUE…]`: the agent's own opinion of parameters."""
+    """Run an agent's validate-all action with the given NAME=VALUE parameters."""
     from hashell.ra.agent import AgentId, AgentJob
 
     agents = ClusterAgents(session.connection)
@@ -128,7 +128,7 @@ def validate(session: Session, words: list[str]) -> ExitCode:
 
 
 def info_lines(name: str, metadata: AgentMetadata) -> list[str]:
-    """An agent's description, parameters (required ones marked *) and advised operations."""
+    """Format an agent's description, parameters (required ones marked *) and advised operations."""
     lines = [
         f"{metadata.shortdesc} ({name})",
         "",

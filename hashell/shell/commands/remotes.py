@@ -1,4 +1,4 @@
-"""Handlers for remote nodes as machines: cluster add-remote and remove-remote."""
+"""Handlers of `cluster add-remote` and `cluster remove-remote`."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ def _wrong(usage: str, problem: str) -> HashellError:
 
 
 def _members(session: Session, command: str, embedded: str) -> list[Host]:
-    """The machines that run resources and decide.
+    """Return the cluster members that are not voters.
 
-    Raises HashellError on a remote node, where `command` cannot be typed, and on an embedded cluster, with what is done
-    there instead.
+    Raises HashellError on a remote node, which cannot run `command`, and on an embedded cluster, with the hint
+    `embedded`.
     """
     for_members(session, command)
     hosts = all_hosts(session.environ())
@@ -72,7 +72,7 @@ def add(session: Session, words: Arguments) -> ExitCode:
 
 
 def _services(session: Session, name: str) -> list[str]:
-    """What runs on a node, as far as the cluster knows."""
+    """Return the primitives that the cluster believes to be running on a node."""
     return [one.id for one in session.board().resources if one.kind == "primitive" and name in (*one.nodes, *one.left)]
 
 

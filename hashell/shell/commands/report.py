@@ -1,4 +1,4 @@
-"""Handler of `report`: what all nodes keep of the past, the configuration and the state, in one file or folder."""
+"""The handler of `report`, which collects logs, configuration and status from all nodes for troubleshooting."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from hashell.status.history.gathering import Answer, Gathering, Wanted
 from hashell.status.history.liverecords import hosts_with_records, named_hosts
 from hashell.status.history.logtext import Clock, within
 
-#: What each machine says of itself, by the names of the files that it goes into.
+# The commands to run on each host, by the name of their output file.
 _STATE = {
     "crm_mon.txt": ["crm_mon", "-1rf"],
     "quorum.txt": ["corosync-quorumtool", "-s"],
@@ -51,7 +51,7 @@ _STATE = {
 
 
 def report(session: Session, words: Arguments) -> None:
-    """Collect a report. Raises HashellError when no node answers, or where it cannot be written."""
+    """Collect a report. Raises HashellError if no node responds or the report cannot be written."""
     options = read_options(words, time.time())
     hosts = _hosts(session, options)
     _check_place(options)
@@ -77,7 +77,7 @@ def report(session: Session, words: Arguments) -> None:
                 reason="host-unreachable",
             )
         for pattern in options.extra:
-            name = re.sub(r"\.(gz|bz2|xz)$", "", Path(pattern).name)  # packed ones are unpacked
+            name = re.sub(r"\.(gz|bz2|xz)$", "", Path(pattern).name)  # compressed logs are stored uncompressed
             if not any(list(answer.folder.glob(name)) for answer in there):
                 session.tell(Warned(message=f"no node has {pattern}"))
         for answer in there:
@@ -99,7 +99,7 @@ def report(session: Session, words: Arguments) -> None:
 
 
 def _hosts(session: Session, options: ReportOptions) -> list[Host]:
-    """The nodes asked for: all, those of -n, or with -S the one that this command talks to."""
+    """Return the hosts to collect from: all, those given with -n, or with -S only the connected node."""
     try:
         known = hosts_with_records(cluster_source(session), session.environ())
     except HashellError:
@@ -113,7 +113,7 @@ def _hosts(session: Session, options: ReportOptions) -> list[Host]:
 
 
 def _check_place(options: ReportOptions) -> None:
-    """Raises HashellError before anything is collected for a place that cannot be taken."""
+    """Raise HashellError if the destination is unusable, before time is spent on collecting."""
     path = options.path
     if not path.parent.is_dir():
         raise failed(f"there is no folder {path.parent}", "make it, or name another place", reason="no-such-file")
@@ -138,7 +138,7 @@ def _check_place(options: ReportOptions) -> None:
 
 
 def _put(top: Path, options: ReportOptions) -> None:
-    """Move the report to its place as a whole. Only its owner may read it."""
+    """Move or pack the finished report to its destination, readable only by its owner."""
     path = options.path
     if "d" in options.flags:
         if path.is_dir():
@@ -158,11 +158,11 @@ def _put(top: Path, options: ReportOptions) -> None:
         raise
 
 
-# -- what is in it -----------------------------------------------------------------------------------------------
+# Report contents
 
 
 def _clean(answer: Answer, options: ReportOptions) -> None:
-    """Remove from a node's files what is outside the period, and secrets."""
+    """Trim a node's logs to the period, and redact secrets in all its files."""
     clock = Clock(answer.offset)
     for path in sorted(p for p in answer.folder.rglob("*") if p.is_file() and p.name != "collected.json"):
         stat, data = path.stat(), path.read_bytes()
@@ -182,12 +182,12 @@ def _clean(answer: Answer, options: ReportOptions) -> None:
 
 
 def _without_key(conf: str) -> str:
-    """A corosync.conf without the ring's key, which may stand in it."""
+    """Redact any inline encryption key in the text of corosync.conf."""
     return re.sub(r"(?m)^(\s*key\s*:\s*).*$", r"\1******", conf)
 
 
 def _masked(text: str, options: ReportOptions, *, is_log: bool = False) -> str:
-    """A file without secrets. A CIB has those of agents, too, and so have logs."""
+    """Redact the values that match the report's patterns and, in CIBs and logs, secret agent parameters too."""
     return masked(without_secrets(text) if is_log or text.lstrip().startswith("<") else text, options.patterns)
 
 
@@ -201,13 +201,13 @@ def _masked_input(data: bytes, options: ReportOptions) -> bytes:
 
 
 def _cluster(session: Session, top: Path, options: ReportOptions) -> None:
-    """What the running cluster says of itself; a cluster that is down has only files."""
+    """Write the report's description and, if the cluster is running, its status, configuration and health."""
     from hashell.grammar.configuration import Configuration
     from hashell.status.crm_mon.facts import gather
     from hashell.status.crm_mon.report import status_report
     from hashell.status.listing.display import Display
 
-    # `crm history` takes a folder without this file for no report.
+    # `crm history` recognizes a report directory by this file.
     (top / "description.txt").write_text(
         f"Date: {stamp(time.time())}\nBy: hashell report\n"
         f"With: {', '.join(version_text().splitlines())}, Python {platform.python_version()}, "
@@ -230,7 +230,7 @@ def _cluster(session: Session, top: Path, options: ReportOptions) -> None:
 
 
 def _health(session: Session) -> str:
-    """What `cluster health` finds."""
+    """Return the results of `cluster health` as text, without querying fence devices."""
     from hashell.health.context import Scope
     from hashell.health.runner import check_health
 
@@ -241,14 +241,14 @@ def _health(session: Session) -> str:
 
 
 def _crashes(top: Path, options: ReportOptions) -> None:
-    """The defects that this user met in the period: each message of one names such a file."""
+    """Add the user's crash files from the period, because internal error messages refer to them."""
     for path in cache_dir(os.environ).glob("crash/*.txt"):
         if options.start <= path.stat().st_mtime <= options.end:
             (top / path.name).write_text(masked(path.read_text(errors="replace"), options.patterns))
 
 
 def _write_gaps(top: Path, answers: list[Answer]) -> None:
-    """Write down for the reader what is missing in the report, and why."""
+    """Write missing.txt, which lists the data that could not be collected and why."""
     lines = [f"{a.node}: {a.problem}" for a in answers if a.problem]
     lines += [f"{a.node}: {path}: {reason}" for a in answers for path, reason in a.unreadable]
     lines += [f"{a.node}: only the last 64 MiB of {path}" for a in answers for path in a.cut]

@@ -1,4 +1,4 @@
-"""Handlers of the resource level. What they change in the configuration is written in `grammar/edit`."""
+"""Handlers that control and inspect resources. The CIB edits themselves are in `grammar/edit`."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ from hashell.shell.session import Session
 
 
 def change(session: Session, edit: Callable[[Cib], object], *, quietly: bool = False) -> Cib:
-    """Have `edit` change the CIB, again if others were faster, and tell its notes unless `quietly`.
+    """Apply `edit` to the CIB, retrying on conflict, print its notes unless `quietly`, and return the new CIB.
 
-    Raises HashellError, also when it ends a maintenance with harm and nobody agrees.
+    Raises HashellError on failure, or if the user declines a harmful end of maintenance mode.
     """
     before, cib = change_if_agreed(session, edit)
     if not quietly:
@@ -32,9 +32,9 @@ def change(session: Session, edit: Callable[[Cib], object], *, quietly: bool = F
 
 
 def _members_follow(session: Session, name: str, attribute: str, value: str) -> bool:
-    """Whether members with a setting of their own follow, as manage_children says; by default they do not.
+    """Return whether to override members' conflicting settings, according to manage_children or a prompt.
 
-    They may have been stopped on purpose.
+    The default is no, because a member may have been stopped on purpose.
     """
     wanted = session.preferences.get("core.manage_children")
     if wanted != "ask":
@@ -56,7 +56,7 @@ def _set_target_role(session: Session, names: list[str], role: str) -> None:
 
 
 def set_meta(session: Session, name: str, meta: Mapping[str, str]) -> Cib:
-    """Set meta attributes of a resource in one change, and with them what its members say."""
+    """Set a resource's meta attributes in one change, overriding those of its members if the user agrees."""
     follow = {attribute: _members_follow(session, name, attribute, value) for attribute, value in meta.items()}
 
     def work(cib: Cib) -> None:
@@ -67,7 +67,7 @@ def set_meta(session: Session, name: str, meta: Mapping[str, str]) -> Cib:
 
 
 def untagged(session: Session, words: list[str]) -> list[str]:
-    """The resources that are meant, with those of a tag in place of the tag."""
+    """Return the resource names with each tag replaced by its resources."""
     return session.cib().untagged(words)
 
 
@@ -123,7 +123,7 @@ def maintenance(session: Session, words: list[str]) -> None:
 
 
 def where(session: Session, name: str) -> list[str]:
-    """The nodes on which a resource or an instance of it is active."""
+    """Return the nodes on which a resource or one of its instances is active."""
     return list(session.board().places(name))
 
 
@@ -151,7 +151,7 @@ def untrace(session: Session, words: list[str]) -> None:
 def _check_known(session: Session, names: list[str]) -> None:
     """Raise HashellError for a resource or node that neither the configuration nor the history knows."""
     if session.is_file:
-        return  # it says itself that it can do nothing
+        return  # a CIB file reports unsupported operations itself
     cib = session.cib()
     ran = {e.get("id", "").partition(":")[0] for e in cib.root.iterfind("status/node_state/lrm/lrm_resources/*")}
     if names[:1] and names[0] and names[0].partition(":")[0] not in ran:
@@ -181,7 +181,7 @@ def refresh(session: Session, words: list[str]) -> None:
 
 
 def status(session: Session, words: list[str]) -> None:
-    """All resources with their states, or where each of those named runs."""
+    """Print all resources with their states, or the locations of the named ones."""
     for word in words:
         locate(session, [word])
     if not words:
@@ -191,7 +191,7 @@ def status(session: Session, words: list[str]) -> None:
 
 
 def locate(session: Session, words: list[str]) -> None:
-    """Where each of the named resources runs, all without a name."""
+    """Print where the named resources run, by default all resources."""
     cib = session.cib()
     for name in words or [e.get("id", "") for e in cib.section("resources") if e.tag in RESOURCES]:
         board = session.board()
@@ -227,7 +227,7 @@ def operations(session: Session, words: list[str]) -> None:
 
 
 def failcount(session: Session, words: list[str]) -> None:
-    """`failcount R show|delete NODE` and `failcount R set NODE VALUE [OPERATION [INTERVAL]]`."""
+    """Show, delete or set a resource's fail count on a node."""
     from hashell.model.durations import milliseconds
     from hashell.status.history.operationtext import failcount_of, failcounts
 
@@ -254,7 +254,7 @@ def failcount(session: Session, words: list[str]) -> None:
         if words[3:] != ["0"]:
             session.run(session.cluster().set_attribute(node, counted, words[3]))
             return
-        for other in failcounts(cib.root, name, node):  # none is said of the resource, whatever failed of it
+        for other in failcounts(cib.root, name, node):  # 0 without an operation clears all its fail counts
             session.run(session.cluster().set_attribute(node, other, None))
     else:
         raise HashellError(
@@ -281,7 +281,7 @@ def _attribute(session: Session, tag: str, label: str, words: list[str]) -> None
         def work(cib: Cib) -> None:
             values.set_parameter(cib, name, attribute, words[3], tag=tag)
 
-        if tag == "utilization":  # what needs more than any node has stops; a meta attribute is set for its effect
+        if tag == "utilization":  # a resource that fits on no node stops, which the user may not expect
             agree_to_change(session, work)
         elif attribute in ADDRESS:
             agree_to_address(session, work)

@@ -30,19 +30,19 @@ _SET = "set PATH VALUE [INDEX] [PATH VALUE [INDEX]]…"
 
 
 def change(session: Session, work: Callable[[CorosyncEditor], object]) -> None:
-    """Change the own file, refusing what the ring would refuse; embedded nodes all get it. Raises HashellError."""
+    """Validate and apply an edit to the local corosync.conf, or to that of all embedded nodes. Raises HashellError."""
     carry_out_shown(session, conffile.plan_change(session.tell, all_hosts(session.environ()), own_host(session), work))
 
 
 def carry_out_shown(session: Session, plan: Plan) -> None:
-    """Carry out a change of corosync.conf, after its lines have been shown."""
+    """Print the diff of a planned corosync.conf change, then apply it."""
     for line in plan.difference:
         session.out(line)
     carry_out(plan, session.tell)
 
 
 def set_(session: Session, words: list[str]) -> None:
-    """`set PATH VALUE [INDEX]`, several at once for values that the ring takes only together."""
+    """Set values in corosync.conf. Several can be given, because some are only valid together."""
     rest = list(words)
     wanted: list[tuple[str, str, int]] = []
     while rest:
@@ -67,9 +67,9 @@ def set_(session: Session, words: list[str]) -> None:
 
 
 def edit(session: Session, words: list[str]) -> None:
-    """The file in the user's editor, again until the ring would take it.
+    """Open corosync.conf in the user's editor, repeating until it is valid.
 
-    A script can name a program that edits by itself.
+    A script can set EDITOR to a non-interactive program.
     """
     from hashell.shell.commands.editing import chosen_editor, editor_command, run_editor
 
@@ -109,7 +109,7 @@ def edit(session: Session, words: list[str]) -> None:
 
 
 def push(session: Session, words: list[str]) -> None:
-    """Give the own file to other nodes, all of them without a name."""
+    """Copy the local corosync.conf to the named nodes, by default to all others."""
     own = own_host(session)
     conffile.check_encoding(own, own.read(own.settings.corosync_conf))
     text = _usable(session, own, own)
@@ -122,7 +122,7 @@ def push(session: Session, words: list[str]) -> None:
 
 
 def pull(session: Session, words: list[str]) -> None:
-    """Take the file of another node."""
+    """Replace the local corosync.conf with that of another node."""
     own = own_host(session)
     other = chosen_hosts(session.environ(), words[:1])[0]
     if other.name == own.name:
@@ -133,16 +133,16 @@ def pull(session: Session, words: list[str]) -> None:
 
 
 def _usable(session: Session, own: Host, origin: Host) -> str:
-    """The file of a machine, with which the ring can run. Raises HashellError."""
+    """Return the corosync.conf of `origin` after validating it. Raises HashellError."""
     where = f"{origin.name}: corosync.conf"
     return conffile.usable(session.tell, all_hosts(session.environ()), own, origin.conf(), where)
 
 
 def diff(session: Session, words: Arguments) -> None:
-    """`diff [--checksum] [NODE…]`: how the files differ."""
+    """Compare corosync.conf across nodes, as a diff or by checksum."""
 
     def common(host: Host) -> bytes:
-        """Those of embedded nodes differ in their log file."""
+        """Return a host's file with the log path normalized, because it differs between embedded nodes."""
         return encode_text(conffile.text_for(host.conf(), host, own))
 
     own = own_host(session)
@@ -152,7 +152,7 @@ def diff(session: Session, words: Arguments) -> None:
 
 
 def log(session: Session, words: list[str]) -> None:
-    """The log file that corosync.conf names."""
+    """Print the log file that corosync.conf specifies, or the node's default log."""
 
     own = own_host(session)
     path = CorosyncText(own.conf()).value("logging.logfile")
@@ -181,7 +181,7 @@ def link_show(session: Session, words: list[str]) -> None:
 
 
 def _pairs(words: list[str], usage: str) -> tuple[Mapping[str, str], Mapping[str, str]]:
-    """Addresses before the word `options`, options after it."""
+    """Parse NODE=ADDRESS pairs before the word `options`, and NAME=VALUE pairs after it."""
     cut = words.index("options") if "options" in words else len(words)
     for word in words[:cut] + words[cut + 1 :]:
         if "=" not in word:

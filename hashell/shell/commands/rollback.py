@@ -1,7 +1,6 @@
-"""Handlers of `configure rollback`: taking back what was committed, as a commit of its own.
+"""The handler of `configure rollback`, which reverts committed changes with a new commit.
 
-The working copy gets the configuration without the changes; from there on it is a commit like any other, with its
-checks and its merging.
+The changes are reverted in the working copy, which then goes through the usual checks and merge.
 """
 
 from __future__ import annotations
@@ -26,7 +25,7 @@ _OPTIONS = ("force", "plan")
 
 
 def rollback(session: Session, words: Arguments) -> None:
-    """`rollback [N|list] [force] [--plan]`."""
+    """List the recorded changes, or revert the last N: `rollback [N|list] [force] [--plan]`."""
     numbers = [word for word in words if word not in _OPTIONS]
     if len(numbers) > 1 or (numbers and numbers[0] != "list" and not numbers[0].isdecimal()):
         raise HashellError(
@@ -61,7 +60,7 @@ def rollback(session: Session, words: Arguments) -> None:
 
 
 def recorded(session: Session) -> list[Change]:
-    """What this user changed in this configuration, newest first. Raises HashellError."""
+    """Return this user's recorded changes to the configuration, newest first. Raises HashellError."""
     cluster = session.cluster()
     try:
         return cluster.record.changes(session.cib().root)
@@ -70,12 +69,12 @@ def recorded(session: Session) -> list[Change]:
 
 
 def line_of(change: Change) -> str:
-    """`2026-03-01 14:05:12  resource stop web: web target-role=Stopped`."""
+    """Describe a change in one line: `2026-03-01 14:05:12 resource stop web: web target-role=Stopped`."""
     return f"{stamp(change.when)}  {change.command or 'a change'}: {change.words()}"
 
 
 def _line(change: Change) -> str:
-    """The same, and who made it if that was somebody else."""
+    """Describe a change in one line, with its author if that is another person."""
     stranger = change.stranger(person())
     return f"{line_of(change)} (by {stranger})" if stranger else line_of(change)
 

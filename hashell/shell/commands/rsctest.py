@@ -1,4 +1,4 @@
-"""Handler of `configure rsctest`: resources tried out with their agents, node by node, before the cluster has them."""
+"""The handler of `configure rsctest`, which tests resources by calling their agents outside the cluster's control."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _SECONDS = 120.0
 
 
 def rsctest(session: Session, words: list[str]) -> ExitCode:
-    """`rsctest RESOURCE… [NODE…]`: probe, start, monitor, (promote, demote) and stop, in the order given."""
+    """Probe, start, monitor and stop the resources on each node; promotable ones are also promoted and demoted."""
     config = session.workspace.config
     nodes = [w for w in words if config.find(w) is None or config.get(w).tag == "node"]
     names = [w for w in words if w not in nodes]
@@ -54,7 +54,7 @@ def _refuse_running(session: Session, primitives: list[Element]) -> None:
 
 
 def _places(session: Session, nodes: list[str]) -> list[tuple[str, AgentRegistry]]:
-    """The machines to test on: this one, or embedded nodes by name. Raises HashellError for others."""
+    """Return (name, agent registry) for this host or the named embedded nodes. Raises HashellError for other hosts."""
     source = session.cluster().source
     here = source.settings if isinstance(source, LiveSource) else NodeSettings()
     known = {s.name: s for s in embedded_nodes(embedded_dir(session.environ()))}
@@ -74,7 +74,7 @@ def _places(session: Session, nodes: list[str]) -> list[tuple[str, AgentRegistry
 
 
 def _steps(element: Element, config_top: Element) -> list[tuple[str, tuple[int, ...]]]:
-    """(action, exit codes that are right) in order; promotable resources are promoted and demoted too."""
+    """Return the test's steps as (action, expected exit codes), with promote and demote for a promotable resource."""
     promotable = CibQuery(config_top).is_promotable(config_top)
     middle: list[tuple[str, tuple[int, ...]]] = (
         [("promote", (0,)), ("monitor", (8,)), ("demote", (0,)), ("monitor", (0,))] if promotable else []

@@ -1,4 +1,4 @@
-"""The cluster that runs on this machine, as commands that set machines up reach it through the session."""
+"""An adapter that gives the deployment code access to the local cluster through a shell session."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _SETTLE_SECONDS = 120.0
 
 
 class SessionCluster:
-    """What `hashell.deploy.running.Running` asks for."""
+    """Implements the `hashell.deploy.running.Running` protocol with a shell session."""
 
     def __init__(self, session: Session) -> None:
         self._session = session
@@ -33,7 +33,7 @@ class SessionCluster:
         self._session.drop_workspace()
         space = self._session.workspace
         space.apply(space.parser.parse_text(statements, self._session.command).check(), Mode.UPDATE)
-        # A set-up has checked what it writes, and tells itself what is still to be installed.
+        # The setup code has validated its statements, and reports missing packages itself.
         space.commit(force=True, last=True, known=space.findings()[1])
         self._session.drop_workspace()
 
@@ -41,7 +41,7 @@ class SessionCluster:
         corosync.reload(self._session, [])
 
     def settle(self) -> ExitCode:
-        self._session.end_line()  # a connection does not outlive its node
+        self._session.end_line()  # the node may have restarted, which breaks the connection
         return wait_for_startup(self._session, _SETTLE_SECONDS)
 
     def is_online(self) -> bool:
@@ -65,4 +65,4 @@ class SessionCluster:
         except HashellError:
             return False
         finally:
-            self._session.end_line()  # one that is idle may be restarted next
+            self._session.end_line()  # an idle cluster may be restarted next

@@ -1,4 +1,4 @@
-"""Handlers of the sbd level: fencing through shared disks, looked at and changed on all nodes of a running cluster."""
+"""Handlers of the sbd level, which inspect and configure disk-based SBD on all nodes of a running cluster."""
 
 from __future__ import annotations
 
@@ -36,9 +36,9 @@ _USAGE = (
 
 
 def _hosts(session: Session, *, all_reached: bool = True) -> list[Host]:
-    """The machines of the running cluster, this one first. Raises HashellError.
+    """Return the hosts of the running cluster, this one first. Raises HashellError.
 
-    all_reached: none of them may be away, for something is changed on all.
+    all_reached: require every host to be reachable, because all will be changed.
     """
     hosts = all_hosts(session.environ())
     if hosts[0].settings.embedded:
@@ -61,9 +61,9 @@ def _renew(session: Session, hosts: Sequence[Host], wanted: Setup, *, crashdump:
 
 
 def agreed(session: Session, wanted: Setup) -> Setup:
-    """The set-up once somebody agrees to what it overwrites; -y does not, for scripts say that always.
+    """Return the setup once the user has confirmed overwriting any disks with data. Raises HashellError otherwise.
 
-    Raises HashellError.
+    -F confirms, but -y does not, because scripts always pass it.
     """
     for path, content in wanted.erased.items():
         question = f"{path} has data on it ({content}): overwrite it"
@@ -78,7 +78,7 @@ def agreed(session: Session, wanted: Setup) -> Setup:
 
 
 def add(session: Session, devices: Sequence[str], watchdog: str = "") -> ExitCode:
-    """`cluster init sbd -s DEVICE`: fencing by disk for a cluster that runs; other disks for one that has it."""
+    """Enable SBD on a running cluster, or replace its disks, for `cluster init sbd -s DEVICE`."""
     hosts = _hosts(session)
     force = session.options.force
     return _renew(session, hosts, setup.new_of_running(session.tell, hosts, devices, watchdog, force=force))
@@ -88,7 +88,7 @@ def add(session: Session, devices: Sequence[str], watchdog: str = "") -> ExitCod
 
 
 def status(session: Session, words: list[str]) -> ExitCode:
-    """What runs on each node, and what is wrong with it."""
+    """Print the SBD service, watchdog and disk status of each node, and any problems."""
     hosts = _hosts(session, all_reached=False)
     found = state.look(hosts, setup.settings_of(hosts), session.run(session.cluster().cib()))
     session.out("# Type of SBD:\nDisk-based SBD configured\n\n# Status of sbd.service:")
@@ -120,7 +120,7 @@ def _table(session: Session, head: Sequence[str], rows: Sequence[Sequence[str]])
 
 
 def configure(session: Session, words: list[str]) -> ExitCode:
-    """`configure show [PART]`, `configure NAME=VALUE…`."""
+    """Show or change the SBD settings: `configure show [PART]`, `configure NAME=VALUE…`."""
     if words[0] == "show":
         return _show(session, words[1:])
     values = _assignments(words)
@@ -130,7 +130,7 @@ def configure(session: Session, words: list[str]) -> ExitCode:
 
 
 def _assignments(words: Sequence[str]) -> dict[str, str]:
-    """Raises HashellError for what is not understood."""
+    """Parse NAME=VALUE settings. Raises HashellError for an unknown name or an invalid value."""
     names = [*(f"{name}-timeout" for name in TIMEOUTS), CRASHDUMP]
     values = {}
     for word in words:
@@ -174,11 +174,11 @@ def _show_properties(session: Session) -> None:
         session.out(config.text_of(one))
 
 
-# -- disks, and the end of it ------------------------------------------------------------------------------------
+# Changing disks and removing SBD
 
 
 def device(session: Session, words: list[str]) -> ExitCode:
-    """`device add|remove DEVICE…`: sbd uses other disks, and goes on with those that stay."""
+    """Add or remove SBD disks, keeping the others in use."""
     verb, named = words[0], split_devices(words[1:])
     if verb not in ("add", "remove") or not named:
         raise HashellError(
@@ -196,7 +196,7 @@ def device(session: Session, words: list[str]) -> ExitCode:
 
 
 def purge(session: Session, words: list[str]) -> ExitCode:
-    """`purge`: nodes are not fenced by disk any more; `purge crashdump`: they do not dump their memory then."""
+    """Remove SBD from the cluster or, with `crashdump`, only disable crash dumps on fencing."""
     hosts = _hosts(session)
     if words == ["crashdump"]:
         return _renew(session, hosts, setup.without_crashdump(setup.present(hosts)), crashdump=False)

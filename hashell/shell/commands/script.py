@@ -1,4 +1,4 @@
-"""Handlers of the script level: wizards that make configuration of a few values, shown as a plan before commit."""
+"""Handlers that list, describe and run configuration wizards."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def _remark(parameter: WizardParameter) -> str:
 
 
 def pairs(words: list[str], usage: str) -> dict[str, str]:
-    """`name=value` words. Raises HashellError."""
+    """Parse `name=value` arguments into a dictionary. Raises HashellError."""
     found = {}
     for word in words:
         name, equals, value = word.partition("=")
@@ -50,7 +50,7 @@ def pairs(words: list[str], usage: str) -> dict[str, str]:
 
 
 def verify(session: Session, words: list[str]) -> ExitCode:
-    """What a run would make, checked and not committed."""
+    """Print and check the configuration that a wizard would generate, without committing it."""
     return _run(session, words, commit=False)
 
 
@@ -58,7 +58,7 @@ def run(session: Session, words: list[str]) -> ExitCode:
     return _run(session, words, commit=True)
 
 
-#: Parameters of scripts of crmsh, which say how it reaches the nodes. Ours change the CIB, which is one for all.
+# Parameters that tell crmsh's scripts how to reach the nodes. Wizards ignore them, because they only change the CIB.
 _ABOUT_NODES = ("nodes", "node", "user", "sudo", "port", "timeout", "statefile")
 
 
@@ -89,7 +89,7 @@ def _run(session: Session, words: list[str], *, commit: bool) -> ExitCode:
 
 
 def _ask_missing(wizard: Wizard, given: dict[str, str]) -> None:
-    """Ask for required values that were not given, as long as they are wrong."""
+    """Prompt for each missing required value until it is valid."""
     for parameter in wizard.parameters:
         while parameter.required and not given.get(parameter.name):
             answer = input(f"{parameter.name} ({parameter.about}): ").strip()

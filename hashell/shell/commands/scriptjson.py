@@ -1,4 +1,4 @@
-"""Requests of other programs to the script level, as crmsh takes them: a JSON array in, one JSON object a line out."""
+"""The crmsh-compatible JSON interface to wizards: the request is an array, the reply one object per line."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _USAGE = 'script json \'["list"]\', \'["show", NAME]\', \'["verify" or "run", NA
 
 
 def json_(session: Session, words: list[str]) -> ExitCode | None:
-    """All wizards, or one, as JSON; or the answer to a request as crmsh's programs make them."""
+    """Print wizard definitions as JSON, or answer a crmsh-style JSON request."""
     if words[:1] and words[0].startswith("["):
         return _answer(session, " ".join(words))
     wizards = [load_wizard(name) for name in (words or wizard_names())]
@@ -26,7 +26,7 @@ def json_(session: Session, words: list[str]) -> ExitCode | None:
 
 
 def _answer(session: Session, request: str) -> ExitCode:
-    """Carry out one request; several results end with a line "end". Raises HashellError."""
+    """Execute one request and print its results, followed by the line "end". Raises HashellError."""
     try:
         verb, *rest = json.loads(request)
     except ValueError as error:
@@ -79,7 +79,7 @@ def _described(wizard: Wizard) -> dict[str, Any]:
 
 
 def _flat(values: dict[str, Any], before: str = "") -> dict[str, str]:
-    """Nested objects as the names of the command line have them: `virtual-ip:ip`."""
+    """Flatten nested values to command-line parameter names such as `virtual-ip:ip`."""
     found: dict[str, str] = {}
     for name, value in values.items():
         if isinstance(value, dict):

@@ -1,4 +1,4 @@
-"""Handlers of the history level about its views: session, setnodes, detail, and differences by words."""
+"""Handlers of `history session`, `setnodes`, `detail` and `wdiff`."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _NAME = re.compile(r"[A-Za-z0-9_][\w.-]*\Z")
 
 
 def folder() -> Path:
-    """Where sessions are kept: below the user's configuration folder."""
+    """Return the directory of saved history sessions, inside the user's configuration directory."""
     return preferences_file().parent / "history"
 
 
@@ -45,7 +45,7 @@ def names() -> list[str]:
 
 
 def session(session_: Session, words: list[str]) -> None:
-    """`session [save|load|delete NAME | pack [NAME] | update | list]`."""
+    """Save, load, update, delete, pack or list history sessions."""
     verb, name = (words[0] if words else ""), (words[1] if len(words) > 1 else "")
     found = records(session_)
     current = found.view
@@ -81,12 +81,12 @@ def _needed(name: str) -> str:
 
 
 def _save(session_: Session, found: Records, name: str) -> None:
-    """Keep period and patterns; of a running cluster the files too, as nodes throw them away."""
+    """Save the period and filters. For a live cluster also copy the files, because nodes eventually delete them."""
     path = _path(name, there=False)
     source = found.source
     try:
         path.mkdir(parents=True, exist_ok=True)
-        path.chmod(0o700)  # it gets copies of what only some may read
+        path.chmod(0o700)  # it will hold copies of restricted files
         if source == "live" or source == str(path):
             _copy_files(found, path)
             source = str(path)
@@ -112,7 +112,7 @@ def _copy_files(found: Records, path: Path) -> None:
             shutil.copy2(one.path, target)
     for node, _, logs in found.places:
         (path / node).mkdir(exist_ok=True)
-        clocks = {log.parent / "collected.json" for log in logs}  # how far from UTC the node was
+        clocks = {log.parent / "collected.json" for log in logs}  # holds the node's UTC offset
         for log in (*logs, *sorted(clocks)):
             if log.parent != path / node and log.exists():
                 shutil.copy2(log, path / node)
@@ -146,9 +146,9 @@ def _pack(session_: Session, path: Path) -> None:
 
 
 def setnodes(session_: Session, words: list[str]) -> None:
-    """Only the records of these nodes. Of a running cluster they may be machines that this one knows nothing of.
+    """Restrict the history to the named nodes. With a live source, they may be hosts outside the cluster.
 
-    `setnodes node NODE…` means the same: the word is in the original's synopsis.
+    A leading word `node` is ignored, because crmsh's synopsis has it.
     """
     words = words[1:] if words[0] == "node" and words[1:] else words
     before = session_.history
@@ -168,7 +168,7 @@ def setnodes(session_: Session, words: list[str]) -> None:
 
 
 def detail(session_: Session, words: list[str]) -> None:
-    """0: events are told in short; 1: every line of the log around them."""
+    """Set the log detail: 0 omits routine messages, 1 shows every line."""
     if words[0] not in ("0", "1"):
         raise failed(f"'{words[0]}' is not a level of detail", "0 or 1", reason="invalid-value")
     records(session_).detail = int(words[0])
@@ -176,7 +176,7 @@ def detail(session_: Session, words: list[str]) -> None:
 
 
 def wdiff(session_: Session, words: list[str]) -> None:
-    """`wdiff A B [status]`: differences of two configurations word by word: [-gone-] and {+new+}."""
+    """Print a word diff of two configurations, marking [-removed-] and {+added+} words."""
     from hashell.shell.commands.transitions import configuration_lines
 
     before, after = (configuration_lines(session_, word, "status" in words) for word in words[:2])
@@ -191,7 +191,7 @@ def wdiff(session_: Session, words: list[str]) -> None:
 
 
 def words_changed(before: str, after: str) -> str:
-    """One line with [-gone-] and {+new+} words."""
+    """Return the word diff of two lines, marking [-removed-] and {+added+} words."""
     old, new = re.findall(r"\s+|\S+", before), re.findall(r"\s+|\S+", after)
     out = []
     for kind, a, b, c, d in difflib.SequenceMatcher(None, old, new, autojunk=False).get_opcodes():

@@ -1,4 +1,4 @@
-"""Handlers that decide which machines a cluster has, and its name: init, join, remove, rename."""
+"""Handlers of `cluster init`, `join`, `remove` and `rename`."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def _options(session: Session, words: Arguments, command: str) -> Options:
 
 
 def init(session: Session, words: Arguments) -> ExitCode:
-    """A new cluster of this machine, and of the others named with -N."""
+    """Create a cluster from this host and the hosts given with -N."""
     if words.has("--embedded") or words.has("--remotes"):
         if not words.has("--embedded") or dict(words.options).keys() - {"--embedded", "--remotes", "--yes"}:
             raise wrong("init", "an embedded cluster takes only --embedded [N] [--remotes N]")
@@ -91,7 +91,7 @@ def _again(session: Session, options: Options) -> ExitCode:
 
 
 def _stage_of_init(session: Session, options: Options) -> ExitCode:
-    """One stage of `cluster init` but for `corosync`, which is a part of the whole. Raises HashellError."""
+    """Run one stage of `cluster init`, other than `corosync`, which `init` handles itself. Raises HashellError."""
     running = SessionCluster(session)
     if options.stage == "sbd":
         return sbd.add(session, options.disks, options.watchdog)
@@ -108,18 +108,18 @@ def _stage_of_init(session: Session, options: Options) -> ExitCode:
 
 
 def _stage_of_both(session: Session, options: Options) -> ExitCode:
-    """Stages that init and join share."""
+    """Run a stage that `init` and `join` share: firewalld or csync2."""
     if options.stage == "firewalld":
         return carry_out(stages.firewall(), session.tell)
     session.note("csync2 is not needed: files are copied over ssh (corosync push, cluster copy)")
     return ExitCode.OK
 
 
-# -- machines that come and go -----------------------------------------------------------------------------------
+# Adding and removing nodes
 
 
 def join(session: Session, words: Arguments) -> ExitCode:
-    """This machine into the cluster of another one."""
+    """Add this host to the cluster of the node given with -c."""
     options = _options(session, words, "join")
     cluster.for_members(session, "cluster remove-remote NODE")
     if not options.contact and options.stage not in ("firewalld", "csync2"):
@@ -151,7 +151,7 @@ def join(session: Session, words: Arguments) -> ExitCode:
     if options.install:
         packages.install_missing(session.tell, [this_host()], "hashelld")
     code = joining.join(session.tell, running, options, found)
-    if options.install:  # root reaches them all by now
+    if options.install:  # root now has SSH access to all nodes
         packages.install_missing(session.tell, found.others, "hashell")
     session.tell(*releases.apart(releases.look([found.contact, this_host()])))
     if not found.voter:
@@ -160,7 +160,7 @@ def join(session: Session, words: Arguments) -> ExitCode:
 
 
 def _tell_unfenced(session: Session) -> None:
-    """A machine that joins may lack a device, although the others have theirs."""
+    """Warn if the existing fence devices do not cover this newly joined node."""
     from hashell.client.fencedevices import device_like_others
 
     me = this_machine()
@@ -170,11 +170,11 @@ def _tell_unfenced(session: Session) -> None:
             message = f"no fencing device is for {me}: what runs here may wait for ever when this machine is lost"
             session.tell(Warned(message=message, hint=f"`{command}`; `help Fencing` tells more"))
     except HashellError:
-        return  # it has joined, and `health` tells it as well
+        return  # the join succeeded, and `cluster health` reports this too
 
 
 def remove(session: Session, words: Arguments) -> ExitCode:
-    """`remove [-y] [-F] [-c HOST|NODE…]`, `remove --qdevice`: nodes, or the quorum device, out for good."""
+    """Permanently remove nodes or, with --qdevice, the quorum device."""
     names = list(dict.fromkeys(filter(None, [*words.values("--cluster-node"), *words])))
     cluster.for_members(session, "cluster remove")
     running = SessionCluster(session)
@@ -194,14 +194,14 @@ def remove(session: Session, words: Arguments) -> ExitCode:
         goes = f"{also_lost(session, names)}{_deleted_with(session, names)}"
         session.confirm(f"This takes {', '.join(names)} out of the cluster{goes}. Do it")
     removing.remove(session.tell, running, hosts, names, force=force)
-    with suppress(HashellError):  # this machine may be the one that has gone
+    with suppress(HashellError):  # this host may be the one that was removed
         if corosync.may_race(session):
             session.tell(Warned(message=RACE[0], hint=RACE[1]))
     return ExitCode.OK
 
 
 def _half_removed(session: Session, names: Collection[str]) -> list[Host]:
-    """Those of these machines that are out of corosync.conf already, while ring or resources still know them."""
+    """Return the named hosts, already gone from corosync.conf, that the CIB or the running node list still has."""
     try:
         lists = session.run(node_lists_of(session.cluster().source)) if names else None
         known = {*session.cib().member_names(), *lists.ring} if lists is not None else set()
@@ -211,7 +211,7 @@ def _half_removed(session: Session, names: Collection[str]) -> list[Host]:
 
 
 def _deleted_with(session: Session, names: list[str]) -> str:
-    """What the configuration has about these nodes alone, to be added to a question; "" when that cannot be known."""
+    """Return a prompt clause that lists the objects to be deleted with the nodes, or "" if none are known."""
     try:
         cib = session.cib()
     except HashellError:
@@ -221,6 +221,6 @@ def _deleted_with(session: Session, names: list[str]) -> str:
 
 
 def rename(session: Session, words: list[str]) -> None:
-    """The name of the cluster, in corosync.conf and as a property."""
+    """Change the cluster name in corosync.conf and in the cluster-name property."""
     hosts, own = all_hosts(session.environ()), corosync.own_host(session)
     ringconf.carry_out_shown(session, conffile.plan_name(session.tell, SessionCluster(session), hosts, own, words[0]))

@@ -1,4 +1,4 @@
-"""The options of `cluster init` and `cluster join`, and those of crm's that are refused with what to do instead."""
+"""Option parsing for `cluster init` and `cluster join`, including errors for unsupported crmsh options."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.shell.commandoptions import Arguments
 from hashell.shell.diagnostics import WrongArguments
 
-#: Single steps of a set-up; without one of them all that is needed is done.
+# The stages that can be run individually. By default, all necessary stages run.
 STAGES = {
     "init": ("ssh", "firewalld", "csync2", "corosync", "sbd", "cluster", "admin", "qdevice"),
     "join": ("ssh", "firewalld", "csync2", "ssh_merge", "cluster"),
@@ -38,7 +38,7 @@ _FIELDS = {
     "--qdevice-heuristics-mode": "heuristics.mode",
 }
 _DISK = "make the file system first, then define its resources in configure"
-#: Options and stages of crm that are known and not done here, with what to do instead.
+# Unsupported options and stages of crmsh, with the error and the alternative.
 _REFUSED = {
     "--enable-sbd": (
         "without a disk no sbd is needed: each node keeps its own watchdog, once the cluster runs and is told to",
@@ -82,7 +82,7 @@ def parse_options(words: Arguments, command: str) -> Options:
 
 
 def _stage(word: str, command: str) -> str:
-    """Raises HashellError for what is no stage."""
+    """Return `word` if it is a stage of the command, else raise HashellError."""
     if word not in STAGES[command]:
         meant = "to join the cluster of" if command == "join" else "for a cluster with"
         option = "-c" if command == "join" else "-N"

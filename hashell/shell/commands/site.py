@@ -1,4 +1,4 @@
-"""Handlers of `site ticket`: tickets granted and taken by hand, where no ticket manager does it."""
+"""The handler of `site ticket`, for managing tickets manually when there is no ticket manager."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _VERBS = (*VERBS, "show", "time", "delete")
 
 
 def ticket(session: Session, words: list[str]) -> None:
-    """`ticket grant|revoke|standby|activate|show|time|delete TICKET`."""
+    """Change or show the state of a ticket: `ticket grant|revoke|standby|activate|show|time|delete TICKET`."""
     verb, name = words
     if verb not in _VERBS:
         raise HashellError(

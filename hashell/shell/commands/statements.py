@@ -1,4 +1,4 @@
-"""Statements typed at the configure level (token mode): parse, create, tell side effects."""
+"""The handler of configuration statements, such as `primitive`, typed at the configure level."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _ALIASES = {"resource": "primitive", "rsc-defaults": "rsc_defaults", "op-default
 
 
 def define(session: Session, words: list[Word]) -> None:
-    """One statement as typed."""
+    """Parse one statement and apply it to the working copy."""
     head, rest = words[0], words[1:]
     if rest and rest[0].text.startswith("id="):
         rest = [rest[0].named(rest[0].text[3:]), *rest[1:]]

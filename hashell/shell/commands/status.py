@@ -1,4 +1,4 @@
-"""Handlers of the root level that look at the cluster: status, verify, why."""
+"""Handlers of `status`, `verify` and `why`."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from hashell.shell.session import Session
 if TYPE_CHECKING:
     from hashell.status.listing.display import Display
 
-#: The words of docs/reference/crm-language.md 8 and what they are to crm_mon; options of crm_mon stand as well.
+# The crm_mon option for each keyword of `status` (docs/reference/crm-language.md 8). The options work directly too.
 _OPTIONS: Mapping[str, str] = {
     "bynode": "-n", "inactive": "-r", "ops": "-o", "timing": "-t", "failcounts": "-f", "verbose": "", "quiet": "",
     "simple": "",
@@ -27,7 +27,7 @@ _FORMS = ("xml", "json", "html")
 
 
 def status(session: Session, words: list[str]) -> None:
-    """The status in the form of crm_mon, and what needs attention."""
+    """Print the cluster status in crm_mon's format, followed by any problems."""
     from hashell.client.source import find_source
     from hashell.status.crm_mon.facts import facts_then, gather
     from hashell.status.crm_mon.report import full_report
@@ -90,7 +90,7 @@ def _unknown_option(problem: str) -> HashellError:
 
 
 def verify(session: Session, words: list[str]) -> ExitCode:
-    """Check the configuration of the cluster, and with `scores` list them."""
+    """Check the cluster's configuration and, with `scores`, print the placement scores."""
     refused, found = session.workspace.findings(everything=True)
     session.tell(*refused, *found)
     session.drop_workspace()
@@ -117,7 +117,7 @@ def _warn_of_absences(session: Session, names: list[str]) -> None:
 
 
 def why(session: Session, words: list[str]) -> None:
-    """In words of the policy engine's ledger, why a resource is where it is, or a node as it is."""
+    """Explain a resource's placement from the scheduler's recorded reasons, or explain a node's state."""
     from hashell.shell.lease import ring_lease
     from hashell.status.board.partial import is_partial
     from hashell.status.board.unfenced import STARTING

@@ -1,4 +1,4 @@
-"""Handlers of `configure template`: files with the values of wizards, kept, edited, and applied to the working copy."""
+"""Handlers of `configure template`. A template is a file of wizard parameters that can be edited and applied later."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from hashell.shell.session import Session
 
 
 def template_folder() -> Path:
-    """Where the files are: below the user's configuration folder."""
+    """Return the directory of saved templates, inside the user's configuration directory."""
     return preferences_file().parent / "templates"
 
 
@@ -50,7 +50,7 @@ def _write(path: Path, text: str) -> None:
 
 
 def new(session: Session, words: list[str]) -> None:
-    """`new [NAME] SCRIPT… [params name=value…]`: without a name that of the script, with a number if it is taken."""
+    """Create a template from one or more wizards. Its name defaults to the wizard's, numbered if that is taken."""
     cut = words.index("params") if "params" in words else len(words)
     head, given = words[:cut], pairs(words[cut + 1 :], "new [NAME] SCRIPT… [params NAME=VALUE…]")
     alone = len(head) == 1 and is_wizard(head[0])
@@ -85,7 +85,7 @@ def _free_name(name: str) -> str:
 
 
 def _section(wizard: Wizard, given: dict[str, str]) -> list[str]:
-    """The lines of a template's file for one script."""
+    """Return the lines of a template file's section for one wizard."""
     lines = [f"# {wizard.summary}", f"[{wizard.name}]"]
     for parameter in wizard.parameters:
         value = next((given[key] for key in (parameter.name, *parameter.names) if key in given), parameter.default)
@@ -104,7 +104,7 @@ def list_(session: Session, words: list[str]) -> None:
 
 
 def _chosen(session: Session, words: list[str]) -> str:
-    """The template that a command names, else the one in use. Raises HashellError when there is neither."""
+    """Return the named template, or else the current one. Raises HashellError if there is neither."""
     name = words[0] if words else session.template
     if not name:
         raise failed("no template is named, and none is in use", "template load NAME", reason="missing-argument")
@@ -112,7 +112,7 @@ def _chosen(session: Session, words: list[str]) -> str:
 
 
 def generate(name: str) -> str:
-    """The configure text of a template. Raises HashellError."""
+    """Return the configuration statements that a template generates. Raises HashellError."""
     parser = configparser.ConfigParser(interpolation=None)
     parser.optionxform = str  # type: ignore[assignment,method-assign]
     path = _path(name)
@@ -132,7 +132,7 @@ def show(session: Session, words: list[str]) -> None:
 
 
 def load(session: Session, words: list[str]) -> None:
-    """`load [NAME]`: show its values, and take it for the commands that follow; without a name none is taken."""
+    """Print a template's values and make it the current template. Without a name, deselect the current one."""
     if not words:
         session.template = ""
         return
@@ -152,7 +152,7 @@ def edit(session: Session, words: list[str]) -> None:
 
 
 def apply(session: Session, words: list[str]) -> None:
-    """`apply [replace|update] [NAME]`: into the working copy; `commit` makes it real."""
+    """Apply a template to the working copy, without committing: `apply [replace|update] [NAME]`."""
     named = words[:1] in (["replace"], ["update"])
     method = words[0] if named else "replace"
     name = _chosen(session, words[1:] if named else words)

@@ -1,4 +1,4 @@
-"""Handlers of `check` and `fmt`: files of statements looked at and rewritten without a cluster."""
+"""Handlers of `check` and `fmt`, which validate and format configuration files without a cluster."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from hashell.shell.session import Session
 
 
 def check(session: Session, words: Arguments) -> ExitCode:
-    """`check [--strict] FILE…`: errors make the end a failure, warnings only with --strict."""
+    """Validate configuration files. Errors fail the command; warnings do only with --strict."""
     from hashell.authoring.agents import ClusterAgents
     from hashell.grammar.filecheck import check_text
 
@@ -33,7 +33,7 @@ def check(session: Session, words: Arguments) -> ExitCode:
 
 
 def fmt(session: Session, words: Arguments) -> ExitCode:
-    """`fmt [--check|--diff] FILE…`: rewrite in place; `-` from standard input to standard output."""
+    """Reformat configuration files in place, or standard input to standard output for `-`."""
     from hashell.atomicfile import write_atomically
     from hashell.grammar.formatter import format_text
     from hashell.grammar.parser import CrmParser

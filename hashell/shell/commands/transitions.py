@@ -1,4 +1,4 @@
-"""Handlers of the history level about saved scheduler inputs: what was decided at that time, and what came of it."""
+"""Handlers that inspect past transitions, using the saved scheduler inputs and the logs."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _WORDS = ("scores", "nograph", "utilization", "actions")
 
 
 def peinputs(session: Session, words: list[str]) -> None:
-    """`peinputs [N|N:M…] [v]`: paths, or with v a table of when and by whom."""
+    """List the paths of scheduler inputs or, with `v`, a table of their times and origins."""
     found = records(session)
     numbers = [word for word in words if word.strip("v")]
     chosen = [one for word in numbers for one in found.several(word)] if numbers else found.inputs()
@@ -56,7 +56,7 @@ def _head(one: PeInput) -> str:
 
 
 def transition(session: Session, words: list[str]) -> None:
-    """`transition [log|tags|save|showdot] [N|FILE] …`: what was decided, and the log of the time."""
+    """Show a transition's actions, log, tags or graph, or save its input as a shadow CIB."""
     found = records(session)
     if words and words[0] in ("log", "tags", "save", "showdot"):
         verb, *rest = words
@@ -118,7 +118,7 @@ def _save(session: Session, one: PeInput, name: str) -> None:
 
 
 def _show_dot(session: Session, one: PeInput) -> None:
-    """The drawing that came with the report, made by the scheduler of that node; else one made now."""
+    """Print the transition's dot file from the report, or compute the graph if there is none."""
     beside = one.path.with_name(f"{one.name}.dot")
     try:
         session.out(beside.read_text(encoding="utf-8", errors="replace").rstrip("\n"))
@@ -133,7 +133,7 @@ def _dot(one: PeInput) -> str:
 
 
 def graph(session: Session, words: list[str]) -> None:
-    """`graph [N|FILE] [dot] [OUT [FORMAT]]`: the transition as a Graphviz drawing."""
+    """Print or save a transition graph with Graphviz: `graph [N|FILE] [dot] [OUT [FORMAT]]`."""
     from hashell.shell.commands.drawing import draw
 
     name, *rest = words or [""]
@@ -149,7 +149,7 @@ def graph(session: Session, words: list[str]) -> None:
 
 
 def latest(session: Session, words: list[str]) -> None:
-    """The last transition that did something, with its events."""
+    """Print the latest transition that had actions, with its events."""
     from hashell.status.simulation.plans import plan_of
 
     found = records(session)
@@ -164,18 +164,18 @@ def latest(session: Session, words: list[str]) -> None:
 
 
 def show(session: Session, words: list[str]) -> None:
-    """`show N|FILE|live [status]`: the configuration of that time, or all of its XML."""
+    """Print the configuration in a scheduler input or, with `status`, its whole CIB as XML."""
     session.out("\n".join(configuration_lines(session, words[0], "status" in words[1:])))
 
 
 def configuration_lines(session: Session, word: str, status: bool) -> list[str]:
-    """The configuration of one time, or all of its XML, by lines; `live` is the present. Raises HashellError."""
+    """Return the configuration of a scheduler input or of `live`, or with `status` its XML. Raises HashellError."""
     cib = session.connection.read_cib() if word == "live" else read_input(records(session).choose(word).path)
     return (pretty(cib) if status else without_secrets(Configuration(cib).show())).rstrip("\n").split("\n")
 
 
 def diff(session: Session, words: list[str]) -> None:
-    """`diff A B [status] [html]`; `live` is the present."""
+    """Print the difference between two scheduler inputs, either of which may be `live`."""
     before, after = (configuration_lines(session, word, "status" in words[2:]) for word in words[:2])
     if "html" in words[2:]:
         session.out(difflib.HtmlDiff(wrapcolumn=80).make_table(before, after, words[0], words[1]))

@@ -1,4 +1,4 @@
-"""Handler of `cluster upgrade`: another release of hashell, or a command of the administrator, node by node."""
+"""The handler of `cluster upgrade`, which installs a release or runs a command on one node at a time."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ _INSTALL = "--install"
 
 @dataclass
 class _Words:
-    """What was typed: a command, or a file, and the nodes."""
+    """The parsed arguments of `cluster upgrade`."""
 
     command: str = ""
     names: list[str] = field(default_factory=list)
@@ -62,7 +62,7 @@ def upgrade(session: Session, words: Arguments) -> ExitCode:
 
 
 def _parse(words: Arguments) -> _Words:
-    """Raises HashellError."""
+    """Parse the arguments of `cluster upgrade`. Raises HashellError."""
     flags = set(filter(words.has, (_CHECK, _MAINTENANCE, _REBOOT, _RESTART, _INSTALL)))
     found = _Words(words.get("--run"), list(words), flags)
     if words.has("--run") and not found.command:
@@ -77,8 +77,8 @@ def _parse(words: Arguments) -> _Words:
 
 
 def _from_repository(session: Session, names: Sequence[str]) -> ExitCode:
-    """The packages of this machine's release for the others, one after the other. Raises HashellError."""
-    hosts = all_hosts(session.environ())  # those that only vote, too
+    """Install the packages of this host's release on the other hosts, one at a time. Raises HashellError."""
+    hosts = all_hosts(session.environ())  # including voters
     check_names(names, hosts)
     chosen = [host for host in hosts if not names or host.name in names]
     found = releases.look(chosen)
@@ -112,7 +112,7 @@ def _wrong(problem: str) -> HashellError:
 
 
 def _ordered(typed: _Words, begun: Order | None, hosts: Sequence[Host]) -> Order:
-    """What is to be done, or what was begun. Raises HashellError."""
+    """Return the upgrade to run: a new one, or the interrupted one. Raises HashellError."""
     if begun is not None:
         if begun.work not in (INSTALL, RUN):
             raise failed("a migration was broken off, and comes first", begun.words, reason="operation-unfinished")
@@ -136,7 +136,7 @@ def _ordered(typed: _Words, begun: Order | None, hosts: Sequence[Host]) -> Order
 
 
 def _wheel(source: Path) -> Path:
-    """The wheel in a place where it stays until all nodes have it. Raises HashellError."""
+    """Build or copy the wheel into a directory that lasts for the upgrade, and return its path. Raises HashellError."""
     folder = order.folder(NodeSettings()) / "new"
     if not source.exists():
         raise failed(f"there is no {source}", "name a wheel of hashell, or a checkout", reason="no-such-file")

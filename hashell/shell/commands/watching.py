@@ -1,4 +1,4 @@
-"""The cluster as a change node by node watches it: what is wrong, and where services run."""
+"""Cluster health and resource locations, as a rolling operation monitors them."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ _POLL_SECONDS = 0.5
 
 
 class WatchedCluster(SessionCluster):
-    """What `hashell.deploy.migration.watched.Watched` asks for."""
+    """Implements the `hashell.deploy.migration.watched.Watched` protocol with a shell session."""
 
     def settle(self) -> ExitCode:
-        """As for others, without a word: it is done many times."""
-        self._session.end_line()  # a connection does not outlive its node
+        """Wait until the cluster is idle, without progress messages, because a rolling operation waits many times."""
+        self._session.end_line()  # the node may have restarted, which breaks the connection
         deadline = time.monotonic() + _SETTLE_SECONDS
         while True:
             try:
@@ -36,7 +36,7 @@ class WatchedCluster(SessionCluster):
 
     def troubles(self) -> Sequence[str]:
         board = self._session.board()
-        # What does not run is asked for by name (`missing`), and a node at its turn may be missed like any other.
+        # Stopped resources are checked separately (`missing`). The node being worked on gets no exemption here.
         found = problems_of(replace(board, turns=()))
         grave = [problem.what for problem in found if problem.grave and not problem.down]
         return [*grave, *(f"{node.name} is joining" for node in board.nodes if node.state == "pending")]
@@ -48,7 +48,7 @@ class WatchedCluster(SessionCluster):
         return _names(self._session.board(), lambda resource: node in resource.nodes and resource.managed)
 
     def missing(self, names: Collection[str]) -> Sequence[str]:
-        """What somebody has deleted or stopped since is not missed."""
+        """Return the named resources that are not running, except those that were deleted or stopped on purpose."""
         board = self._session.board()
         wanted = _names(board, lambda resource: resource.target_role.lower() != "stopped")
         running = _names(board, lambda resource: bool(resource.nodes))
@@ -56,7 +56,7 @@ class WatchedCluster(SessionCluster):
 
 
 def _names(board: Board, wanted: Callable[[ResourceView], bool]) -> frozenset[str]:
-    """Instances of a clone go by the name of what they are a copy of."""
+    """Return the ids of the primitives that satisfy `wanted`, without clone instance numbers or fence devices."""
 
     def found() -> Iterator[str]:
         for resource in board.resources:

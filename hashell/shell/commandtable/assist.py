@@ -1,4 +1,4 @@
-"""The assist level below configure: help with larger changes."""
+"""The assist level below configure: helpers for changes that involve several resources."""
 
 from __future__ import annotations
 

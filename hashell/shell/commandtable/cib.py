@@ -1,4 +1,4 @@
-"""The cib level: shadow CIBs, copies of the configuration to try changes on before they are made real."""
+"""The cib level: shadow CIBs, which are copies of the configuration for trying out changes."""
 
 from __future__ import annotations
 

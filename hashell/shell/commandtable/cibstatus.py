@@ -1,4 +1,4 @@
-"""The cibstatus level: what would be done with a trial status."""
+"""The cibstatus level: simulation with an edited status section."""
 
 from __future__ import annotations
 

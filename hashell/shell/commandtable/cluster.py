@@ -1,4 +1,4 @@
-"""The cluster level: starting and stopping the stack, embedded clusters, and the state of the whole."""
+"""The cluster level: creating, starting, stopping, upgrading and checking a cluster."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The corosync level: the ring below the cluster, bundled or Corosync's own."""
+"""The corosync level: the membership layer, whether hashell's or Corosync's."""
 
 from __future__ import annotations
 

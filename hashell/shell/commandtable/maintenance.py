@@ -1,4 +1,4 @@
-"""The maintenance level: keep the cluster's hands off everything or one resource, and run agents by hand."""
+"""The maintenance level: maintenance mode for the cluster or a resource, and manual agent actions."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The ra level: which resource agents there are and what they say of themselves."""
+"""The ra level: the installed resource agents and their metadata."""
 
 from __future__ import annotations
 

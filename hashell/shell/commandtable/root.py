@@ -1,4 +1,4 @@
-"""The root level: what can be typed first."""
+"""The root level: the top-level commands and the list of levels."""
 
 from __future__ import annotations
 

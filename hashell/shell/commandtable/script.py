@@ -1,4 +1,4 @@
-"""The script level, wizards for common set-ups, and the template level below configure, their values kept in files."""
+"""The script level (configuration wizards) and the template level (saved wizard parameters)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The help of the commands that set machines up, which have more options than fit into a sentence."""
+"""The long help texts of the cluster setup, migration and upgrade commands."""
 
 INIT_HELP = """\
 init [-y] [-n NAME] [-i ADDRESS|INTERFACE]… [-N HOST]… [OPTION]…

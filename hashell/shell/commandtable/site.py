@@ -1,4 +1,4 @@
-"""The site level: tickets of clusters at several sites."""
+"""The site level: the tickets of geo clusters."""
 
 from __future__ import annotations
 

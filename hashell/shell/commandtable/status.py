@@ -1,4 +1,4 @@
-"""Commands of the root level that look at the cluster: status, verify, why, monitor and the like."""
+"""The top-level commands that inspect the cluster: status, verify and why."""
 
 from __future__ import annotations
 

@@ -43,7 +43,7 @@ class Exposure:
 
 
 def erase_traces(exposure: Exposure, source: Source, environ: Mapping[str, str]) -> list[Path]:
-    """Clean the rollback record, drafts, prompt history, crash files and cached logs. Return what could not be."""
+    """Clean the rollback record, drafts, prompt history, crash files and cached logs. Return the paths that failed."""
     cache, record = cache_dir(environ), Record(source, environ)
     drafts = (record.path.parent.parent / "drafts").glob(f"{record.path.stem}*")
     cleaners: dict[Path, Callable[[Path], None]] = {

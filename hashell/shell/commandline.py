@@ -23,24 +23,21 @@ if TYPE_CHECKING:
 #: Each global option, with the field of `Options` that it sets, if any.
 _FIELDS = {
     Option(
-        "-f --file",
-        "run the commands in FILE (- is standard input); its end commits what it configures",
-        "FILE",
-        completer="files",
+        "-f --file", "run commands from FILE (- for standard input) and commit at the end", "FILE", completer="files"
     ): "",
-    Option("-F --force", "answer questions with yes, commit in spite of semantic errors"): "force",
+    Option("-F --force", "answer yes to all prompts, and commit despite semantic errors"): "force",
     YES: "yes",
-    Option("-n --no", "answer questions with no"): "decline",
+    Option("-n --no", "answer no to all prompts"): "decline",
     Option("-w --wait", "wait for a change to take effect; fail if it does not"): "wait",
-    Option("-c --cib", "work on the shadow CIB of that name", "NAME", completer="shadows"): "shadow",
-    Option("-N --node", "talk to this embedded node", "NAME", completer="nodes"): "node",
-    Option("-H --history", "a report or directory that `history` reads", "FILE", completer="files"): "history",
+    Option("-c --cib", "use the shadow CIB NAME", "NAME", completer="shadows"): "shadow",
+    Option("-N --node", "connect to this node of an embedded cluster", "NAME", completer="nodes"): "node",
+    Option("-H --history", "read `history` data from this report or directory", "FILE", completer="files"): "history",
     Option("-D --display", "plain, color or color-always", "STYLE", words=("plain", "color", "color-always")): "style",
-    Option("-o --opt --option", "set an option of the level `options` for this time", "NAME=VAL"): "",
-    Option("--scriptdir", "look for scripts there, too", "DIR", completer="files"): "scripts",
+    Option("-o --opt --option", "override a shell option (see `options`) for this run", "NAME=VAL"): "",
+    Option("--scriptdir", "also search DIR for configuration wizards", "DIR", completer="files"): "scripts",
     FORM: "form",
     Option("-R --regression --regression-tests", "echo each line before it is run"): "echo",
-    Option("-d --debug", "more details"): "debug",
+    Option("-d --debug", "print debugging details"): "debug",
     Option("-X", "write a Python profile to FILE", "FILE", completer="files"): "profile",
     Option("--version", "print the version"): "",
     Option("-h --help", "print this help; `hashell help` lists all commands"): "",
@@ -53,12 +50,12 @@ _OPTION_TABLE = "\n".join(
 USAGE = f"""\
 usage: hashell [OPTIONS] [COMMAND …]
 
-Without a command hashell is an interactive shell; a command is done and hashell ends;
+With a command, hashell runs it and exits. Without one, it opens an interactive shell;
 the name of a level (configure, resource, node, cluster, ra) opens the shell at that level.
 
 {_OPTION_TABLE}
 
-To begin:   hashell cluster start --embedded 3     three nodes on this machine, no root needed
+To begin:   hashell cluster start --embedded 3     three nodes on this host, no root needed
             hashell status
             hashell configure load update examples/web-cluster.crm
             hashell monitor                            also: exporter (metrics), simulate, demo
@@ -105,9 +102,9 @@ def _build_options(given: Arguments) -> Options:
             raise OptionError(f"expected -o SECTION.NAME=VALUE, found {assignment}")
         options.temporary[key] = value
     if options.form not in FORM.words:
-        raise OptionError(f"--output-as is text, json or xml, not {options.form or 'empty'}")
+        raise OptionError(f"invalid --output-as value '{options.form}': expected text, json or xml")
     if any(s not in ("", "plain", "color", "color-always", "uppercase") for s in options.style.split(",")):
-        raise OptionError(f"-D is plain, color or color-always, not {options.style}")
+        raise OptionError(f"invalid -D value '{options.style}': expected plain, color or color-always")
     return options
 
 

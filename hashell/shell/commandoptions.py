@@ -35,7 +35,7 @@ class Option(NamedTuple):
         return f"{names} {self.value if self.implied is None else f'[{self.value}]'}".rstrip()
 
 
-YES = Option("-y --yes", "answer questions with yes")
+YES = Option("-y --yes", "answer yes to all prompts")
 CONFIRM = YES._replace(spellings="-y --yes -F --force")
 FORM = Option("--output-as", "the output format: text, json or xml", "F", words=("text", "json", "xml"))
 

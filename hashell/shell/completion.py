@@ -23,8 +23,8 @@ from hashell.shell.completionvalues import SessionValues
 from hashell.shell.programs import PROGRAMS
 
 _COMMON = (
-    ("help", "explain a command"),
-    ("ls", "list what can be typed here"),
+    ("help", "show help for a command"),
+    ("ls", "list the commands of this level"),
     ("cd", "go to a level"),
     ("up", "one level up"),
     ("quit", "leave the shell"),

@@ -67,7 +67,7 @@ def _agents(session: Session) -> list[Candidate]:
 
 
 def _classes(session: Session) -> list[Candidate]:
-    return [Candidate(name, "class of agents") for name in session.workspace.agents.registry.class_names()]
+    return [Candidate(name, "agent class") for name in session.workspace.agents.registry.class_names()]
 
 
 def _providers(session: Session) -> list[Candidate]:
@@ -83,7 +83,7 @@ def _changes(session: Session) -> list[Candidate]:
 def _shadows(session: Session) -> list[Candidate]:
     from hashell.shell.commands.cib import shadows
 
-    return [Candidate(name, "shadow CIB") for name in shadows(session)] + [Candidate("live", "the cluster itself")]
+    return [Candidate(name, "shadow CIB") for name in shadows(session)] + [Candidate("live", "the live CIB")]
 
 
 def _scripts(_: Session) -> list[Candidate]:

@@ -32,14 +32,16 @@ class UnknownCommand(Diagnostic):
             return f"it is at another level: {' or '.join(self.elsewhere)}"
         if self.near:
             return f"did you mean '{self.near}'?"
-        return f"here: {' '.join(self.known)}" if 0 < len(self.known) < 12 else "`help` lists the commands"
+        return (
+            (f"available commands: {' '.join(self.known)}") if 0 < len(self.known) < 12 else "`help` lists the commands"
+        )
 
 
 class AmbiguousCommand(Diagnostic):
     code: ClassVar[str] = "H102"
     word: str = ""
     matches: tuple[str, ...] = ()
-    helps = "type more letters of it"
+    helps = "type more of the name"
 
     def text(self) -> str:
         return f"'{self.word}' could be {' or '.join(self.matches)}"
@@ -76,8 +78,8 @@ class NotConfirmed(Diagnostic):
 
     code: ClassVar[str] = "H114"
     question: str = ""
-    says = "not done, because there is nobody to ask: {question}?"
-    helps = "in scripts say yes with -y"
+    says = "confirmation required, but there is no terminal: {question}?"
+    helps = "use -y to confirm in scripts"
 
 
 class OutputLost(Diagnostic):
@@ -86,8 +88,8 @@ class OutputLost(Diagnostic):
     code: ClassVar[str] = "H113"
     exit_code: ClassVar[ExitCode] = ExitCode.IOERR
     reason: str = ""
-    says = "the output cannot be written: {reason}"
-    helps = "free space where the output goes; the changes reported so far were made"
+    says = "cannot write the output: {reason}"
+    helps = "free space at the destination; the changes reported so far were applied"
 
 
 class Crashed(Diagnostic):
@@ -100,4 +102,4 @@ class Crashed(Diagnostic):
     says = "internal error: {what}"
 
     def remedy(self) -> str:
-        return f"nothing more was done; please report it with {self.path}" if self.path else "please report it"
+        return f"the command was aborted; please report it with {self.path}" if self.path else "please report it"

@@ -38,7 +38,7 @@ def from_here(hint: str, root: Level, path: Sequence[str], outside: bool) -> str
         return match[0]
 
     text = _QUOTED.sub(written, hint)
-    return f"{text}; `up` leads to where `{above}` is" if above else text
+    return f"{text}; type `up` first to reach `{above}`" if above else text
 
 
 def without_prompt(hint: str) -> str:

@@ -36,10 +36,14 @@ _PROGRAMS = ("crm", "hashell")
 _CHANGING_LEVELS = frozenset({"configure", "resource", "node"})
 # Help for the commands available at every level, keyed by name and aliases.
 _EVERYWHERE = {
-    _QUIT: "leave the shell; at the prompt you are asked about what is not committed",
-    _UP: "one level up; that commits what was configured, at the prompt after a question",
+    _QUIT: "leave the shell; at the prompt, asks about uncommitted changes",
+    _UP: "go up one level and commit pending changes; at the prompt, asks first",
     ("cd",): "go to a level: `cd resource`, `cd ..`",
-    ("help", "?", "ls"): "explain a command: `help configure primitive`; alone, list what can be typed here",
+    (
+        "help",
+        "?",
+        "ls",
+    ): "show help for a command, as in `help configure primitive`, or list the commands of this level",
 }
 
 
@@ -133,7 +137,7 @@ def _run_in_form(session: Session, command: Command, words: list[Word], start: l
         if form == "html" and any(form in argument.words for argument in command.args):
             return _run_command(session, command, [*words, words[0].named(form)], start)
         session.stack[:] = start
-        raise HashellError(BadOption(message=f"--output-as is text, json or xml, not '{form}'"))
+        raise HashellError(BadOption(message=f"invalid --output-as value '{form}': expected text, json or xml"))
     before = session.options.form, session.output.form
     session.options.form = session.output.form = form
     try:
@@ -316,7 +320,9 @@ def _unquote(argument: str) -> str:
 def _takes_raw_arguments(command: Command) -> bool:
     """Return whether the arguments are secrets, file names or another program's, which may contain any byte."""
     names = " ".join(argument.name for argument in command.args)
-    return command.handler.startswith(("programs:", "secret:")) or "FILE" in names or "COMMAND" in names
+    return (
+        command.handler.startswith("programs:") or "secret:" in command.handler or "FILE" in names or "COMMAND" in names
+    )
 
 
 def _call(session: Session, command: Command, words: list[Word], given: list[str]) -> ExitCode:
@@ -396,7 +402,7 @@ def help_text(command: Command) -> str:
     text = f"{command.name}: {command.summary}\n\n{command.full_help()}"
     if command.example:
         text += "\n\nExample:\n" + "\n".join(f"    {line}" for line in command.example.split("\n"))
-    return text + (f"\n\nAlso: {', '.join(command.aliases)}" if command.aliases else "")
+    return text + (f"\n\nAliases: {', '.join(command.aliases)}" if command.aliases else "")
 
 
 def level_help(level: Level) -> str:
@@ -406,8 +412,8 @@ def level_help(level: Level) -> str:
         lines += [level.help, ""]
     lines += table((name, level.summary_of(name)) for name in level.children())
     if level.name != "hashell":
-        return "\n".join([*lines, "", "Everywhere: help ls cd up quit"])
-    return "\n".join([*lines, "", "Everywhere: help ls cd quit", "Subjects such as Fencing and Remote: help topics"])
+        return "\n".join([*lines, "", "At every level: help ls cd up quit"])
+    return "\n".join([*lines, "", "At every level: help ls cd quit", "Topics such as Fencing and Remote: help topics"])
 
 
 def show_help(session: Session, topic: list[str]) -> None:

@@ -74,7 +74,7 @@ class _Line:
         hint = f"; did you mean '{near}'?" if near and word.text != f"un{near}" else ""
         if equivalent := find_equivalent([level.name, word.text]):
             hint = f"; use: {equivalent}"
-        self._marks.add(word, "wrong", f"there is no '{word.text}' here{hint}")
+        self._marks.add(word, "wrong", f"unknown command '{word.text}'{hint}")
         return None
 
     # -- arguments -----------------------------------------------------------------------------------------
@@ -88,7 +88,7 @@ class _Line:
             sure = argument is not None and not any(a.optional for a in command.args[: position + 1])
             if argument is not None and sure and not self._typing(word) and not word.text.startswith("-"):
                 if argument.words and not argument.completer and word.text not in argument.words:
-                    self._marks.add(word, "wrong", f"'{word.text}' is none of {', '.join(argument.words)}")
+                    self._marks.add(word, "wrong", f"'{word.text}' is not one of {', '.join(argument.words)}")
                     continue
                 if argument.completer and self._known.has(argument.completer, word.text) is False:
                     self._marks.add(word, "wrong", f"{word.text} does not exist")

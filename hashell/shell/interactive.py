@@ -313,7 +313,7 @@ def run_rc(session: Session) -> None:
         for line in logical_lines(read_text(path), str(path)):
             run_line(session, line)
     except OSError as error:
-        session.tell(Warned(message=f"{path} was not read: {error}", hint="correct the file"))
+        session.tell(Warned(message=f"cannot read {path}: {error}", hint="correct the file"))
 
 
 def run_interactive(session: Session) -> ExitCode:
@@ -345,5 +345,5 @@ def _run(session: Session, lines: list[LogicalLine]) -> None:
         try:
             run_line(session, line)
         except KeyboardInterrupt:
-            session.note("interrupted; what was begun may still go on in the cluster")
+            session.note("interrupted; actions already started may continue in the cluster")
             return

@@ -39,7 +39,7 @@ def _refuse_unclean(session: Session, gone: Collection[str]) -> None:
     for node in session.board().nodes:
         if node.name in gone and node.kind == "remote" and node.state == "UNCLEAN":
             raise failed(
-                f"node {node.name} is UNCLEAN: what runs there is not known, and would be started elsewhere",
+                f"node {node.name} is UNCLEAN: resources may still run there, and would be started elsewhere",
                 f"make sure that it is off, then: node clearstate {node.name}",
                 reason="node-unclean",
             )
@@ -71,7 +71,7 @@ def refuse_nothing(statements: Collection[Statement]) -> None:
     """Raise HashellError if a replacement configuration is empty, which suggests that generating it failed."""
     if not statements:
         raise failed(
-            "there is nothing in it: nothing was changed",
-            "`configure delete` and `configure erase` delete",
+            "the input is empty: nothing was changed",
+            "to delete objects, use `configure delete` or `configure erase`",
             reason="empty-configuration",
         )

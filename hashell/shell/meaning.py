@@ -51,7 +51,7 @@ def _of(command: Command, path: list[str], given: list[str]) -> Meaning:
         tells=tells,
         is_open=tells and all(argument.completer != "files" for argument in command.args),
         edits=command.edits,
-        grave=command.grave or ("It is for all machines." if command.confirmed and everywhere else ""),
+        grave=command.grave or ("This affects all nodes." if command.confirmed and everywhere else ""),
     )
 
 

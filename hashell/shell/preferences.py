@@ -41,8 +41,8 @@ class Preference:
         elif not self.choices or value in self.choices:
             return value
         raise failed(
-            f"'{value}' is not a value of {self.name}",
-            f"it is one of {', '.join(self.choices)}",
+            f"invalid value '{value}' for {self.name}",
+            f"expected one of {', '.join(self.choices)}",
             reason="invalid-value",
         )
 
@@ -52,33 +52,34 @@ COLOURS = ("black", "red", "green", "yellow", "blue", "magenta", "cyan", "white"
 PREFERENCES: dict[str, Preference] = {
     p.name: p
     for p in (
-        Preference("core.editor", "", "the editor of `edit`; empty: $VISUAL, $EDITOR, vim, vi, emacs, nano"),
-        Preference("core.pager", "", "the pager of long output on a terminal; empty: $PAGER, less, more; cat for none"),
-        Preference("core.user", "", "the user whose rights are taken with sudo when the shell starts"),
+        Preference("core.editor", "", "the editor for `edit`; default: $VISUAL, $EDITOR, vim, vi, emacs, nano"),
+        Preference("core.pager", "", "the pager for long output; default: $PAGER, less, more; cat disables paging"),
+        Preference("core.user", "", "the user to switch to with sudo when the shell starts"),
         Preference(
             "core.skill_level",
             "expert",
-            "what is allowed: operator, administrator or expert",
+            "which levels are available: operator, administrator or expert",
             ("operator", "administrator", "expert"),
         ),
-        Preference(
-            "core.add_quotes", "yes", "whether words of the command line with blanks in them stay one word", _BOOLEAN
-        ),
+        Preference("core.add_quotes", "yes", "keep command-line arguments that contain spaces as one word", _BOOLEAN),
         Preference(
             "core.manage_children",
             "ask",
-            "whether members that contradict start or stop of their group follow",
+            "whether starting or stopping a group overrides conflicting settings of its members",
             ("ask", "always", "never"),
         ),
         Preference("core.sort_elements", "yes", "whether show sorts objects by id", _BOOLEAN),
+        Preference("core.check_frequency", "always", "when to run semantic checks", ("always", "on-verify", "never")),
         Preference(
-            "core.check_frequency", "always", "when the semantic check is made", ("always", "on-verify", "never")
+            "core.check_mode",
+            "strict",
+            "strict, or relaxed to treat semantic errors as warnings",
+            ("strict", "relaxed"),
         ),
-        Preference("core.check_mode", "strict", "relaxed: semantic errors are warnings", ("strict", "relaxed")),
         Preference("core.wait", "no", "wait after each change until the cluster has settled", _BOOLEAN),
-        Preference("core.debug", "no", "tell more details", _BOOLEAN),
-        Preference("core.force", "no", "answer questions with yes", _BOOLEAN),
-        Preference("core.obscure_pattern", "passw*", "names whose values are hidden, globs separated by blanks or |"),
+        Preference("core.debug", "no", "print debugging details", _BOOLEAN),
+        Preference("core.force", "no", "answer yes to all prompts", _BOOLEAN),
+        Preference("core.obscure_pattern", "passw*", "names whose values are redacted: globs separated by spaces or |"),
         Preference(
             "color.style",
             "color",
@@ -132,7 +133,7 @@ class Preferences:
             parser.read(preferences_file(), encoding="utf-8")
         except (configparser.Error, OSError, UnicodeDecodeError) as error:
             reason = str(error).splitlines()[0]
-            message = f"{preferences_file()} was not read: {reason}"
+            message = f"cannot read {preferences_file()}: {reason}"
             self.problems.append(Warned(message=message, hint="correct the file"))
             return
         for section in parser.sections():

@@ -13,7 +13,7 @@ from hashell.status.board.notices import notices_of
 from hashell.status.board.problem import some
 from hashell.status.board.problems import problems_of
 
-_PARTLY = "you may see a part of the cluster only"
+_PARTLY = "ACLs hide part of the cluster"
 
 
 class PromptReader:

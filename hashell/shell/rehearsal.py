@@ -31,7 +31,7 @@ _STARTS = {"subprocess.Popen": 1, "os.posix_spawn": 1}  # index of argv among th
 def begin(words: list[str]) -> int:
     """Confine this process to the directory of CIB_file. Return an error code unless the command is a pure CIB edit."""
     if not meaning_of(words).edits:
-        print("it may do more than change the configuration", file=sys.stderr)
+        print("cannot preview this command: it may do more than change the configuration", file=sys.stderr)
         return int(ExitCode.USAGE)
     sys.dont_write_bytecode = True
     sys.addaudithook(confined_to(Path(os.environ["CIB_file"]).parent))  # noqa: SIM112
@@ -58,7 +58,7 @@ def confined_to(folder: Path) -> Callable[[str, tuple[Any, ...]], None]:
         else:
             allowed = event not in _NEVER
         if not allowed:
-            raise PermissionError(f"{event}: not while a command is only tried")
+            raise PermissionError(f"{event}: not allowed in a dry run")
 
     return check
 

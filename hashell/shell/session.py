@@ -197,7 +197,7 @@ class Session:
                 if typed in (answer, answer[0]):
                     return answer
             if typed:
-                self.out(f"'{printable(typed)}' is no answer and was not carried out; type {' or '.join(answers)}")
+                self.out(f"'{printable(typed)}' is not a valid answer and was not run; type {' or '.join(answers)}")
 
     @property
     def has_agreed(self) -> bool:
@@ -318,7 +318,7 @@ class Session:
             self._workspace = None
         cluster = self.connection.opened
         if cluster is not None and cluster.unrecorded and self.terminal:
-            self.tell(Warned(message=f"the change is made, but cannot be rolled back: {cluster.unrecorded}"))
+            self.tell(Warned(message=f"the change was applied, but cannot be rolled back: {cluster.unrecorded}"))
         self.connection.end()
 
     def close(self) -> None:

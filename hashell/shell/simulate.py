@@ -49,27 +49,27 @@ class SimulationProblem(Diagnostic):
 def build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="hashell simulate",
-        description="Show what the cluster would do in a situation.",
+        description="Simulate the cluster's response to events.",
         allow_abbrev=False,
         formatter_class=_Formatter,
     )
-    parser.add_argument("-Q", "--quiet", action="store_true", help="show only what was asked for by other options")
-    parser.add_argument("-V", "--verbose", action="count", default=0, help="show problems of the configuration")
+    parser.add_argument("-Q", "--quiet", action="store_true", help="show only the output that other options request")
+    parser.add_argument("-V", "--verbose", action="count", default=0, help="show configuration problems")
     _operation_options(parser.add_argument_group("operations").add_argument)
     question_options(parser.add_argument_group("questions").add_argument)
     _event_options(parser.add_argument_group("synthetic events").add_argument)
     files = parser.add_argument_group("files to write")
-    files.add_argument("-I", "--save-input", metavar="FILE", help="the input as it was read")
-    files.add_argument("-O", "--save-output", metavar="FILE", help="the CIB after the simulation")
-    files.add_argument("-G", "--save-graph", metavar="FILE", help="the transition graph as XML")
-    files.add_argument("-D", "--save-dotfile", metavar="FILE", help="the transition graph for Graphviz")
-    files.add_argument("-a", "--all-actions", action="store_true", help="all possible actions in the dot file")
+    files.add_argument("-I", "--save-input", metavar="FILE", help="save the input CIB")
+    files.add_argument("-O", "--save-output", metavar="FILE", help="save the CIB after the simulation")
+    files.add_argument("-G", "--save-graph", metavar="FILE", help="save the transition graph as XML")
+    files.add_argument("-D", "--save-dotfile", metavar="FILE", help="save the transition graph in Graphviz format")
+    files.add_argument("-a", "--all-actions", action="store_true", help="include all possible actions in the dot file")
     source = parser.add_argument_group("input").add_mutually_exclusive_group()
-    source.add_argument("-L", "--live-check", action="store_true", help="the CIB of the running cluster")
+    source.add_argument("-L", "--live-check", action="store_true", help="use the CIB of the running cluster")
     source.add_argument(
-        "-x", "--xml-file", metavar="FILE", help="a CIB file, or statements (.crm) as if all was started"
+        "-x", "--xml-file", metavar="FILE", help="use a CIB file, or a .crm file with all resources assumed started"
     )
-    source.add_argument("-p", "--xml-pipe", action="store_true", help="a CIB on standard input")
+    source.add_argument("-p", "--xml-pipe", action="store_true", help="read a CIB from standard input")
     return parser
 
 
@@ -82,13 +82,13 @@ class _Formatter(argparse.HelpFormatter):
 
 
 def _operation_options(add: Callable[..., object]) -> None:
-    add("-R", "--run", action="store_true", help="show what is going to be done")
-    add("-S", "--simulate", action="store_true", help="and carry it out on a copy")
-    add("-X", "--in-place", action="store_true", help="and write the result to the input file")
+    add("-R", "--run", action="store_true", help="show the actions that would be scheduled")
+    add("-S", "--simulate", action="store_true", help="like --run, and simulate the actions on a copy of the CIB")
+    add("-X", "--in-place", action="store_true", help="like --simulate, and write the result to the input file")
     add("-A", "--show-attrs", action="store_true", help="show node attributes")
     add("-c", "--show-failcounts", action="store_true", help="show fail counts")
     add("-s", "--show-scores", action="store_true", help="show assignment scores")
-    add("-U", "--show-utilization", action="store_true", help="show capacities and their use")
+    add("-U", "--show-utilization", action="store_true", help="show node capacity and utilization")
     add("-j", "--pending", action="store_true", help=argparse.SUPPRESS)
 
 
@@ -97,10 +97,10 @@ def _event_options(add: Callable[..., object]) -> None:
         add(short, long, metavar=metavar, action="append", default=[], help=text)
 
     several("-u", "--node-up", "NODE", "bring a node online")
-    several("-d", "--node-down", "NODE", "have a node leave in good order")
-    several("-f", "--node-fail", "NODE", "lose a node without a word: it is fenced")
+    several("-d", "--node-down", "NODE", "shut a node down gracefully")
+    several("-f", "--node-fail", "NODE", "fail a node, so that it needs fencing")
     several("-i", "--op-inject", "RSC_OP_INTERVAL@NODE=RC", "add an operation result to the history")
-    several("-F", "--op-fail", "RSC_OP_INTERVAL@NODE=RC", "let an operation fail during the simulation")
+    several("-F", "--op-fail", "RSC_OP_INTERVAL@NODE=RC", "make an operation fail during the simulation")
     add("-t", "--set-datetime", metavar="DATE", help="simulate at a date (ISO 8601)")
     add("-q", "--quorum", metavar="BOOL", help="whether there is quorum")
     add("-w", "--watchdog", metavar="BOOL", help="whether there is a watchdog")
@@ -141,7 +141,7 @@ def _read_input(options: argparse.Namespace) -> _Element:
     name = options.xml_file
     if name is not None and name.endswith(".crm") and (path := _drawing(name)):
         if options.in_place:
-            raise _fail(name, "is text, and --in-place writes a CIB", "write it elsewhere with --save-output")
+            raise _fail(name, "--in-place cannot write a CIB to a .crm file", "write it elsewhere with --save-output")
         return _drawn(path)
     is_piped = options.xml_pipe or name == "-"
     name = "standard input" if is_piped else name
@@ -156,7 +156,7 @@ def _read_input(options: argparse.Namespace) -> _Element:
     except etree.XMLSyntaxError as error:
         raise _fail(name, f"not well-formed: {error.msg}", "correct the XML", ExitCode.DATAERR) from None
     except (OSError, ValueError) as error:
-        raise _fail(name, f"cannot be unpacked: {error}", "copy it again", ExitCode.DATAERR) from None
+        raise _fail(name, f"cannot decompress: {error}", "copy it again", ExitCode.DATAERR) from None
     errors = [problem for problem in problems(cib) if problem.severity is Severity.ERROR]
     if errors:
         unreadable = isinstance(errors[0], NotACib | UnknownSchema)
@@ -181,9 +181,9 @@ def _drawn(path: Path) -> _Element:
     from hashell.status.simulation.started import as_if_started
 
     cib, names = as_if_started(CrmFile(FileSource(path)).read())
-    _warn(f"note: as if {', '.join(names)} were up, and all of it started\n")
+    _warn(f"note: assuming that {', '.join(names)} are online and all resources are started\n")
     if not has_fence_device(CibQuery(cib)):
-        _warn("note: as if a lost node were fenced; a cluster without a fence device starts nothing elsewhere\n")
+        _warn("note: assuming that lost nodes are fenced; without a fence device, resources are not recovered\n")
     return cib
 
 
@@ -227,18 +227,18 @@ def _request(options: argparse.Namespace, now: DateTime) -> Request:
     if options.set_datetime is not None:
         date = parse_date(options.set_datetime, now)
         if date is None:
-            raise _fail("--set-datetime", f"'{options.set_datetime}' is no date", "use ISO 8601")
+            raise _fail("--set-datetime", f"invalid date '{options.set_datetime}'", "use ISO 8601")
     form = "use RESOURCE_OPERATION_INTERVAL@NODE=RC"
     injected, failures = [], []
     for text in options.op_inject:
         injection = parse_injection(text)
         if injection is None:
-            raise _fail("--op-inject", f"'{text}' names no operation result", form)
+            raise _fail("--op-inject", f"invalid operation result '{text}'", form)
         injected.append(injection)
     for text in options.op_fail:
         failure = parse_failure(text)
         if failure is None:
-            raise _fail("--op-fail", f"'{text}' names no operation result", form)
+            raise _fail("--op-fail", f"invalid operation result '{text}'", form)
         failures.append(failure)
     execute = bool(options.simulate or options.in_place or failures)
     return Request(
@@ -272,7 +272,7 @@ def _request(options: argparse.Namespace, now: DateTime) -> Request:
 def _boolean(option: str, text: str | None) -> str | None:
     """Return `text` unchanged, or raise HashellError if it is not a boolean."""
     if text is not None and boolean(text) is None:
-        raise _fail(option, f"'{text}' is no boolean", "use true or false")
+        raise _fail(option, f"invalid boolean '{text}'", "use true or false")
     return text
 
 
@@ -349,4 +349,4 @@ def write_file(name: str, text: str) -> None:
     try:
         write_atomically(Path(name), text)
     except OSError as error:
-        raise _fail(name, error.strerror or str(error), "choose another place", ExitCode.CANTCREAT) from None
+        raise _fail(name, error.strerror or str(error), "choose another path", ExitCode.CANTCREAT) from None

@@ -25,15 +25,26 @@ def question_options(add: Callable[..., object]) -> None:
         metavar="RSC[@NODE]",
         action="append",
         default=[],
-        help="say in words why a resource is where it is, stopped, moved or waiting",
+        help="explain a resource's placement, or why it is stopped, moving or waiting",
     )
-    add("--survive", metavar="N", type=_count, help="try every loss of up to N nodes and every failure of one resource")
-    add("--output-as", metavar="FORM", choices=_FORMS, default="text", help="form of the answers: text, json or xml")
+    add(
+        "--survive",
+        metavar="N",
+        type=_count,
+        help="simulate every loss of up to N nodes and every single resource failure",
+    )
+    add(
+        "--output-as",
+        metavar="FORM",
+        choices=_FORMS,
+        default="text",
+        help="output format of --why and --survive: text, json or xml",
+    )
 
 
 def _count(text: str) -> int:
     if not text.isdecimal() or int(text) < 1:
-        raise argparse.ArgumentTypeError(f"'{text}' is no number of nodes; use 1 or more")
+        raise argparse.ArgumentTypeError(f"invalid number of nodes '{text}'; use 1 or more")
     return int(text)
 
 
@@ -86,7 +97,7 @@ def _followed(outcomes: Iterable[Outcome], total: int) -> list[Outcome]:
     columns = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
     found: list[Outcome] = []
     with Progress(*columns, console=Console(stderr=True), transient=True) as progress:
-        bar = progress.add_task("losses tried", total=total)
+        bar = progress.add_task("failures simulated", total=total)
         for outcome in outcomes:
             found.append(outcome)
             progress.advance(bar)

@@ -17,7 +17,7 @@ def toolbar(
 ) -> StyleAndTextTuples:
     """Return the toolbar, dropping the least important parts to fit `columns`. top: the user is at the top level."""
     if searching:
-        return [(_NOTE, _cut(" history: type letters of the line, Enter takes it, Esc leaves", columns))]
+        return [(_NOTE, _cut(" history: type to search, Enter selects, Esc cancels", columns))]
     if fault:
         return [(_BAD, _cut(f" ✗ {fault}", columns))]
     parts = _parts(seen, pending, top)
@@ -39,7 +39,7 @@ def _parts(seen: Snapshot, pending: int, top: bool) -> list[tuple[str, str, int]
     if seen.problem:
         parts.append((_BAD, seen.problem, 0))
     elif seen.config is None:
-        parts.append((_PLAIN, "looking at the cluster …", 1))
+        parts.append((_PLAIN, "reading cluster status …", 1))
     elif seen.live:
         quorum = (_GOOD, "quorum", 3) if seen.quorum else (_BAD, "NO quorum", 0)
         parts += [

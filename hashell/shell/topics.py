@@ -26,146 +26,134 @@ class Topic:
 
 TOPICS = (
     Topic("Description", "what hashell is",
-          "hashell is a shell for high-availability clusters: one program to define resources, to see why they run "
-          "where they run, and to move, stop and repair them. It works on its own cluster stack and on any that runs "
-          "Corosync and Pacemaker, and speaks the configuration language of crmsh."),
-    Topic("Introduction", "levels, one command, scripts",
-          "Commands are grouped in levels: `resource` acts on services, `configure` changes the configuration, `node` "
-          "and `cluster` look after machines. There are three ways to give them:\n\n"
-          "- at the prompt, which `hashell` alone opens; `configure` enters a level, `up` leaves it;\n"
-          "- as one command: `hashell resource stop web`;\n"
-          "- as a script: `hashell -f FILE`, or on standard input.\n\n"
-          "Changes made at the level configure wait for `commit`; a single command and the end of a script commit by "
-          "themselves."),
-    Topic("Interface", "what a line may look like",
-          "A line that ends with a backslash goes on in the next. # begins a comment. Words with blanks are quoted "
-          "with \" or '. One line may hold levels and command: `resource stop web` at the root does the same as "
-          "`resource` and then `stop web`. `cd ../resource` and `up` change the level, `ls` lists what can be typed, "
-          "`quit` leaves. If a line of a script fails, the script goes on, and its exit code says that something "
-          "failed."),
-    Topic("Completion", "the Tab key",
-          "Tab completes levels, commands, ids, nodes, agents, their parameters and values. The same candidates are "
-          "there in your login shell after `hashell completion bash` (or zsh, fish)."),
-    Topic("Shorthand", "beginnings of names",
-          "You may shorten the name of a command or level as long as only one fits: by its beginning, or by its first "
-          "letter and some others. `hashell conf sho` and `hashell cfg shw` are `hashell configure show`. "
-          "In scripts write names in full, as later releases may add commands."),
-    Topic("Features", "where to begin",
-          "`help Shadows`: try changes on a copy. `help Checks`: what is refused before it does harm. `help "
-          "Templates`: common set-ups that need only a few values. `help Testing`: try resources out. `why RESOURCE` "
-          "explains a decision of the cluster, `configure commit --plan` shows what a change would do."),
+          "hashell is a shell for high-availability clusters. Use it to define resources, explain their placement, "
+          "and move, stop and recover them. It manages both its own cluster stack and clusters that run Corosync "
+          "and Pacemaker, and uses the configuration language of crmsh."),
+    Topic("Introduction", "levels and ways to run commands",
+          "Commands are grouped in levels: `resource` controls resources, `configure` changes the configuration, "
+          "and `node` and `cluster` manage nodes. There are three ways to run commands:\n\n- interactively: "
+          "`hashell` opens a prompt, `configure` enters a level, `up` leaves it;\n- as one command: `hashell "
+          "resource stop web`;\n- as a script: `hashell -f FILE`, or on standard input.\n\nChanges at the configure "
+          "level take effect on `commit`. A single command or a script commits automatically when it ends."),
+    Topic("Interface", "command syntax and navigation",
+          "A trailing backslash continues a line, and # begins a comment. Quote words that contain spaces with \" "
+          "or '. A line may include the level: `resource stop web` at the top level is the same as `resource` "
+          "followed by `stop web`. `cd ../resource` and `up` change the level, `ls` lists its commands, and `quit` "
+          "exits. A script continues after a failed line, but ends with a nonzero exit code."),
+    Topic("Completion", "tab completion",
+          "Tab completes levels, commands, ids, nodes, agents, parameters and values. `hashell completion bash` (or "
+          "zsh, fish) prints a script that adds the same completion to your login shell."),
+    Topic("Shorthand", "abbreviating commands",
+          "You can abbreviate a command or level to any unique prefix, or to its first letter and a few others. "
+          "`hashell conf sho` and `hashell cfg sho` both mean `hashell configure show`. Use full names in scripts, "
+          "because later releases may add commands."),
+    Topic("Features", "overview of the main features",
+          "`help Shadows`: try changes on a copy. `help Checks`: validation before a commit. `help Templates`: "
+          "wizards for common configurations. `help Testing`: test resources. `why RESOURCE` explains a scheduler "
+          "decision, and `configure commit --plan` previews the effect of a change."),
     Topic("Shadows", "try changes on a copy",
-          "`cib new NAME` copies the configuration and goes on working on the copy; the prompt shows its name. What "
-          "is committed then changes the copy alone. `cib diff` compares it with the cluster, `cib commit` makes it "
-          "real, `cib use live` goes back to the cluster. After a single command the copy is named with -c: "
+          "`cib new NAME` copies the configuration to a shadow CIB and switches to it; the prompt shows its name. "
+          "Commits then change only the shadow CIB. `cib diff` compares it with the live CIB, `cib commit` applies "
+          "it to the cluster, and `cib use live` switches back. From the login shell, select a shadow CIB with -c: "
           "`hashell -c NAME configure`."),
     Topic("Checks", "what is checked before a commit",
-          "Before a commit hashell compares it with what the agents say of themselves. It finds unknown or missing "
-          "parameters, values of the wrong kind, timeouts shorter than advised, and references to missing objects. "
-          "Errors stop the commit, unless it is forced with `commit force` or -F. `options check-frequency` says "
-          "when checks are made, `options check-mode relaxed` makes warnings of errors. `hashell check FILE` does it "
-          "without a cluster."),
-    Topic("Remote", "machines outside the ring that run services",
-          "Three to seven members decide; further machines run services as remote nodes, and have no vote. "
-          "`cluster add-remote HOST` makes a machine one, `cluster remove-remote NODE` takes it out. The commands for "
-          "members work on it: `node standby NODE`, `why NODE`, `resource move RESOURCE NODE`. One that was off comes "
-          "back by itself when it runs again. A rule keeps a service on them alone:\n\n"
-          "    location web-outside web rule -inf: #kind ne remote"),
-    Topic("Fencing", "a device that switches lost nodes off",
-          "The cluster starts the services of a lost node elsewhere only when that node is off for certain; only "
-          "those that keep no data may start as soon as it is silent (`why SERVICE` tells which). To switch nodes off "
-          "it needs a device for each: its management controller, the host of a virtual machine, or a disk "
-          "that the nodes share.\n\n"
-          "`ra list stonith` shows the agents that are installed, and `ra info stonith:AGENT` their parameters. A "
-          "device of each node runs on another one:\n\n"
-          "    primitive power-node1 stonith:fence_ipmilan params pcmk_host_list=node1 ip=192.0.2.201 username=lab "
-          "password=secret op monitor interval=60s\n"
-          "    location power-node1-elsewhere power-node1 -inf: node1\n\n"
-          "`configure property stonith-enabled=true` puts them into force. `node fence NODE` tries one: it cuts the "
-          "power of that machine. `cluster init sbd -s DISK` sets fencing over a shared disk up, all of it.\n\n"
-          "Three nodes or more can do without a device if each machine has a watchdog (/dev/watchdog): `configure "
-          "property stonith-enabled=true stonith-watchdog-timeout=10s`. A node that hangs or has no majority for 5 s "
-          "is then reset, and after 14 s the others start its services.\n\n"
-          "To go on without, type `configure`, `property stonith-enabled=false` and `commit --plan`, which shows what "
-          "would start and stop; `commit` does it. A node that is lost then holds its services for ever, or their data "
-          "is written by two nodes. If there was a device, `configure rollback list` shows what took it away."),
-    Topic("Quorum", "going on when most machines are gone",
-          "Services run only where more than half of the votes are. Nodes that are fewer cannot know whether the "
-          "others are off or only cut off, and serve. `corosync status quorum` shows the votes; `cluster start --all` "
-          "brings back those that are only stopped.\n\n"
-          "A two-node cluster also has wait_for_all: after a start, a node has no quorum until it has seen its peer. "
-          "If the peer stays down, `cluster unblock` fences it and starts the resources; `cluster unblock "
-          "--confirm-down` takes your word that it is powered off. Neither changes a setting. The peer may hold newer "
-          "data.\n\n"
-          "If most nodes of a larger cluster are gone for days, and what is left has to serve:\n\n"
-          "- Switch the others off, and see to it that they stay off. If one of them ran services, too, it would "
-          "destroy their data.\n"
-          "- When `status` names a DC: `node clearstate NODE` for each of them that it calls UNCLEAN.\n"
-          "- `configure property no-quorum-policy=ignore` lets the services start.\n"
-          "- When a majority is back: `configure property no-quorum-policy=stop` (freeze with GFS2), at once. Until "
-          "then, a node that is cut off goes on serving and fences the others, and `cluster health` fails."),
-    Topic("Encryption", "closing a ring that is open",
-          "Whoever reaches the network of an open ring can disturb the cluster. An encrypted one has transport knet, "
-          "and a key that all nodes share.\n\n"
-          "- The key: `head -c 256 /dev/urandom >/etc/corosync/authkey`, readable by root only (chmod 400), and copied "
-          "to the other nodes by `scp -p`.\n"
-          "- The options, on one node: `corosync set totem.transport knet`, `corosync set totem.crypto_hash sha256`, "
-          "`corosync set totem.crypto_cipher aes256`, and `corosync push`.\n"
-          "- If the transport was knet before, `corosync reload` closes the ring without a gap.\n"
-          "- If it was another one, the ring has to be made anew, while services go on: `maintenance on`, "
-          "`cluster restart --all`, and when all nodes are online `maintenance off`."),
-    Topic("Token", "after what time a silent node counts as lost",
-          "The nodes pass a token round. A node that lets it wait for longer than the token timeout counts as lost: "
-          "with a short timeout services are back sooner, and with one that is too short healthy nodes are fenced. "
-          "`cluster init` chooses 300 or 1000 ms. `corosync tune` compares the timeout with what was measured within "
-          "the last hour, and proposes another where that is better.\n\n"
-          "The ring can choose it itself, from what its nodes measure each day, between 150 and 1000 ms: `corosync set "
-          "totem.hashell_token auto`, then `corosync push` and `corosync reload`; with `file` in place of `auto` the "
-          "number in corosync.conf counts again. Use it for physical machines: what stops a virtual one once a week, "
-          "such as a backup, is forgotten after a day, and costs a false alarm each time. `corosync status` shows the "
-          "timeout and the false alarms."),
-    Topic("Templates", "set-ups made of a few values",
-          "`script list` shows ready set-ups, `script run NAME` asks for what they need, shows the statements and "
-          "makes them. `configure template new` keeps such values in a file, to be edited and applied later. "
-          "Resources that have much in common share it by `rsc_template`:\n\n"
-          "    rsc_template small ocf:pacemaker:Dummy op monitor interval=20s timeout=20s\n"
-          "    primitive small-1 @small"),
-    Topic("Testing", "try resources out",
-          "`configure rsctest RESOURCE` has the agent start, check and stop a resource that the cluster does not run. "
-          "`configure ptest` shows what the cluster would do with the changes, the level `cibstatus` what it would do "
-          "if a node or an operation failed."),
-    Topic("Security", "who may change what",
-          "Members of the group haclient may do everything. Others get roles: `role` lists what may be read, written "
-          "or is denied, `acl_target` gives roles to a user and `acl_group` to a group:\n\n"
-          "    role web-operators write meta:web:target-role write location:web read cib\n"
-          "    acl_target alice web-operators"),
-    Topic("ResourceSets", "constraints of more than two resources",
-          "`colocation` and `order` take any number of resources. Without brackets one follows the other; ( ) makes a "
-          "set whose members do not depend on each other, [ ] in an order one of which is enough. sequential= and "
-          "require-all= may stand at the end of a set. In a location { } names several resources.\n\n"
-          "    order web-after-all Mandatory: ( ip cache ) web\n"
-          "    colocation all-with-ip inf: ( web cache ) ip\n"
-          "    location both-on-1 { web cache } 100: node1"),
-    Topic("AttributeListReferences", "one list of attributes for several objects",
-          "$id-ref=NAME in place of attributes takes the list of another object, named by the list's id or by the "
-          "object's:\n\n"
-          "    primitive web2 ocf:pacemaker:Dummy params $id-ref=web op monitor interval=10s timeout=20s"),
-    Topic("AttributeReferences", "one value for several objects",
-          "$ID:NAME=VALUE gives a value an id, and @ID elsewhere takes it, so that a change of the first changes "
-          "all:\n\n"
+          "Before a commit, hashell checks the configuration against the agents' metadata. It finds unknown or "
+          "missing parameters, values of the wrong type, timeouts shorter than advised, and references to missing "
+          "objects. Errors stop the commit unless you use `commit force` or -F. `options check-frequency` sets when "
+          "checks run, and `options check-mode relaxed` turns errors into warnings. `hashell check FILE` checks a "
+          "file without a cluster."),
+    Topic("Remote", "running resources on remote nodes",
+          "A cluster of three to seven members can run resources on further hosts as remote nodes, which have no "
+          "vote. `cluster add-remote HOST` adds a remote node, and `cluster remove-remote NODE` removes it. The "
+          "usual commands apply: `node standby NODE`, `why NODE`, `resource move RESOURCE NODE`. A remote node that "
+          "was down reconnects automatically. This rule restricts a resource to remote nodes:\n\n    location "
+          "web-outside web rule -inf: #kind ne remote"),
+    Topic("Fencing", "setting up fence devices and watchdogs",
+          "The cluster recovers the resources of a lost node only after that node has been fenced. Stateless "
+          "resources are the exception: they may start once its fencing lease has expired (`why SERVICE` shows "
+          "which case applies). Each node needs a fence device: its management controller, its hypervisor, or a "
+          "shared disk.\n\n`ra list stonith` lists the installed fence agents, and `ra info stonith:AGENT` shows "
+          "their parameters. Run each node's device on a different node:\n\n    primitive power-node1 "
+          "stonith:fence_ipmilan params pcmk_host_list=node1 ip=192.0.2.201 username=lab password=secret op monitor "
+          "interval=60s\n    location power-node1-elsewhere power-node1 -inf: node1\n\n`configure property "
+          "stonith-enabled=true` enables fencing. `node fence NODE` tests a device by cutting the node's power. "
+          "`cluster init sbd -s DISK` does the whole setup for fencing through a shared disk.\n\nThree or more "
+          "nodes need no fence device if each has a watchdog (/dev/watchdog): `configure property "
+          "stonith-enabled=true stonith-watchdog-timeout=10s`. A node that hangs or lacks quorum for 5 s is then "
+          "reset, and the others recover its resources after 14 s.\n\nTo run without fencing, type `configure`, "
+          "`property stonith-enabled=false` and `commit --plan`, which shows what would start and stop; then "
+          "`commit`. The resources of a lost node may then stay blocked indefinitely, or two nodes may write the "
+          "same data. If a fence device has disappeared, `configure rollback list` shows which change removed it."),
+    Topic("Quorum", "running when most nodes are down",
+          "Resources run only in a partition with more than half of the votes. A minority cannot know whether the "
+          "other nodes are down or only unreachable and still running resources. `corosync status quorum` shows the "
+          "votes; `cluster start --all` starts the nodes that are merely stopped.\n\nA two-node cluster also has "
+          "wait_for_all: after a start, a node has no quorum until it has seen its peer. If the peer stays down, "
+          "`cluster unblock` fences it and starts the resources; `cluster unblock --confirm-down` takes your word "
+          "that it is powered off. Neither changes a setting. The peer may hold newer data.\n\nIf most nodes of a "
+          "larger cluster will be down for days and the rest must run the resources:\n\n- Power off the missing "
+          "nodes and make sure that they stay off. If one of them also ran resources, it would corrupt their data.\n"
+          "- Once `status` shows a DC, run `node clearstate NODE` for each UNCLEAN node.\n- Run `configure property "
+          "no-quorum-policy=ignore` to let the resources start.\n- As soon as a majority is back, run `configure "
+          "property no-quorum-policy=stop` (freeze with GFS2). Until then, an isolated node keeps running resources "
+          "and fences the others, and `cluster health` fails."),
+    Topic("Encryption", "encrypting cluster traffic",
+          "Without encryption, anyone with access to the cluster network can disrupt the cluster. Encryption needs "
+          "the knet transport and a key that all nodes share.\n\n- Create the key with `head -c 256 /dev/urandom "
+          ">/etc/corosync/authkey`, make it readable only by root (chmod 400), and copy it to the other nodes with "
+          "`scp -p`.\n- On one node, run `corosync set totem.transport knet`, `corosync set totem.crypto_hash "
+          "sha256`, `corosync set totem.crypto_cipher aes256`, and `corosync push`.\n- If the transport was already "
+          "knet, `corosync reload` enables encryption without interruption.\n- Otherwise restart the cluster while "
+          "the resources keep running: `maintenance on`, `cluster restart --all` and, once all nodes are online, "
+          "`maintenance off`."),
+    Topic("Token", "the timeout for detecting a failed node",
+          "The nodes pass a token to each other. A node that delays it beyond the token timeout is considered lost. "
+          "A short timeout speeds up failover, but one that is too short gets healthy nodes fenced. `cluster init` "
+          "chooses 300 or 1000 ms. `corosync tune` compares the timeout with the delays measured in the last hour, "
+          "and suggests a better value if there is one.\n\nThe cluster can also choose a timeout between 150 and "
+          "1000 ms from each day's measurements: run `corosync set totem.hashell_token auto`, then `corosync push` "
+          "and `corosync reload`. Set `file` instead of `auto` to return to the value in corosync.conf. Use `auto` "
+          "on physical hosts: a weekly pause of a virtual machine, such as for a backup, is forgotten after a day "
+          "and causes a false alarm each time. `corosync status` shows the timeout and the false alarms."),
+    Topic("Templates", "configuration wizards and resource templates",
+          "`script list` lists the configuration wizards. `script run NAME` prompts for a wizard's parameters, then "
+          "shows and applies the resulting statements. `configure template new` saves such parameters in a file to "
+          "edit and apply later. Similar resources can share their settings through `rsc_template`:\n\n    "
+          "rsc_template small ocf:pacemaker:Dummy op monitor interval=20s timeout=20s\n    primitive small-1 @small"),
+    Topic("Testing", "testing resources and changes",
+          "`configure rsctest RESOURCE` calls the agent to start, monitor and stop a resource that the cluster is "
+          "not running. `configure ptest` shows how the cluster would respond to the pending changes, and the "
+          "`cibstatus` level simulates node and operation failures."),
+    Topic("Security", "access control lists (ACLs)",
+          "Members of the haclient group have full access. Other users need roles: `role` defines read, write and "
+          "deny permissions, `acl_target` assigns roles to a user, and `acl_group` to a group:\n\n    role "
+          "web-operators write meta:web:target-role write location:web read cib\n    acl_target alice web-operators"),
+    Topic("ResourceSets", "constraints on more than two resources",
+          "`colocation` and `order` take any number of resources. Without brackets they are sequential. ( ) "
+          "encloses a set whose members do not depend on each other. In an order, [ ] encloses a set of which one "
+          "member is enough. A set may end with sequential= and require-all=. In a location, { } encloses several "
+          "resources.\n\n    order web-after-all Mandatory: ( ip cache ) web\n    colocation all-with-ip inf: ( web "
+          "cache ) ip\n    location both-on-1 { web cache } 100: node1"),
+    Topic("AttributeListReferences", "sharing an attribute list between objects",
+          "Write $id-ref=NAME instead of attributes to reuse another object's list. NAME is the id of the list or "
+          "of the object:\n\n    primitive web2 ocf:pacemaker:Dummy params $id-ref=web op monitor interval=10s "
+          "timeout=20s"),
+    Topic("AttributeReferences", "sharing a value between objects",
+          "$ID:NAME=VALUE gives a value an id, and @ID refers to it, so that one change applies to "
+          "all references:\n\n"
           "    primitive first ocf:pacemaker:Dummy params $shared:fake=secret op monitor interval=10s timeout=20s\n"
           "    primitive second ocf:pacemaker:Dummy params @shared op monitor interval=10s timeout=20s"),
     Topic("RuleExpressions", "conditions in constraints and attributes",
-          "`rule SCORE: EXPRESSION` makes a constraint hold where the expression does; in lists of attributes and "
-          "defaults `rule EXPRESSION` does. Expressions compare node attributes (eq ne lt lte gt gte, with string:, "
-          "number: or version: before the operator), ask `defined` or `not_defined`, or look at the `date`; they are "
-          "joined by `and` or `or`, not by both.\n\n"
-          "    location web-connected web rule -inf: not_defined pingd or pingd number:lte 0\n"
-          "    location web-by-day web rule 50: #uname eq node1 and date spec hours=9-17 weekdays=1-5\n"
-          "    rsc_defaults by-night: rule date spec hours=0-6 resource-stickiness=0"),
-    Topic("Lifetime", "how long a move or ban holds",
-          "`resource move` and `resource ban` take a time after which they end: a duration as ISO 8601 has it, PT5M "
-          "for five minutes, P1DT2H for a day and two hours, or a date such as 2030-01-31T18:00."),
+          "`rule SCORE: EXPRESSION` applies a constraint only where the expression is true. Attribute lists and "
+          "defaults use `rule EXPRESSION`. An expression compares a node attribute (eq ne lt lte gt gte, optionally "
+          "prefixed with string:, number: or version:), tests it with `defined` or `not_defined`, or tests the "
+          "`date`. Join expressions with either `and` or `or`; they cannot be mixed.\n\n    location web-connected "
+          "web rule -inf: not_defined pingd or pingd number:lte 0\n    location web-by-day web rule 50: #uname eq "
+          "node1 and date spec hours=9-17 weekdays=1-5\n    rsc_defaults by-night: rule date spec hours=0-6 "
+          "resource-stickiness=0"),
+    Topic("Lifetime", "making a move or ban expire",
+          "`resource move` and `resource ban` accept a lifetime after which their constraint expires. Give an ISO "
+          "8601 duration (PT5M for five minutes, P1DT2H for a day and two hours) or a date such as 2030-01-31T18:00."),
 )  # fmt: skip
 
 

@@ -41,7 +41,7 @@ def knowing_voters(session: Session, told: Iterable[Diagnostic]) -> Iterator[Dia
     """Yield the diagnostics, replacing "no such node" with an explanation where the node is a voter."""
     for one in told:
         if isinstance(one, NoNode) and one.node in voters_by_id(session).values():
-            message = f"{one.node} only votes: it runs no resources, and is never fenced"
-            yield replace(one, message=message, hint=f"`cluster stop {one.node}` takes it out of the ring")
+            message = f"{one.node} is a voter: it runs no resources and is never fenced"
+            yield replace(one, message=message, hint=f"`cluster stop {one.node}` removes it from the membership")
         else:
             yield one

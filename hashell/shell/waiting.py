@@ -24,15 +24,15 @@ _POLL_SECONDS = 0.2
 _PENDING_SECONDS = 30.0
 # Progress messages by DC state.
 _STATES = {
-    "S_POLICY_ENGINE": "the DC is deciding what to do",
-    "S_TRANSITION_ENGINE": "actions are being carried out",
+    "S_POLICY_ENGINE": "the DC is computing a transition",
+    "S_TRANSITION_ENGINE": "actions are in progress",
     "S_ELECTION": "a DC is being elected",
     "S_INTEGRATION": "nodes are joining",
     "S_FINALIZE_JOIN": "nodes are joining",
     "S_RELEASE_DC": "the DC is handing over",
     "S_STARTING": "the cluster is starting",
     "S_PENDING": "nodes are joining",
-    "no DC": "the nodes choose the DC, the one that decides for all",
+    "no DC": "the nodes are electing a DC",
 }
 
 
@@ -92,7 +92,9 @@ def wait_for_transition(
             )
             raise HashellError(*(error.diagnostics[0] for error in errors))
         return ExitCode.OK
-    session.tell(Warned(message=f"the cluster was still busy after {seconds:.0f} s", hint="`status` shows with what"))
+    session.tell(
+        Warned(message=f"the cluster was still busy after {seconds:.0f} s", hint="`status` shows the pending actions")
+    )
     return ExitCode.TIMEOUT
 
 

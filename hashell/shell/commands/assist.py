@@ -18,7 +18,9 @@ def weak_bond(session: Session, words: list[str]) -> None:
         ["colocation", bond, "inf:", "(", *dict.fromkeys(words), ")", dummy],
     ]
     space.apply([space.parser.parse_line(words_as_line(line)) for line in lines], Mode.UPDATE)
-    session.note(f"created {dummy} and {bond}: the resources run together, and one that fails takes no other along")
+    session.note(
+        f"created {dummy} and {bond}: the resources run together, but the failure of one does not stop the others"
+    )
 
 
 def template(session: Session, words: list[str]) -> None:

@@ -34,9 +34,7 @@ from hashell.shell.session import Session
 def shadow_path(session: Session, name: str) -> Path:
     """Return the path of a shadow CIB. Raises HashellError for an invalid name."""
     if not re.fullmatch(r"[A-Za-z0-9_][\w.-]*", name):
-        raise failed(
-            f"'{name}' cannot be the name of a shadow CIB", "use letters, digits, . _ -", reason="invalid-name"
-        )
+        raise failed(f"invalid shadow CIB name '{name}'", "use letters, digits, . _ -", reason="invalid-name")
     return find_shadow(session.environ(), name)
 
 
@@ -46,7 +44,7 @@ def _existing(session: Session, name: str) -> Path:
         known = shadows(session)
         raise failed(
             f"there is no shadow CIB {name}",
-            f"there are: {' '.join(known)}" if known else "see: cib new",
+            f"available: {' '.join(known)}" if known else "see: cib new",
             reason="no-such-shadow",
         )
     return path
@@ -132,7 +130,7 @@ def new(session: Session, words: list[str]) -> None:
     path = shadow_path(session, name)
     if path.exists() and names and "force" not in options and not session.options.force:
         raise failed(
-            f"there is a shadow CIB {name} already",
+            f"shadow CIB {name} already exists",
             f"use it: cib use {name}; or replace it: cib new {name} force",
             reason="shadow-exists",
         )
@@ -142,7 +140,7 @@ def new(session: Session, words: list[str]) -> None:
         if isinstance(error.diagnostics[0], NotConnected):
             raise HashellError(
                 *error.diagnostics,
-                Note(message=f"an empty one needs no cluster: cib new {name} empty"),
+                Note(message=f"an empty shadow CIB needs no cluster: cib new {name} empty"),
                 exit_code=error.exit_code,
             ) from None
         raise
@@ -156,7 +154,11 @@ def _switch(session: Session, name: str, made: str = "") -> None:
     session.drop_workspace()
     session.options.shadow = name
     if session.one_line:
-        hint = f"`hashell -c {name} …` works on it; without -c it is the cluster" if name else "`hashell …` works on it"
+        hint = (
+            (f"use it with `hashell -c {name} …`; without -c, commands use the live CIB")
+            if name
+            else ("`hashell …` uses the live CIB")
+        )
         session.note(f"{name or 'live'} {made}; {hint}" if made else hint)
     elif made:
         session.note(f"{name} shadow CIB {made} and in use")
@@ -187,7 +189,7 @@ def _current(session: Session, words: list[str]) -> str:
     name = words[0] if words else session.options.shadow or session.environ().get("CIB_shadow", "")
     if not name:
         how = f"name one: hashell -c NAME {session.command}" if session.one_line else "cib use NAME"
-        raise failed("no shadow CIB is in use", f"{how}; `cib list` has the names", reason="no-shadow-in-use")
+        raise failed("no shadow CIB is in use", f"{how}; `cib list` shows the names", reason="no-shadow-in-use")
     return name
 
 
@@ -197,7 +199,7 @@ def commit(session: Session, words: list[str]) -> ExitCode:
     lost = session.run(_lost(session, path))
     if lost:
         names = ", ".join(lost[:5]) + (f" and {len(lost) - 5} more" if len(lost) > 5 else "")
-        session.confirm(f"The shadow CIB {name} lacks what runs in the cluster: {names}. Stop and delete that")
+        session.confirm(f"The shadow CIB {name} lacks running resources: {names}. Stop and delete them")
     take = _taking(path, session.run(_file(path)))
     with session.bypass_shadow():
 
@@ -237,7 +239,7 @@ async def _lost(session: Session, path: Path) -> list[str]:
         await cluster.close()
     if lost and not resources_of(wanted):
         raise failed(
-            f"there are no resources in {path.name}, and in the cluster {lost[0]} runs: nothing was changed",
+            f"{path.name} has no resources, but {lost[0]} is running in the cluster: nothing was changed",
             "`configure erase --force` deletes everything",
             reason="empty-configuration",
         )
@@ -303,7 +305,7 @@ def import_(session: Session, words: list[str]) -> None:
         source = records(session).choose(words[0]).path
     name = words[1] if len(words) > 1 else source.name.split(".")[0]
     take_in(session, source, name)
-    _switch(session, name, f"made of {source}")
+    _switch(session, name, f"imported from {source}")
 
 
 def take_in(session: Session, source: Path, name: str) -> None:

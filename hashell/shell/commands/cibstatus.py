@@ -58,7 +58,7 @@ def load(session: Session, words: list[str]) -> None:
     if words[0] != "live":
         path = _file(session, words[0])
         session.trial = TrialStatus.of(read_input(path), words[0])
-    session.note(f"the state is that of {_trial(session).origin}")
+    session.note(f"status loaded from {_trial(session).origin}")
 
 
 def save(session: Session, words: list[str]) -> None:
@@ -67,7 +67,7 @@ def save(session: Session, words: list[str]) -> None:
     path = _file(session, words[0] if words else trial.origin)
     if not words and (trial.live or not path.exists()):
         raise failed(
-            f"the state came from {trial.origin}, which is not a file",
+            f"the status came from {trial.origin}, which is not a file",
             "name one: cibstatus save FILE",
             reason="no-such-file",
         )
@@ -77,7 +77,7 @@ def save(session: Session, words: list[str]) -> None:
         there = None
     whole = there is not None and there.tag == "cib" and there.find("configuration") is not None
     if path.exists() and not whole:
-        raise failed(f"{path} is there already and is not a CIB", "name another file", reason="file-exists")
+        raise failed(f"{path} already exists and is not a CIB", "name another file", reason="file-exists")
     base = there if there is not None else session.workspace.config.root if trial.live else trial.cib
     try:
         write_atomically(path, pretty(trial.given_to(base)))
@@ -118,7 +118,10 @@ def _inject(session: Session, **changes: object) -> None:
     for line in done:
         session.note(line)
     if session.one_line:
-        session.note("a made-up state is forgotten with the command; to go on with it: hashell cibstatus")
+        session.note(
+            "the simulated status is discarded when this command ends; to keep it, work at the prompt: hashell "
+            "cibstatus"
+        )
 
 
 def quorum(session: Session, words: list[str]) -> None:
@@ -134,7 +137,7 @@ def node(session: Session, words: list[str]) -> None:
             WrongArguments(
                 command="cibstatus.node",
                 usage="node NODE online|offline|unclean",
-                problem=f"'{words[1]}' is no state of a node",
+                problem=f"invalid node state '{words[1]}'",
             )
         )
     known = [n.get("uname") for n in _trial(session).cib.iterfind("configuration/nodes/node")]
@@ -150,7 +153,7 @@ def ticket(session: Session, words: list[str]) -> None:
         raise HashellError(
             WrongArguments(
                 command="cibstatus.ticket",
-                problem=f"'{words[1]}' is no state of a ticket",
+                problem=f"invalid ticket state '{words[1]}'",
                 usage="ticket TICKET grant|revoke|activate|standby",
             )
         )
@@ -164,12 +167,14 @@ def op(session: Session, words: list[str]) -> None:
 
     name, _, interval = words[0].partition(":")
     if name not in OPERATIONS:
-        raise failed(f"'{name}' is no operation", f"operations: {' '.join(OPERATIONS)}", reason="invalid-value")
+        raise failed(f"unknown operation '{name}'", f"operations: {' '.join(OPERATIONS)}", reason="invalid-value")
     resource = words[1]
     cib = _trial(session).cib
     element = next((e for e in cib.iter("primitive") if e.get("id") == resource), None)
     if element is None:
-        raise failed(f"primitive {resource} does not exist", "`resource status` lists all", reason="no-such-resource")
+        raise failed(
+            f"primitive {resource} does not exist", "`resource status` lists the resources", reason="no-such-resource"
+        )
     rc, state, target = _outcome(words[2:], [n.get("uname", "") for n in cib.iterfind("configuration/nodes/node")])
     configured = next((o.get("interval") for o in CibQuery(cib).operations(element) if o.get("name") == name), "0")
     span = 0 if name == "probe" else milliseconds(interval or configured or "0") or 0
@@ -177,7 +182,7 @@ def op(session: Session, words: list[str]) -> None:
     injection = parse_injection(f"{resource}_{task}_{span}@{target}={rc}")
     if injection is None:
         raise failed(
-            f"'{words[0]}' is no operation", "OPERATION[:INTERVAL], such as monitor:10s", reason="invalid-value"
+            f"invalid operation '{words[0]}'", "OPERATION[:INTERVAL], such as monitor:10s", reason="invalid-value"
         )
     _inject(session, operations=(injection,))
     if state is not None:
@@ -211,7 +216,7 @@ def _outcome(words: list[str], nodes: list[str]) -> tuple[int, int | None, str]:
         target = nodes[0]
     if rc is None or not target:
         raise failed(
-            "on which node?" if rc is not None else "with which result?",
+            "missing node name" if rc is not None else "missing operation result",
             f"nodes: {' '.join(nodes)}" if rc is not None else f"results: {' '.join(_RCS)}",
             reason="missing-argument",
         )

@@ -133,16 +133,16 @@ def forget_changes(node: NodeSettings) -> None:
 def _tell_started(session: Session, cluster: EmbeddedCluster) -> None:
     from hashell.stack.embedded.layout import own_agents
 
-    session.note(f"{len(cluster.names)} embedded nodes run: {' '.join(cluster.names)}")
+    session.note(f"{len(cluster.names)} embedded nodes are running: {' '.join(cluster.names)}")
     if remotes := cluster.remotes.names:
         plan = cluster.plan
         statements = [connection.statement(name, plan.address(name), str(plan.port)) for name in remotes]
         SessionCluster(session).configure("\n".join(statements))
-        session.note(f"{len(remotes)} remote nodes run: {remotes[0]} to {remotes[-1]}")
+        session.note(f"{len(remotes)} remote nodes are running: {remotes[0]} to {remotes[-1]}")
     typed = "" if session.interactive else "hashell "
     example = "" if _has_services(session) else f", or {typed}configure load update examples/web-cluster.crm"
     session.note(f"next: {typed}status, {typed}monitor{example}")
-    session.note(f"agents of your own: {own_agents(cluster.base)}/PROVIDER/NAME is ocf:PROVIDER:NAME")
+    session.note(f"custom agents: {own_agents(cluster.base)}/PROVIDER/NAME is ocf:PROVIDER:NAME")
 
 
 def _has_services(session: Session) -> bool:
@@ -176,7 +176,7 @@ def _on_machines(session: Session, verb: str, names: list[str], *, agreed: bool 
     agreed: the user has accepted any outage; otherwise each host checks for one itself.
     """
     if verb == "start" and (own := session.run(own_remote_node(NodeSettings()))) is not None:
-        session.note(f"this machine is {own.words}; its daemon runs")
+        session.note(f"this host is {own.words}; its daemon is running")
         return ExitCode.OK
     for_members(session, f"resource {verb} NODE")
     if names:
@@ -278,20 +278,20 @@ def kill(session: Session, words: list[str]) -> None:
     if cluster is None:
         raise failed(
             "cluster kill is for embedded nodes, and there are none",
-            "a real node is cut off with: node fence NODE",
+            "to power off a real node: node fence NODE",
             reason="embedded-cluster-required",
         )
     session.end_line()
     session.run(cluster.kill_node(words[0]))
     session.connection.count_change()
-    session.note(f"{words[0]} lost its power; `status` shows what the others make of it")
+    session.note(f"simulated a power failure of {words[0]}; `status` shows the recovery")
 
 
 def destroy(session: Session, words: list[str]) -> ExitCode:
     cluster = embedded(session)
     if cluster is None:
         node = NodeSettings().corosync_conf.exists()
-        leave = "a real node leaves with: hashell cluster remove NODE, typed on another one"
+        leave = "to remove a real node, run on another node: hashell cluster remove NODE"
         raise failed(
             "there is no embedded cluster", leave if node else "nothing to delete", reason="embedded-cluster-required"
         )
@@ -318,10 +318,10 @@ def status(session: Session, words: list[str]) -> ExitCode:
         for name in cluster.remotes.names:
             session.out(f"embedded {name}: {'running' if cluster.remotes.running(name) else 'stopped'}")
     if (own := session.run(own_remote_node(NodeSettings()))) is not None:
-        session.out(f"this machine: {own.words}")
+        session.out(f"this host: {own.words}")
         return ExitCode.OK if running or own.name else ExitCode.NOT_RUNNING
     state, here = _own_part(NodeSettings())
-    session.out(f"this machine: {state}")
+    session.out(f"this host: {state}")
     if here:
         _tell_ring(session)
     return ExitCode.OK if running or here else ExitCode.NOT_RUNNING
@@ -362,7 +362,7 @@ def wait(session: Session, words: list[str]) -> ExitCode:
         )
     settings = NodeSettings()
     if running_pid(settings) and nodes_to_ask(settings):
-        session.note("this machine votes: its ring runs, and there are no resources to wait for")
+        session.note("this host is a voter and is running; there are no resources to wait for")
         return ExitCode.OK
     return wait_for_startup(session, float(text))
 
@@ -373,7 +373,7 @@ def _at_boot(session: Session, words: Arguments, verb: str) -> ExitCode:
         hosts = [host for host in hosts if host.local]
     if not hosts:
         raise failed(
-            "this machine is not a node of the cluster", f"name a node: cluster {verb} NODE", reason="not-in-cluster"
+            "this host is not a node of the cluster", f"name a node: cluster {verb} NODE", reason="not-in-cluster"
         )
     if hosts[0].settings.embedded:
         raise failed(

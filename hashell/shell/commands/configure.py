@@ -96,7 +96,7 @@ def validate_all(session: Session, words: list[str]) -> ExitCode:
     element = session.workspace.config.get(words[0])
     if element.tag != "primitive":
         raise failed(
-            f"{words[0]} is not a primitive", "validate-all asks the agent of a primitive", reason="not-a-primitive"
+            f"{words[0]} is not a primitive", "validate-all applies only to primitives", reason="not-a-primitive"
         )
     job = build_local_job(element, "validate-all", 60.0)
     result = session.run(session.workspace.agents.registry.run(job))
@@ -104,7 +104,7 @@ def validate_all(session: Session, words: list[str]) -> ExitCode:
         session.note(f"{job.agent} accepts the parameters of {words[0]}")
         return ExitCode.OK
     raise failed(
-        f"{job.agent} refuses {words[0]}: {result.reason or result.output.strip() or f'rc={int(result.rc)}'}",
+        f"{job.agent} rejects {words[0]}: {result.reason or result.output.strip() or f'rc={int(result.rc)}'}",
         f"see: ra info {job.agent}",
         reason="parameters-rejected",
     )
@@ -233,9 +233,7 @@ def refresh(session: Session, words: list[str]) -> None:
 def undo(session: Session, words: list[str]) -> None:
     if not session.workspace.undo():
         raise failed(
-            "there is no change to take back",
-            "`configure rollback` takes back what was committed",
-            reason="nothing-to-undo",
+            "there is no change to undo", "`configure rollback` reverts a committed change", reason="nothing-to-undo"
         )
     left = session.workspace.diff()
     session.note("undone; `diff` shows what is still pending" if left else "undone; nothing is pending any more")
@@ -323,7 +321,9 @@ def leave(session: Session) -> bool:
         session.drop_workspace()  # the error was already printed and set the script's exit code
         return True
     elif session.workspace.only_planned:
-        session.note("nothing was committed: the last word was `commit --plan`; a `commit` after it makes the change")
+        session.note(
+            "nothing was committed, because the last command was `commit --plan`; add `commit` to apply the changes"
+        )
         session.drop_workspace()
         return True
     disturbing = False
@@ -335,7 +335,7 @@ def leave(session: Session) -> bool:
         _expect_loaded(session)
         session.workspace.commit(last=True)
         if disturbing:
-            session.note("`configure rollback` takes this back, `configure rollback list` shows what was before")
+            session.note("`configure rollback` reverts this change, `configure rollback list` shows earlier ones")
     finally:
         if not session.interactive:
             session.drop_workspace()

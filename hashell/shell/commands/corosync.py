@@ -30,7 +30,7 @@ def own_host(session: Session) -> Host:
     local = [h for h in hosts if h.local]
     if not named and not local:
         raise failed(
-            "this machine is not a node of the cluster",
+            "this host is not a node of the cluster",
             f"nodes: {' '.join(h.name for h in hosts)}",
             reason="not-in-cluster",
         )
@@ -40,7 +40,7 @@ def own_host(session: Session) -> Host:
 def _settings(session: Session) -> NodeSettings:
     source = find_source(session.base_environ(), session.options.node)
     if not isinstance(source, LiveSource):
-        raise HashellError(NeedsLiveCluster(what="looking at the ring"))
+        raise HashellError(NeedsLiveCluster(what="querying the membership"))
     return source.settings
 
 
@@ -84,7 +84,7 @@ def status(session: Session, words: list[str]) -> None:
     kind = words[0] if words else "ring"
     parts = {"quorum": _quorum, "cpg": _cpg, "qdevice": _device, "qnetd": _server}
     if kind not in ("ring", *parts):
-        raise failed(f"'{kind}' is not part of the ring's status", usage, reason="unexpected-argument")
+        raise failed(f"unknown status type '{kind}'", usage, reason="unexpected-argument")
     if kind == "ring":
         from hashell.status.ring import forms
 
@@ -143,7 +143,7 @@ def _device(session: Session, settings: NodeSettings) -> None:
     from hashell.status.ring.services import device_votes
 
     text = configured(all_hosts(session.environ()))
-    votes = {True: "yes", False: "no", None: "it does not run"}[answer(session, device_votes(settings))]
+    votes = {True: "yes", False: "no", None: "not running"}[answer(session, device_votes(settings))]
     net = dict(line.split(": ", 1) for line in text.get("quorum.device.net"))
     session.out(
         "\n".join(
@@ -206,10 +206,10 @@ def reload(session: Session, words: list[str]) -> None:
     answer(session, services.reload(settings))
     if _read_loaded_config(session, settings) != before:
         session.connection.count_change()
-    session.note("the ring has read corosync.conf again")
+    session.note("corosync.conf was reloaded")
     running = answer(session, services.read_map(settings, prefix="totem."))
     with suppress(OSError):
         text = read_text(settings.corosync_conf)
         if waiting := restart_for(still_kept(running, text)):
-            session.tell(Warned(message=f"not all of it is in force: {waiting}"))
+            session.tell(Warned(message=f"some settings are not in effect yet: {waiting}"))
     warn_of_unsafe_timing(session)

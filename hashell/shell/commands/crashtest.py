@@ -48,11 +48,13 @@ def crash_test(session: Session, words: Arguments) -> ExitCode:
     options = list(filter(words.has, (*_DAEMONS, _SPLIT, "--fence-node")))
     names = list(words)
     if len(options) != 1 or len(names) > 1:
-        raise HashellError(WrongArguments(command="cluster.crash_test", usage=_CRASH, problem="say what is to break"))
+        raise HashellError(
+            WrongArguments(command="cluster.crash_test", usage=_CRASH, problem="specify exactly one fault to inject")
+        )
     board = session.board()
     if options[0] == "--fence-node" and not names:
-        raise HashellError(WrongArguments(command="cluster.crash_test", usage=_CRASH, problem="which node?"))
-    session.confirm("This breaks something on purpose. Go on", yes=words.has("-f"))
+        raise HashellError(WrongArguments(command="cluster.crash_test", usage=_CRASH, problem="missing node name"))
+    session.confirm("This injects a real fault into the cluster. Continue", yes=words.has("-f"))
     if options[0] == "--fence-node":
         session.run(session.cluster().fence(names[0]))
         session.note(f"{names[0]} was fenced")
@@ -78,7 +80,7 @@ def _split(session: Session) -> None:
     links = text.links().values() if text is not None else []
     others = [address for of_link in links for name, address in of_link.items() if name != this_machine()]
     if not others:
-        raise failed("this machine is in no cluster with others", "cluster status", reason="not-in-cluster")
+        raise failed("this host has no peer nodes", "cluster status", reason="not-in-cluster")
     ways = [(f"ip {'-6 ' * (':' in address)}route", f"unreachable {address}") for address in others]
     close, open_ = ("; ".join(f"{ip} {verb} {way}" for ip, way in ways) for verb in ("add", "del"))
     result = subprocess.run(["sh", "-c", f"set -e; {close}"], capture_output=True)
@@ -91,11 +93,11 @@ def _split(session: Session) -> None:
     )
     if result.returncode:
         raise failed(
-            f"the ways to {', '.join(others)} stay open: {last_line(result.stderr)}",
+            f"cannot block the routes to {', '.join(others)}: {last_line(result.stderr)}",
             "run as root",
             reason="firewall-failed",
         )
-    session.note(f"for {_SPLIT_SECONDS} s this machine does not reach {', '.join(others)}")
+    session.note(f"this host is cut off from {', '.join(others)} for {_SPLIT_SECONDS} s")
 
 
 def _kill(session: Session, option: str, names: list[str]) -> None:
@@ -110,7 +112,7 @@ def _kill(session: Session, option: str, names: list[str]) -> None:
         raise failed("a CIB file has no daemons", "crash_test needs a running cluster", reason="live-cluster-required")
     if host is not None and not host.local:
         raise failed(
-            f"{host.name} is another machine", f"run crash_test there: ssh {host.name}", reason="local-node-required"
+            f"{host.name} is not the local host", f"run crash_test there: ssh {host.name}", reason="local-node-required"
         )
     marker = settings.ipc_prefix.removesuffix("-")
     everybody = marked_processes(marker) if settings.embedded else [int(p) for p in os.listdir("/proc") if p.isdigit()]
@@ -123,7 +125,7 @@ def _kill(session: Session, option: str, names: list[str]) -> None:
     killed = " ".join(f"{_name(pid) or option[7:]} ({pid})" for pid in found)
     for pid in found:
         os.kill(pid, signal.SIGKILL)
-    session.note(f"killed {killed} of {settings.name or 'this node'}")
+    session.note(f"killed {killed} on {settings.name or 'this node'}")
 
 
 def _name(pid: int) -> str:

@@ -22,7 +22,7 @@ def graph(session: Session, words: list[str]) -> None:
             WrongArguments(
                 command="configure.graph",
                 usage="graph [dot [FILE [FORMAT]]]",
-                problem=f"'{words[0]}' is not a kind of graph",
+                problem=f"unknown graph type '{words[0]}'",
             )
         )
     text = dot_of(session.workspace.config)
@@ -45,8 +45,8 @@ def draw(session: Session, text: str, path: Path, form: str = "") -> None:
     program = shutil.which("dot")
     if program is None:
         raise failed(
-            f"a {form} picture needs the program dot, which is not installed",
-            f"install graphviz, or write the text: graph dot {path.stem}.dot",
+            f"a {form} image needs the program dot, which is not installed",
+            f"install graphviz, or save the dot source: graph dot {path.stem}.dot",
             reason="not-installed",
         )
     result = subprocess.run([program, f"-T{form}", "-o", str(path)], input=text, capture_output=True, text=True)

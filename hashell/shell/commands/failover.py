@@ -25,14 +25,16 @@ def failover(session: Session, words: list[str]) -> None:
     name = wanted[0] if wanted else ""
     if configuration is not None and name in {node.name for node in remote_nodes(configuration)}:
         raise failed(
-            f"{name} is no member, and losses are told of members", f"history node {name}", reason="wrong-node-type"
+            f"{name} is not a cluster member, and failover timelines cover only members",
+            f"history node {name}",
+            reason="wrong-node-type",
         )
     loss, resources = _chosen(found, names, name)
     if (as_it_was := _names_at(loss, found, names)) != names:
         loss, resources = _chosen(found, as_it_was, name)
     session.out(drawn(loss, form, resources))
     if form == "text" and not loss.taken_over() and (moved := _moved_before(loss, found, names)):
-        session.out(f"\n{moved} had moved at a loss shortly before: `history failover {moved}` shows that one")
+        session.out(f"\n{moved} moved in an earlier failover shortly before: see `history failover {moved}`")
 
 
 def _names_at(loss: Loss, found: Records, names: Names) -> Names:
@@ -68,7 +70,7 @@ def _chosen(found: Records, names: Names, name: str) -> tuple[Loss, frozenset[st
     else:
         resources = names.resources(name)
         loss = next((loss for loss in known if loss.taken_over(resources)), None)
-        missing = f"{name} was not started elsewhere for a lost node"
+        missing = f"{name} did not fail over from a lost node"
     if loss is None:
         unheard = [node for node in names.nodes.values() if node not in found.nodes()]
         known_of = f", as far as is known without the logs of {', '.join(unheard)}," if unheard else ""

@@ -78,21 +78,21 @@ def agree_to_free(session: Session, before: etree._Element, after: etree._Elemen
     from hashell.status.simulation.leaving import disconnected, set_free
 
     if harm := disconnected(before, after):
-        session.confirm(f"{harm}. Do it all the same")
+        session.confirm(f"{harm}. Continue anyway")
     freed = set_free(before, after)
     later = "" if before.get("have-quorum") != "0" else " once there is quorum"
     if freed.stopped and later:
-        session.confirm("There is no quorum: services would stop when their maintenance ends. Do it all the same")
+        session.confirm("There is no quorum: services would stop when their maintenance ends. Continue anyway")
     elif fenced := freed.fenced:
         level = "cluster" if Cib(before).remote_node(fenced[0]) is None else "resource"
         session.confirm(
-            f"{' '.join(fenced)} would be fenced{later}, as services were left running there; "
-            f"`{level} start {fenced[0]}` first spares that. Do it all the same"
+            f"{' '.join(fenced)} would be fenced{later}, as services were left running there; run `{level} start "
+            f"{fenced[0]}` first to avoid that. Continue anyway"
         )
     elif freed.doubled:
         session.confirm(
-            f"{' '.join(freed.doubled)} would be started{later}, and may still run on a node that is away and is not "
-            "fenced. Do it all the same"
+            f"{' '.join(freed.doubled)} would be started{later}, and may still run on an absent node that has not "
+            "been fenced. Continue anyway"
         )
 
 

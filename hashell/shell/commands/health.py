@@ -17,14 +17,14 @@ from hashell.shell.commandoptions import Arguments
 from hashell.shell.session import Session
 
 _COMMAND = "cluster health"
-_HINT = "cluster health checks the whole"
+_HINT = "cluster health runs all checks"
 #: Topics of crmsh that concern other programs.
 _UNSUPPORTED = {
     "hawk2": (
-        "hawk2 is a program of its own, and hashell needs no key of its user hacluster",
-        "`hashell monitor --help` tells how to see the cluster in a browser",
+        "hawk2 is a separate program, and hashell needs no SSH key for its user hacluster",
+        "`hashell monitor --help` explains how to view the cluster in a browser",
     ),
-    "sles16": ("whether SLES can be upgraded is not looked at", _HINT),
+    "sles16": ("hashell does not check whether SLES can be upgraded", _HINT),
 }
 
 
@@ -36,7 +36,7 @@ def health(session: Session, words: Arguments) -> ExitCode:
     if words and words[0] in _UNSUPPORTED:
         raise failed(*_UNSUPPORTED[words[0]], reason="unsupported-feature")
     if words:
-        raise failed(f"there are no checks of '{words[0]}' here", _HINT, reason="unexpected-argument")
+        raise failed(f"unknown health check '{words[0]}'", _HINT, reason="unexpected-argument")
     report = check_health(session.connection, Scope(not words.has("--local"), not words.has("--no-devices")))
     code = ExitCode.OK if report.state is State.OK else ExitCode.ERROR
     lines = [*(session.directed(str(check)) for check in report.checks), report.summarize()]

@@ -60,7 +60,7 @@ def cluster_source(session: Session) -> Source:
 
 
 def renew(session: Session, found: LiveRecords, *, force: bool = False) -> None:
-    tell_gaps(session, found.renew(lambda nodes: progress(session, "records of", nodes), force=force))
+    tell_gaps(session, found.renew(lambda nodes: progress(session, "fetching history from", nodes), force=force))
 
 
 @contextmanager
@@ -88,16 +88,16 @@ def tell_gaps(session: Session, answers: list[Answer]) -> None:
         if answer.unreadable:
             paths = ", ".join(path for path, _ in answer.unreadable)
             session.tell(
-                Warned(message=f"{answer.node}: without {paths}, which {answer.user} may not read", hint=_REMEDY)
+                Warned(message=f"{answer.node}: skipped {paths}, which {answer.user} may not read", hint=_REMEDY)
             )
         for path in answer.cut:
-            session.tell(Warned(message=f"{answer.node}: only the last 64 MiB of {path}"))
+            session.tell(Warned(message=f"{answer.node}: read only the last 64 MiB of {path}"))
 
 
 def tell_forgotten(session: Session) -> None:
     """Note, after a single command, that history settings last only as long as the shell session."""
     if session.one_line:
-        session.note("this is forgotten with the command; to go on with it, type it at the prompt of: hashell history")
+        session.note("this setting is discarded when the command ends; to keep it, work at the prompt: hashell history")
 
 
 def source(session: Session, words: list[str]) -> None:
@@ -117,12 +117,12 @@ def limit(session: Session, words: list[str]) -> None:
     end = parse_time(words[1], now) if len(words) > 1 else float("inf")
     if start >= end:
         raise failed(
-            f"nothing lies {period_between(start, end)}",
+            f"the period {period_between(start, end)} is empty",
             "the earlier time comes first: limit FROM TO",
             reason="invalid-period",
         )
     if start > now:
-        session.tell(Warned(message=f"{words[0]} is still to come", hint='name the day too: "2026-01-31 14:30"'))
+        session.tell(Warned(message=f"{words[0]} is in the future", hint='name the day too: "2026-01-31 14:30"'))
     found = records(session)
     found.start, found.end = start, end
     session.note(period(found))
@@ -151,7 +151,7 @@ def info(session: Session, words: list[str]) -> None:
     inputs = found.inputs()
     session.out(f"Source: {found.source}\nPeriod: {period(found)}\nNodes: {' '.join(found.nodes())}")
     if isinstance(found, LiveRecords) and found.silent:
-        session.out(f"Silent: {' '.join(sorted(found.silent))}")
+        session.out(f"Unreachable: {' '.join(sorted(found.silent))}")
     if inputs:
         cib = read_input(inputs[-1].path)
         for title, tag in (("Groups", "group"), ("Clones", "clone"), ("Resources", "primitive")):
@@ -171,7 +171,7 @@ def exclude(session: Session, words: list[str]) -> None:
         _pattern(words[0])
         found.exclude.append(words[0])
         tell_forgotten(session)
-    session.out("\n".join(found.exclude) or "nothing is left out")
+    session.out("\n".join(found.exclude) or "nothing is excluded")
 
 
 def _pattern(text: str) -> patterns.Pattern:
@@ -192,10 +192,10 @@ def _print(session: Session, lines: list[LogLine]) -> None:
 def _nodes(found: Records, words: list[str]) -> list[str]:
     for word in words:
         if isinstance(found, LiveRecords) and word in found.silent:
-            raise failed(f"{word} has not answered", "history refresh asks again", reason="host-unreachable")
+            raise failed(f"{word} did not respond", "history refresh tries again", reason="host-unreachable")
         if word not in found.nodes():
             raise failed(
-                f"no records of node {word}", f"there are those of {', '.join(found.nodes())}", reason="no-history"
+                f"no records of node {word}", f"records exist for {', '.join(found.nodes())}", reason="no-history"
             )
     return words
 
@@ -230,7 +230,7 @@ def _print_events(session: Session, words: list[str]) -> list[Event]:
         _print(session, lines)
         return [_redact(replace(line.event, when=line.when, text=line.text)) for line in lines if line.event]
     if not (lines := found.lines(nodes)):
-        session.page(f"no log has a line {period(found)}: {found.more()}")
+        session.page(f"no log lines {period(found)}: {found.more()}")
         return []
     happened = happenings(lines, names_of(session, found))
     shown = [_redact(event) for event in (happened if how else happened[-_LAST:])]

@@ -43,9 +43,7 @@ def _others(session: Session, names: list[str], what: str) -> list[Host]:
     hosts = [h for h in chosen_hosts(session.environ(), names) if not h.local]
     if not hosts:
         raise failed(
-            f"there is no other machine to {what}",
-            "embedded nodes and this machine share their files",
-            reason="local-node-named",
+            f"there is no other host to {what}", "embedded nodes share this host's files", reason="local-node-named"
         )
     return hosts
 

@@ -42,7 +42,7 @@ def agree_to_stop(session: Session, names: Sequence[str]) -> bool:
         return _agree_by_votes(session, names)
     session.tell(*bare)
     if harm:
-        session.confirm(f"{harm}. Do it all the same")
+        session.confirm(f"{harm}. Continue anyway")
     _agree(session, found)
     return True
 
@@ -55,7 +55,7 @@ def _agree_by_votes(session: Session, names: Sequence[str]) -> bool:
         return False
     if lost:
         session.confirm(
-            f"Without {', '.join(names)} the other nodes have no quorum: services would stop. Do it all the same"
+            f"Without {', '.join(names)} the other nodes have no quorum: services would stop. Continue anyway"
         )
     return lost
 
@@ -113,8 +113,8 @@ def agree_to_start_voters(session: Session, names: Sequence[str]) -> None:
     away = [node.name for node in ring.nodes if node.state != "member" and node.name in unclean]
     if left_out := [name for name in away if name not in names]:
         session.confirm(
-            f"With that vote {' '.join(left_out)} would be fenced; `cluster start --all` spares what is only stopped. "
-            "Do it all the same"
+            f"With that vote {' '.join(left_out)} would be fenced; `cluster start --all` avoids that for nodes that "
+            "are only stopped. Continue anyway"
         )
 
 
@@ -129,7 +129,7 @@ def agree_to_address(session: Session, edit: Callable[[Cib], object]) -> None:
     after = Cib(deepcopy(before.root))
     edit(after)
     if tell_doubled(session, before.root, after.root):
-        session.confirm("Change it all the same")
+        session.confirm("Change it anyway")
 
 
 def also_lost(session: Session, names: Sequence[str]) -> str:
@@ -143,7 +143,7 @@ def also_lost(session: Session, names: Sequence[str]) -> str:
         words = "no node is left for any service" if _is_all(cib, names) else unseen(cib.root, names)
         found = None if words else _lost_without(session, cib, names)
     except HashellError:
-        return ", and this machine cannot tell what stops by that"
+        return ", and this host cannot determine which resources would stop"
     words = words or (found.words() if found is not None else "")
     return f", and {words}" if words else ""
 
@@ -181,6 +181,6 @@ def _takes_quorum(session: Session, names: Sequence[str]) -> bool:
 def _agree(session: Session, found: Leaving | None) -> None:
     words = found.words() if found is not None else ""
     if found is not None and found.services:
-        session.confirm(f"{words[:1].upper()}{words[1:]}. Do it all the same")
+        session.confirm(f"{words[:1].upper()}{words[1:]}. Continue anyway")
     elif words:
-        session.tell(Warned(message=words, hint="no service stops by that"))
+        session.tell(Warned(message=words, hint="no service will stop"))

@@ -63,10 +63,10 @@ def _tell_changed(session: Session, file: str) -> None:
     space = session.workspace
     if session.terminal:
         count = len(changed_statements(space.config, space.original))
-        then = "; `commit` makes that real" if session.interactive else "; this command commits that"
+        then = "; `commit` applies the changes" if session.interactive else "; this command commits the changes"
         verb = "is" if count == 1 else "are"
         session.note(
-            f"{file} is read: {count or 'no'} object{'s' * (count != 1)} {verb} new or changed{then * bool(count)}"
+            f"loaded {file}: {count or 'no'} object{'s' * (count != 1)} {verb} new or changed{then * bool(count)}"
         )
 
 

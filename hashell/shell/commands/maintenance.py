@@ -32,7 +32,7 @@ def on(session: Session, words: list[str]) -> None:
 
 def off(session: Session, words: list[str]) -> None:
     _switch(session, words, "false")
-    session.note(f"the maintenance of {''.join(words) or 'the cluster'} is ended")
+    session.note(f"{''.join(words) or 'the cluster'} is no longer in maintenance")
 
 
 def _in_maintenance(session: Session, element: etree._Element) -> bool:
@@ -74,7 +74,7 @@ def _everywhere(session: Session, name: str, what: str) -> ExitCode:
     if not nodes:
         raise failed(
             f"{name} is not running",
-            f"on this machine: maintenance action {name} {what}",
+            f"to run it on this host: maintenance action {name} {what}",
             reason="resource-not-running",
         )
     force = "-F " if session.options.force else ""

@@ -57,11 +57,11 @@ def _finish(session: Session, begun: Order | None) -> ExitCode:
         raise failed("some nodes have not been migrated yet", begun.words, reason="operation-unfinished")
     held = held_feature_set(session.cib().root)
     if not held:
-        session.note("the cluster uses all that its nodes can already")
+        session.note("the cluster already uses the newest feature set that its nodes support")
         return ExitCode.OK
-    session.confirm(f"After that no node can run the older Pacemaker again (feature set {held}). Do it")
+    session.confirm(f"After this, no node can return to the older Pacemaker (feature set {held}). Continue")
     session.run(session.cluster().release_feature_set())
-    session.note("the cluster uses all that its nodes can")
+    session.note("the cluster now uses the newest feature set that its nodes support")
     return ExitCode.OK
 
 
@@ -71,7 +71,7 @@ def _parse(words: Arguments) -> _Words:
     if words.has("--to") and found.to not in STACKS:
         raise _wrong(f"invalid --to value '{found.to}': expected {' or '.join(STACKS)}")
     if not found.to and (stack := next((name for name in found.names if name in STACKS), "")):
-        raise _wrong(f"a name alone is that of a node; say --to {stack}")
+        raise _wrong(f"positional arguments are node names; use --to {stack}")
     return found
 
 
@@ -82,18 +82,18 @@ def _wrong(problem: str) -> HashellError:
 def _ordered(typed: _Words, begun: Order | None, hosts: Sequence[Host]) -> Order:
     """Return the migration to run: a new one, or the interrupted one, possibly reversed. Raises HashellError."""
     if begun is not None and begun.work not in STACKS:
-        raise failed("an upgrade was broken off, and comes first", begun.words, reason="operation-unfinished")
+        raise failed("an interrupted upgrade must be finished first", begun.words, reason="operation-unfinished")
     known = [host.name for host in hosts]
     to = typed.to or (begun.work if begun is not None else "")
     if not to:
-        raise _wrong("say what is to run the nodes: --to hashell, or --to pacemaker")
+        raise _wrong("missing target stack: use --to hashell or --to pacemaker")
     if begun is None:
         return Order(to, typed.names or known, standby=_MAINTENANCE not in typed.flags)
     names = typed.names or (list(begun.nodes) if to == begun.work else known)
     if begun.turn in known and begun.turn not in names:
         raise failed(
-            f"the turn of {begun.turn} was broken off, and is to be finished first",
-            f"name {begun.turn}, too",
+            f"the migration of {begun.turn} was interrupted and must be finished first",
+            f"add {begun.turn} to the nodes",
             reason="operation-unfinished",
         )
     return replace(begun, work=to, nodes=names, standby=begun.standby and _MAINTENANCE not in typed.flags)

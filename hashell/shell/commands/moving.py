@@ -71,8 +71,8 @@ def move(session: Session, words: Arguments) -> None:
         return
     if is_led and len(current) > 1 and (target.force or not target.node):
         raise failed(
-            f"{words[0]} has several primaries, on {' '.join(current)}, and all of them would be demoted",
-            f"name the node that is to have one, without force: move {words[0]} NODE",
+            f"{words[0]} is promoted on several nodes ({' '.join(current)}), and all of them would be demoted",
+            f"name the node to promote, without force: move {words[0]} NODE",
             reason="ambiguous-target",
         )
 

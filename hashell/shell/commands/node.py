@@ -41,7 +41,7 @@ def _names(session: Session, words: Arguments) -> list[str]:
         if name in known:
             return [name]
     raise failed(
-        "which node? this machine is not one of the cluster", f"nodes: {' '.join(known)}", reason="missing-argument"
+        "missing node name: this host is not a cluster node", f"nodes: {' '.join(known)}", reason="missing-argument"
     )
 
 
@@ -119,12 +119,10 @@ def _tell_unused(session: Session, names: list[str]) -> None:
     board = session.board()
     for node in board.nodes:
         if node.name in names and (failed_one := board.put_in_standby(node.name)):
-            message = f"{node.name} is still in standby: a failure of {failed_one} has put it there"
-            session.tell(Warned(message=message, hint=f"`resource cleanup {failed_one}` ends that"))
+            message = f"{node.name} is still in standby because {failed_one} failed"
+            session.tell(Warned(message=message, hint=f"`resource cleanup {failed_one}` clears the failure"))
         if node.name in names and node.state == "offline":
-            way = (
-                ": `{}` brings it back" if node.can_start else "; it is back when its machine runs, `{}` looks at once"
-            )
+            way = ": `{}` brings it back" if node.can_start else "; it reconnects when its host is up, `{}` retries now"
             back = way.format(command) if (command := node.way_back()) else ""
             session.tell(Warned(message=f"{node.name} is still offline{back}"))
 
@@ -137,7 +135,7 @@ def maintenance(session: Session, words: Arguments) -> None:
 def ready(session: Session, words: Arguments) -> None:
     names = _end(session, words, "maintenance")
     for name in names:
-        session.note(f"the maintenance of {name} is ended")
+        session.note(f"{name} is no longer in maintenance")
     _tell_unused(session, names)
 
 
@@ -154,17 +152,17 @@ def _refuse_inside(session: Session, name: str, what: str) -> None:
 
 def fence(session: Session, words: list[str]) -> None:
     session.cib().node(words[0])
-    _refuse_inside(session, words[0], "is needed to end it")
+    _refuse_inside(session, words[0], "is needed to stop it")
     answered = session.options.yes or session.options.force
     if not answered and not session.is_file and not has_fencing_method(session.cib().query):
         raise failed(
             f"there is no fencing device, so nothing can fence {words[0]}",
-            "`help Fencing` tells more",
+            "see `help Fencing`",
             reason="no-fence-device",
         )
     asked = None if answered else time.time()  # without a prompt, no earlier fencing can satisfy the request
     if not session.is_file:
-        session.confirm(f"Fencing {words[0]} cuts it off or restarts it{also_lost(session, words[:1])}. Do it")
+        session.confirm(f"Fencing {words[0]} cuts it off or restarts it{also_lost(session, words[:1])}. Continue")
     session.run(session.cluster().fence(words[0], asked=asked))
     session.note(f"{words[0]} was fenced")
 
@@ -180,12 +178,12 @@ def clearstate(session: Session, words: Arguments) -> None:
         asked = f"Confirm only if {name} is really down: its resources are started elsewhere. Is it down"
         session.confirm(f"{unknown}. {asked}" if unknown else asked)
     session.run(session.cluster().confirm_fenced(name, lambda: state_of(session.cluster(), name)))
-    session.note(f"{name} is taken as down")
+    session.note(f"{name} is confirmed as down")
     with suppress(HashellError):
         if any(event.state == "pending" for event in session.run(session.cluster().fencing_history(name))):
-            message = f"the fencing that was asked for before goes on: its device may still switch {name} off and on"
+            message = f"an earlier fencing request is still pending: the device may yet power-cycle {name}"
             hint = (
-                "leave it off until `status` no longer tells of a pending fencing: each node tries, for minutes perhaps"
+                "leave it off until `status` shows no pending fencing; each node tries in turn, which may take minutes"
             )
             session.tell(Warned(message=message, hint=hint))
 
@@ -199,7 +197,7 @@ def delete(session: Session, words: Arguments) -> None:
         state = next((n.state for n in session.board().nodes if n.name == name), "")
         if state == "UNCLEAN":
             raise failed(
-                f"node {name} is UNCLEAN: what runs there is not known",
+                f"node {name} is UNCLEAN: resources may still run there",
                 f"make sure that it is off, then: node clearstate {name}",
                 reason="node-unclean",
             )
@@ -217,7 +215,7 @@ def delete(session: Session, words: Arguments) -> None:
         session.run(session.cluster().forget_node(name))
     session.note(f"node {name} deleted" + (f", and with it {' '.join(gone)}" if gone else ""))
     for left in [*only_about(cib, name), *also_about(cib, name)]:
-        session.tell(Warned(message=f"{left} still names {name}", hint=f"configure edit {left}"))
+        session.tell(Warned(message=f"{left} still refers to {name}", hint=f"configure edit {left}"))
 
 
 def _refuse_needed(remote: RemoteNode | None) -> None:
@@ -229,7 +227,7 @@ def _refuse_needed(remote: RemoteNode | None) -> None:
         NodeKind.GUEST: f"resource meta {remote.resource} delete remote-node",
     }
     raise failed(
-        f"node {remote.name} comes with resource {remote.resource}",
+        f"node {remote.name} is defined by resource {remote.resource}",
         ways.get(remote.kind, f"configure delete {remote.resource}"),
         reason="wrong-node-type",
     )
@@ -250,7 +248,7 @@ def server(session: Session, words: list[str]) -> None:
         if remote is not None:
             session.out(f"{name}: {remote.address or 'inside'} ({remote.words}, port {remote.port})")
         else:
-            session.out(f"{name}: {' '.join(addresses.get(name, [])) or 'not in the node list of the ring'}")
+            session.out(f"{name}: {' '.join(addresses.get(name, [])) or 'not in the Corosync node list'}")
 
 
 def _attribute(session: Session, words: list[str], tag: str, label: str) -> None:
@@ -286,9 +284,9 @@ def _tell_in_vain(session: Session, cib: Cib, name: str, attribute: str, value: 
         session.tell(Warned(message=f"{attribute}={value} counts as off", hint=f"`node {attribute} {name}` sets it"))
     other = next((pair.get("value", "") for pair in nodes.transient(cib.root, name, attribute)), value)
     if other != value and (boolean(value) is None or boolean(other) != boolean(value)):
-        message = f"that has no effect yet: until {name} restarts, its status attribute {attribute}={other} counts"
+        message = f"this has no effect yet: the status attribute {attribute}={other} overrides it until {name} restarts"
         command = shlex.join(("node", "status-attr", name, "delete", attribute))
-        session.tell(Warned(message=message, hint=f"`{command}` takes that away"))
+        session.tell(Warned(message=message, hint=f"`{command}` removes it"))
 
 
 def attribute(session: Session, words: list[str]) -> None:

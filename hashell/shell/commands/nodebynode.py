@@ -58,7 +58,7 @@ def members(session: Session) -> list[Host]:
     hosts = all_hosts(session.environ())
     if hosts[0].settings.embedded:
         raise failed(
-            "embedded nodes share this machine and its hashell",
+            "embedded nodes share this host's installation of hashell",
             "`cluster restart` restarts them",
             reason="unsupported-on-embedded",
         )
@@ -80,7 +80,7 @@ def look(session: Session, hosts: list[Host], job: Job, form: str) -> ExitCode:
     if found.obstacles:
         return ExitCode.ERROR
     if form != "json":
-        session.note("nothing speaks against it" if found.waiting else "nothing is left to do")
+        session.note("the checks passed" if found.waiting else "nothing is left to do")
     return ExitCode.OK
 
 
@@ -104,7 +104,7 @@ def _go(session: Session, hosts: list[Host], job: Job, *, begun: bool) -> ExitCo
         chosen = [Release(one.name, one.hashell) for one in found.machines if one.name in ordered.nodes]
         unlike = list(apart(chosen)) if ordered.work == turns.INSTALL else []
         session.tell(*unlike)
-        done = "each runs the release that it has" if unlike else "nothing is left to do"
+        done = "each node already runs its installed release" if unlike else "nothing is left to do"
         session.note(f"{' '.join(ordered.nodes)}: {done}")
         return ExitCode.OK
     _show(session, found, job, "text")
@@ -118,11 +118,11 @@ def _go(session: Session, hosts: list[Host], job: Job, *, begun: bool) -> ExitCo
         session.confirm(f"Begin with {len(found.waiting)} node{'s' * (len(found.waiting) != 1)}")
         ordered = replace(ordered, services=sorted(cluster.services()))
         kept = order.save_cib(settings, session.cib().root)
-        note(session.tell, f"the configuration as it is now is kept in {kept}")
+        note(session.tell, f"the current configuration was saved to {kept}")
     order.write(settings, ordered)
     session.connection.count_change()
     rolling.carry_on(session.tell, cluster, hosts, ordered, work, alone=job.alone)
-    session.note(f"{' '.join(ordered.nodes)}: done, and all is well")
+    session.note(f"{' '.join(ordered.nodes)}: done, and the cluster is healthy")
     return ExitCode.OK
 
 
@@ -158,7 +158,7 @@ def _of_services(cib: Cib, waiting: Sequence[Host]) -> Iterator[Diagnostic]:
         if words:
             yield CommandFailed(
                 message=f"{host.name}: {words}",
-                hint="with --maintenance services go on meanwhile",
+                hint="use --maintenance to keep resources running in place",
                 reason="services-would-stop",
             )
 
@@ -167,14 +167,14 @@ def _of_state(cluster: WatchedCluster, cib: Cib, ordered: Order) -> Iterator[Dia
     """Yield the cluster's current problems, or only a note if an interrupted run explains them."""
     left = dict.fromkeys([*([ordered.turn] if ordered.turn else []), *turns.in_standby(cib.root)])
     if left:
-        yield Note(message=f"the turn of {' '.join(left)} was broken off, and is finished first")
+        yield Note(message=f"the work on {' '.join(left)} was interrupted and will be finished first")
         return
     try:
         troubles = cluster.troubles()
     except HashellError as error:
         troubles = [error.diagnostics[0].text()]
     for trouble in troubles:
-        yield CommandFailed(message=trouble, hint="`cluster health` tells more", reason="cluster-unhealthy")
+        yield CommandFailed(message=trouble, hint="`cluster health` shows details", reason="cluster-unhealthy")
 
 
 # Output
@@ -198,7 +198,7 @@ def _show(session: Session, found: _Look, job: Job, form: str) -> None:
         state = f"runs {stack.title}" if stack is not None else "is stopped"
         session.out(f"{one.name} {state}; installed: {installed or 'nothing'}")
     if names:
-        session.out(f"One after the other, as long as all is well, {', '.join(names)}:")
+        session.out(f"Steps for {', '.join(names)}, one node at a time while the cluster stays healthy:")
         session.out("\n".join(found.steps))
     session.tell(*found.findings)
 

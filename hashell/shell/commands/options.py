@@ -57,4 +57,4 @@ def save(session: Session, words: list[str]) -> None:
 def reset(session: Session, words: list[str]) -> None:
     session.preferences.values.clear()
     session.apply_preferences()
-    session.note("every option has its default again; `options save` keeps that")
+    session.note("all options were reset to their defaults; `options save` makes that permanent")

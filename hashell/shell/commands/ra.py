@@ -121,7 +121,7 @@ def validate(session: Session, words: list[str]) -> ExitCode:
         session.note(f"{agent} accepts these parameters")
         return ExitCode.OK
     raise failed(
-        f"{agent} refuses these parameters: rc={int(result.rc)}",
+        f"{agent} rejects these parameters: rc={int(result.rc)}",
         f"see: ra info {words[0]}",
         reason="parameters-rejected",
     )

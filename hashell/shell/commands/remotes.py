@@ -35,17 +35,17 @@ def _members(session: Session, command: str, embedded: str) -> list[Host]:
     hosts = all_hosts(session.environ())
     if hosts[0].settings.embedded:
         raise failed(
-            "an embedded cluster has its remote nodes on this machine", embedded, reason="unsupported-on-embedded"
+            "the remote nodes of an embedded cluster all run on this host", embedded, reason="unsupported-on-embedded"
         )
     return resource_hosts(hosts)
 
 
 def add(session: Session, words: Arguments) -> ExitCode:
     if len(words) != 1:
-        raise _wrong(_ADD, "name one machine")
+        raise _wrong(_ADD, "expected one host")
     port = words.get("--port")
     if port and not (port.isdigit() and 0 < int(port) < 65536):
-        raise _wrong(_ADD, f"'{port}' is no port")
+        raise _wrong(_ADD, f"invalid port '{port}'")
     options = RemoteOptions(
         words[0],
         name=words.get("--name"),
@@ -54,7 +54,7 @@ def add(session: Session, words: Arguments) -> ExitCode:
         terminal=session.terminal and not session.options.decline,
     )
     members = _members(
-        session, f"cluster add-remote {words[0]}", "start it with some: cluster start --embedded 3 --remotes 5"
+        session, f"cluster add-remote {words[0]}", "create them at start: cluster start --embedded 3 --remotes 5"
     )
     running = SessionCluster(session)
     found = adding.look(session.tell, running, members, options)
@@ -62,7 +62,9 @@ def add(session: Session, words: Arguments) -> ExitCode:
         session.note(f"{found.name} is a remote node already, and {found.state}")
         return ExitCode.OK
     if found.name != found.host.name.partition(".")[0] and not options.name:
-        session.note(f"{found.host.name} calls itself {found.name}, and so is the node called; -n NAME changes that")
+        session.note(
+            f"the node will be named {found.name}, the host name of {found.host.name}; use -n NAME to override"
+        )
     plan = adding.plan(running, found)
     if not words.has("--quiet"):
         for line in plan.lines():
@@ -78,7 +80,7 @@ def _services(session: Session, name: str) -> list[str]:
 
 def remove(session: Session, words: Arguments) -> ExitCode:
     if len(words) not in (1, 2):
-        raise _wrong(_REMOVE, "name one node")
+        raise _wrong(_REMOVE, "expected one node")
     force = session.options.force or words.has("--force")
     name = words[0]
     _members(session, f"cluster remove-remote {name}", f"resource stop {name}, then: configure delete {name}")
@@ -95,5 +97,5 @@ def remove(session: Session, words: Arguments) -> ExitCode:
         for line in plan.lines():
             session.out(line)
     lost = also_lost(session, [node.name])
-    session.confirm(f"This takes {node.name} out of the cluster{lost}. Do it", yes=force or words.has("--yes"))
+    session.confirm(f"This removes {node.name} from the cluster{lost}. Continue", yes=force or words.has("--yes"))
     return carry_out(plan, session.tell)

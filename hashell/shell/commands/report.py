@@ -91,11 +91,11 @@ def report(session: Session, words: Arguments) -> None:
         _put(top, options)
     except OSError as error:
         raise failed(
-            f"cannot write {options.path}: {error.strerror}", "name another place", reason="cannot-write"
+            f"cannot write {options.path}: {error.strerror}", "choose another path", reason="cannot-write"
         ) from None
     finally:
         shutil.rmtree(work, ignore_errors=True)
-    session.note(f"the report is {options.path}; look into it with: history source {options.path}")
+    session.note(f"the report is {options.path}; inspect it with: history source {options.path}")
 
 
 def _hosts(session: Session, options: ReportOptions) -> list[Host]:
@@ -116,11 +116,11 @@ def _check_place(options: ReportOptions) -> None:
     """Raise HashellError if the destination is unusable, before time is spent on collecting."""
     path = options.path
     if not path.parent.is_dir():
-        raise failed(f"there is no folder {path.parent}", "make it, or name another place", reason="no-such-file")
+        raise failed(f"there is no directory {path.parent}", "create it, or choose another path", reason="no-such-file")
     if not os.access(path.parent, os.W_OK):
         raise failed(
             f"cannot write {path}: {os.strerror(13)}",
-            "name another place: report /tmp/NAME",
+            "choose another path: report /tmp/NAME",
             reason="permission-denied",
         )
     if path.exists() and "Z" not in options.flags:
@@ -132,7 +132,7 @@ def _check_place(options: ReportOptions) -> None:
     ):
         raise failed(
             f"{path} is a directory that is not a report, so -Z does not overwrite it",
-            "name another place",
+            "choose another path",
             reason="file-exists",
         )
 

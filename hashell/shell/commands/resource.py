@@ -41,7 +41,7 @@ def _members_follow(session: Session, name: str, attribute: str, value: str) -> 
         return wanted == "always"
     cib = session.cib()
     against = [e.get("id", "") for e in roles.contradicting(cib, name, attribute, value)]
-    return not against or session.ask(f"{', '.join(against)} say otherwise. Shall they follow {name}")
+    return not against or session.ask(f"{', '.join(against)}: conflicting setting. Override it with that of {name}")
 
 
 def _set_target_role(session: Session, names: list[str], role: str) -> None:
@@ -96,7 +96,7 @@ def manage(session: Session, words: list[str]) -> None:
         meta["maintenance"] = "false"
     cib = set_meta(session, name, meta)
     if "maintenance" in meta:
-        session.note(f"the maintenance of {name} is ended")
+        session.note(f"{name} is no longer in maintenance")
     if roles.in_maintenance(cib):
         session.tell(
             Warned(message="the whole cluster is in maintenance, so nothing is managed", hint="end it: maintenance off")
@@ -119,7 +119,7 @@ def maintenance(session: Session, words: list[str]) -> None:
         )
     set_meta(session, words[0], {"maintenance": "true" if value == "on" else "false"})
     ends = f"is in maintenance; `resource maintenance {words[0]} off` ends it"
-    session.note(f"{words[0]} {ends}" if value == "on" else f"the maintenance of {words[0]} is ended")
+    session.note(f"{words[0]} {ends}" if value == "on" else f"{words[0]} is no longer in maintenance")
 
 
 def where(session: Session, name: str) -> list[str]:
@@ -137,7 +137,7 @@ def trace(session: Session, words: list[str]) -> None:
     operation, interval = (*(words[1:-1] if folder else words[1:]), "", "")[:2]
     change(session, lambda cib: tracing.trace(cib, words[0], operation, interval, folder))
     if operation in ("start", "stop"):
-        session.note(f"the next {operation} is traced: `resource restart {words[0]}` makes one")
+        session.note(f"the next {operation} is traced: `resource restart {words[0]}` triggers one")
 
 
 def untrace(session: Session, words: list[str]) -> None:
@@ -197,9 +197,7 @@ def locate(session: Session, words: list[str]) -> None:
         board = session.board()
         found = board.places(name)
         if any(view.id == name and view.lost for view in board.resources):
-            session.out(
-                f"resource {name} was on: {' '.join(found)}, which is lost, and nobody knows whether it still runs"
-            )
+            session.out(f"resource {name} was on: {' '.join(found)}, which is lost; it may still be running there")
             continue
         if not found:
             cib.resource(name)
@@ -243,7 +241,7 @@ def failcount(session: Session, words: list[str]) -> None:
     elif verb == "set" and len(words) > 3:
         if words[3] != "INFINITY" and not words[3].isdigit():
             raise failed(
-                f"'{words[3]}' is not a number of failures", "it is a number or INFINITY", reason="invalid-value"
+                f"'{words[3]}' is not a number of failures", "expected a number or INFINITY", reason="invalid-value"
             )
         operation = words[4] if len(words) > 4 else "monitor"
         configured = next(

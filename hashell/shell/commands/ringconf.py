@@ -51,8 +51,7 @@ def set_(session: Session, words: list[str]) -> None:
                 WrongArguments(
                     command="corosync.set",
                     usage=_SET,
-                    problem=f"'{rest[0]}' is "
-                    + ("not an index" if wanted else "no path, which looks like totem.token"),
+                    problem=f"'{rest[0]}' is " + ("not an index" if wanted else "not a path such as totem.token"),
                 )
             )
         path, value = rest.pop(0), rest.pop(0)
@@ -76,7 +75,7 @@ def edit(session: Session, words: list[str]) -> None:
     preferred = session.preferences.get("core.editor")
     if not session.terminal and not chosen_editor(preferred):
         raise failed(
-            "edit needs a terminal, or a program that edits by itself",
+            "edit needs a terminal or a non-interactive editor",
             "name one: EDITOR='sed -i s/A/B/'; or use: corosync set PATH VALUE",
             reason="terminal-required",
         )
@@ -104,7 +103,7 @@ def edit(session: Session, words: list[str]) -> None:
         session.tell(*doubts(current, before))
         own.write(own.settings.corosync_conf, encode_text(current))
         session.connection.count_change()
-        session.note(f"written; `corosync push` gives it to the others; {conffile.next_step(current, before)}")
+        session.note(f"written; `corosync push` copies it to the other nodes; {conffile.next_step(current, before)}")
         return
 
 
@@ -159,7 +158,7 @@ def log(session: Session, words: list[str]) -> None:
     places = [Path(path)] if path and (not own.local or Path(path).is_file()) else logs_of(own.settings)
     if not places:
         raise failed(
-            "there is no log file of the ring",
+            "the membership daemon has no log file",
             "see the system's journal: journalctl -u corosync",
             reason="no-such-file",
         )

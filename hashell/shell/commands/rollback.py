@@ -53,7 +53,7 @@ def rollback(session: Session, words: Arguments) -> None:
     if session.pending:
         raise failed(
             "there are uncommitted changes",
-            "`commit` or `refresh` first; `undo` takes them back one by one",
+            "`commit` or `refresh` first; `undo` reverts them one by one",
             reason="uncommitted-changes",
         )
     _take_back(session, changes[:count], plan_only=words.has("--plan") or "plan" in words, force="force" in words)
@@ -82,7 +82,7 @@ def _line(change: Change) -> str:
 def _list(session: Session, changes: list[Change]) -> None:
     for number, change in enumerate(changes, 1):
         session.out(f"{number:>3}  {_line(change)}")
-    session.note("`rollback N` takes back number N and all above it" if changes else "nothing was changed yet")
+    session.note("`rollback N` reverts changes 1 to N" if changes else "nothing was changed yet")
 
 
 def _take_back(session: Session, changes: list[Change], *, plan_only: bool, force: bool) -> None:
@@ -90,20 +90,20 @@ def _take_back(session: Session, changes: list[Change], *, plan_only: bool, forc
     space.reload()  # others may have changed it since the level was entered
     before = put_back(changes, space.config.root)
     for change in changes:
-        session.out(f"takes back: {_line(change)}")
+        session.out(f"rolling back: {_line(change)}")
     for failure in changes[-1].failed:
-        session.tell(Warned(message=f"with the configuration of before it had failed: {failure}"))
+        session.tell(Warned(message=f"the earlier configuration had a failure: {failure}"))
     if changes[0].takes_back:
         session.note(
-            "the last change was a rollback, so this makes again what it took back; to go further back give a "
-            "higher number, see `rollback list`"
+            "the last change was a rollback, so this reapplies the change that it reverted; to go further back give "
+            "a higher number, see `rollback list`"
         )
     _, known = space.findings(everything=True)
     space.config.root = before
     committed = False
     try:
         if not space.pending:
-            session.note("nothing is left of that: the configuration stays as it is")
+            session.note("those changes are no longer in effect: the configuration stays as it is")
             return
         diff(session, [])
         show_plan(session)
@@ -116,7 +116,7 @@ def _take_back(session: Session, changes: list[Change], *, plan_only: bool, forc
         session.cluster().takes_back = tuple(change.ident for change in changes)
         committed = space.commit(force=force, known=known)
     except HashellError as error:
-        more = Note(message="`configure rollback list` shows earlier changes, to which `rollback N` goes back")
+        more = Note(message="`configure rollback list` shows earlier changes, which `rollback N` also reverts")
         raise HashellError(*error.diagnostics, more, exit_code=error.exit_code) from None
     finally:
         if not committed:

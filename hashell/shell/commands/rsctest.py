@@ -59,13 +59,13 @@ def _places(session: Session, nodes: list[str]) -> list[tuple[str, AgentRegistry
     here = source.settings if isinstance(source, LiveSource) else NodeSettings()
     known = {s.name: s for s in embedded_nodes(embedded_dir(session.environ()))}
     if not nodes:
-        return [(here.name or "this machine", AgentRegistry.of(here))]
+        return [(here.name or "this host", AgentRegistry.of(here))]
     places = []
     for name in nodes:
         settings = known.get(name) or (here if here.name == name else None)
         if settings is None:
             raise failed(
-                f"{name} is not this machine and not an embedded node, so its agents cannot be run from here",
+                f"{name} is neither this host nor an embedded node, so its agents cannot be run from here",
                 f"run it there: hashell configure rsctest … on {name}",
                 reason="local-node-required",
             )

@@ -43,8 +43,8 @@ def _hosts(session: Session, *, all_reached: bool = True) -> list[Host]:
     hosts = all_hosts(session.environ())
     if hosts[0].settings.embedded:
         raise failed(
-            "embedded nodes are fenced without a disk",
-            "make a cluster of machines: cluster init -s DEVICE",
+            "embedded nodes do not use SBD",
+            "create a cluster of real hosts: cluster init -s DEVICE",
             reason="unsupported-on-embedded",
         )
     session.cluster()
@@ -135,7 +135,7 @@ def _assignments(words: Sequence[str]) -> dict[str, str]:
     values = {}
     for word in words:
         name, _, value = word.partition("=")
-        problem = "" if value and name in (*names, WATCHDOG_DEVICE) else f"'{word}' is not understood"
+        problem = "" if value and name in (*names, WATCHDOG_DEVICE) else f"invalid setting '{word}'"
         if name in names and value and not (value.isascii() and value.isdigit() and int(value)):
             problem = f"'{value}' is not a number of seconds"
         if problem:
@@ -185,7 +185,7 @@ def device(session: Session, words: list[str]) -> ExitCode:
             WrongArguments(
                 command="sbd.device",
                 usage="device add|remove DEVICE…",
-                problem="no device named" if verb in ("add", "remove") else f"'{verb}'?",
+                problem="no device named" if verb in ("add", "remove") else f"unknown action '{verb}'",
             )
         )
     hosts = _hosts(session)
@@ -201,5 +201,7 @@ def purge(session: Session, words: list[str]) -> ExitCode:
     if words == ["crashdump"]:
         return _renew(session, hosts, setup.without_crashdump(setup.present(hosts)), crashdump=False)
     if words:
-        raise HashellError(WrongArguments(command="sbd.purge", usage="purge [crashdump]", problem=f"'{words[0]}'?"))
+        raise HashellError(
+            WrongArguments(command="sbd.purge", usage="purge [crashdump]", problem=f"unexpected argument '{words[0]}'")
+        )
     return carry_out(applying.plan_end(SessionCluster(session), hosts, setup.settings_of(hosts).devices), session.tell)

@@ -30,7 +30,7 @@ def _answer(session: Session, request: str) -> ExitCode:
     try:
         verb, *rest = json.loads(request)
     except ValueError as error:
-        raise failed(f"the request is no JSON array: {error}", _USAGE, reason="invalid-request") from None
+        raise failed(f"the request is not a JSON array: {error}", _USAGE, reason="invalid-request") from None
     if verb == "list" and not rest:
         for name in wizard_names():
             _line(session, _head(load_wizard(name)))

@@ -54,7 +54,7 @@ def secret(session: Session, words: Arguments) -> ExitCode | None:
     source = session.cluster().source
     if not isinstance(source, LiveSource):
         raise failed(
-            "secrets are files of the nodes, and this is a CIB file",
+            "secrets are stored on the nodes, so they cannot be used with a CIB file",
             "unset CIB_file, or leave the shadow CIB with: cib use live",
             reason="live-cluster-required",
         )
@@ -100,7 +100,7 @@ def _parse(words: Arguments) -> _Request:
         raise wrong
     if request.parameter is not None and (not request.parameter.secret.is_valid or "=" in request.parameter.name):
         raise failed(
-            "there can be no secret of that resource or parameter name",
+            "invalid resource or parameter name for a secret",
             "names have no / or =, and do not begin with a dot; a parameter does not end in .sign",
             reason="invalid-name",
         )

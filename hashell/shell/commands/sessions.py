@@ -28,13 +28,13 @@ def folder() -> Path:
 
 def _path(name: str, *, there: bool = True) -> Path:
     if not _NAME.match(name):
-        raise failed(f"'{name}' cannot be the name of a session", "use letters, digits, . _ -", reason="invalid-name")
+        raise failed(f"invalid session name '{name}'", "use letters, digits, . _ -", reason="invalid-name")
     path = folder() / name
     if there and not (path / "session.json").is_file():
         known = names()
         raise failed(
             f"there is no session {name}",
-            f"there are: {' '.join(known)}" if known else "session save NAME",
+            f"available: {' '.join(known)}" if known else "session save NAME",
             reason="no-such-session",
         )
     return path
@@ -76,7 +76,7 @@ def session(session_: Session, words: list[str]) -> None:
 
 def _needed(name: str) -> str:
     if not name:
-        raise failed("which session?", "name it; `history session list` lists them", reason="missing-argument")
+        raise failed("missing session name", "`history session list` lists the sessions", reason="missing-argument")
     return name
 
 
@@ -142,7 +142,7 @@ def _pack(session_: Session, path: Path) -> None:
             tar.add(path, path.name)
     except OSError as error:
         raise failed(f"cannot write {target}: {error.strerror}", reason="cannot-write") from None
-    session_.note(f"session {path.name} is in {target}; look into it with: history source {target}")
+    session_.note(f"session {path.name} is in {target}; inspect it with: history source {target}")
 
 
 def setnodes(session_: Session, words: list[str]) -> None:
@@ -161,10 +161,10 @@ def setnodes(session_: Session, words: list[str]) -> None:
     for word in words:
         if word not in found.nodes() and not isinstance(found, LiveRecords):
             raise failed(
-                f"no records of node {word}", f"there are those of {', '.join(found.nodes())}", reason="no-history"
+                f"no records of node {word}", f"records exist for {', '.join(found.nodes())}", reason="no-history"
             )
     found.places = [place for place in found.places if place[0] in words]
-    session_.note(f"looking at {', '.join(found.nodes()) or 'no node'}; `history source` starts anew")
+    session_.note(f"restricted to {', '.join(found.nodes()) or 'no node'}; choose the `history source` again to reset")
 
 
 def detail(session_: Session, words: list[str]) -> None:

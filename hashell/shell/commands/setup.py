@@ -53,11 +53,11 @@ def init(session: Session, words: Arguments) -> ExitCode:
     path = NodeSettings().corosync_conf
     old = creating.former_cluster()
     if old is not None and not (
-        options.yes or session.ask(f"{path} exists: make a new cluster and keep the old file beside it")
+        options.yes or session.ask(f"{path} exists: create a new cluster and keep a backup of the old file")
     ):
         raise failed(
-            f"{path} exists, so this machine is in a cluster already",
-            "`cluster init -y` makes a new one and keeps the old file; `cluster start` starts it",
+            f"{path} exists, so this host is in a cluster already",
+            "`cluster init -y` creates a new cluster and keeps the old file; `cluster start` starts the existing one",
             reason="already-in-cluster",
         )
     if old is not None and creating.is_made(old, options):
@@ -80,8 +80,8 @@ def _disks(session: Session, options: Options, hosts: list[Host]) -> sbdsetup.Se
 def _again(session: Session, options: Options) -> ExitCode:
     settings = NodeSettings()
     session.note(
-        f"cluster {options.cluster} was made on this machine before, and is kept as it is; "
-        f"to make it anew: cluster stop, then remove {settings.corosync_conf}"
+        f"cluster {options.cluster} already exists on this host and is left unchanged; to recreate it: cluster stop, "
+        f"then remove {settings.corosync_conf}"
     )
     if options.stage:
         return ExitCode.OK
@@ -123,7 +123,7 @@ def join(session: Session, words: Arguments) -> ExitCode:
     options = _options(session, words, "join")
     cluster.for_members(session, "cluster remove-remote NODE")
     if not options.contact and options.stage not in ("firewalld", "csync2"):
-        raise wrong("join", "which cluster? -c is missing")
+        raise wrong("join", "-c is missing: name a node of the cluster to join")
     if options.stage in ("firewalld", "csync2"):
         return _stage_of_both(session, options)
     if options.stage in ("ssh", "ssh_merge"):
@@ -141,13 +141,13 @@ def join(session: Session, words: Arguments) -> ExitCode:
         session.note(f"{this_machine()} is a node of cluster {found.text.cluster} already")
         if found.voter and not options.voter:
             session.note(
-                f"it only votes; to run resources: `cluster remove {this_machine()}` elsewhere, then join again"
+                f"it is a voter; to run resources: `cluster remove {this_machine()}` on another node, then join again"
             )
         return ExitCode.OK if found.voter else joining.settle(session.tell, running)
     if not options.quiet:
         for line in joining.plan(running, options, found).lines():
             session.out(line)
-    session.confirm(f"Take {this_machine()} into cluster {found.text.cluster}", yes=options.yes)
+    session.confirm(f"Add {this_machine()} to cluster {found.text.cluster}", yes=options.yes)
     if options.install:
         packages.install_missing(session.tell, [this_host()], "hashelld")
     code = joining.join(session.tell, running, options, found)
@@ -167,8 +167,8 @@ def _tell_unfenced(session: Session) -> None:
     try:
         if any(node == me and not lack.device for node, lack in session.board().unfenced):
             command = device_like_others(session.cib().root, me)
-            message = f"no fencing device is for {me}: what runs here may wait for ever when this machine is lost"
-            session.tell(Warned(message=message, hint=f"`{command}`; `help Fencing` tells more"))
+            message = f"no fence device covers {me}: if this node is lost, its resources may never be recovered"
+            session.tell(Warned(message=message, hint=f"`{command}`; see `help Fencing`"))
     except HashellError:
         return  # the join succeeded, and `cluster health` reports this too
 
@@ -181,7 +181,7 @@ def remove(session: Session, words: Arguments) -> ExitCode:
     if words.has("--qdevice") and not names:
         return quorumdevice.remove(session.tell, running, all_hosts(session.environ()))
     if words.has("--qdevice") or not names:
-        problem = "'--qdevice' does not go with a node" if names else "no node named"
+        problem = "'--qdevice' cannot be combined with a node" if names else "no node named"
         raise HashellError(WrongArguments(command="cluster.remove", usage="remove [-y] [-F] NODE…", problem=problem))
     force = session.options.force or words.has("--force")
     hosts = all_hosts(session.environ())
@@ -192,7 +192,7 @@ def remove(session: Session, words: Arguments) -> ExitCode:
     removing.check(gone, hosts, force=force)
     if not force and not words.has("--yes"):
         goes = f"{also_lost(session, names)}{_deleted_with(session, names)}"
-        session.confirm(f"This takes {', '.join(names)} out of the cluster{goes}. Do it")
+        session.confirm(f"This removes {', '.join(names)} from the cluster{goes}. Continue")
     removing.remove(session.tell, running, hosts, names, force=force)
     with suppress(HashellError):  # this host may be the one that was removed
         if corosync.may_race(session):
@@ -217,7 +217,11 @@ def _deleted_with(session: Session, names: list[str]) -> str:
     except HashellError:
         return ""
     found = [traced for name in names for traced in only_about(cib, name)]
-    return f", and deletes what is only about {'it' if len(names) == 1 else 'them'}: {' '.join(found)}" if found else ""
+    return (
+        (f", and deletes the objects that concern only {'it' if len(names) == 1 else 'them'}: {' '.join(found)}")
+        if found
+        else ""
+    )
 
 
 def rename(session: Session, words: list[str]) -> None:

@@ -41,12 +41,12 @@ _DISK = "make the file system first, then define its resources in configure"
 # Unsupported options and stages of crmsh, with the error and the alternative.
 _REFUSED = {
     "--enable-sbd": (
-        "without a disk no sbd is needed: each node keeps its own watchdog, once the cluster runs and is told to",
+        "diskless fencing needs no sbd: enable hashell's own watchdog fencing once the cluster runs",
         "configure property stonith-enabled=true stonith-watchdog-timeout=10s; or share a disk: -s DEVICE",
     ),
     "--ocfs2-device ocfs2": ("OCFS2 is not set up by hashell", _DISK),
     "--gfs2-device gfs2": ("GFS2 is not set up by hashell", _DISK),
-    "--multi-heartbeats": ("a second link comes from naming the addresses", "a link for each: -i ADDRESS -i ADDRESS"),
+    "--multi-heartbeats": ("to get a second link, give its address", "one per link: -i ADDRESS -i ADDRESS"),
 }
 
 
@@ -76,7 +76,7 @@ def parse_options(words: Arguments, command: str) -> Options:
         elif name in ("--use-ssh-agent", "--no-use-ssh-agent"):
             options.agent = name == "--use-ssh-agent"
     if options.transport not in ("", "udp", *TRANSPORTS):
-        raise wrong(command, f"'{options.transport}' is no transport")
+        raise wrong(command, f"unknown transport '{options.transport}'")
     options.settle()
     return options
 

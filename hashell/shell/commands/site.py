@@ -25,7 +25,7 @@ def ticket(session: Session, words: list[str]) -> None:
             WrongArguments(
                 command="site.ticket",
                 usage=f"ticket {'|'.join(_VERBS)} TICKET",
-                problem=f"'{verb}' is no action on tickets",
+                problem=f"unknown ticket action '{verb}'",
             )
         )
     cib = session.run(session.cluster().cib())
@@ -49,14 +49,14 @@ def ticket(session: Session, words: list[str]) -> None:
         verb in ("revoke", "standby")
         and used
         and not session.ask(
-            f"Resources bound to {name} by {', '.join(used)} will be stopped or demoted. Go on", default=True
+            f"Resources bound to {name} by {', '.join(used)} will be stopped or demoted. Continue", default=True
         )
     ):
         return
     if verb == "grant" and not session.is_file:
         session.confirm(
-            f"Nobody looks whether {name} is granted at another site too, where its resources would run "
-            "as well. Grant it here"
+            f"hashell cannot check whether {name} is granted at another site too; if it is, its resources will run "
+            "twice. Grant it here"
         )
     session.connection.approve_change()
     session.run(session.cluster().set_ticket(name, written_by(verb, time.time())))

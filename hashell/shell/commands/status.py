@@ -132,9 +132,11 @@ def why(session: Session, words: list[str]) -> None:
     names, form = words, session.options.form
     cib = session.run(session.cluster().cib())
     if not session.is_file and not is_partial(cib) and cib.find("status/node_state[@in_ccm]") is None:
-        raise failed(STARTING, "ask again when `status` names a DC", reason="cluster-starting")
+        raise failed(STARTING, "try again when `status` shows a DC", reason="cluster-starting")
     for name in session.run(shut_out_of(session.cluster().source)) if not session.is_file else ():
-        session.tell(Warned(message=IN_VAIN.format(name), hint="no start helps: `corosync status` shows the link"))
+        session.tell(
+            Warned(message=IN_VAIN.format(name), hint="starting it will not help: `corosync status` shows the link")
+        )
     if not session.is_file:
         _warn_of_absences(session, names)
     waits = () if session.is_file else _read_waits(session)

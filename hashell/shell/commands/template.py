@@ -29,13 +29,13 @@ def saved_names() -> list[str]:
 
 def _path(name: str, *, there: bool = True) -> Path:
     if not re.fullmatch(r"[A-Za-z0-9_][\w.-]*", name):
-        raise failed(f"'{name}' cannot be the name of a template", "use letters, digits, . _ -", reason="invalid-name")
+        raise failed(f"invalid template name '{name}'", "use letters, digits, . _ -", reason="invalid-name")
     path = template_folder() / f"{name}.conf"
     if there and not path.is_file():
         known = saved_names()
         raise failed(
             f"there is no template {name}",
-            f"there are: {' '.join(known)}" if known else "template new …",
+            f"available: {' '.join(known)}" if known else "template new …",
             reason="no-such-template",
         )
     return path
@@ -60,7 +60,7 @@ def new(session: Session, words: list[str]) -> None:
     path = _path(name, there=False)
     if path.exists() and not session.options.force:
         raise failed(
-            f"there is a template {name} already",
+            f"template {name} already exists",
             f"template edit {name}, or template delete {name}",
             reason="template-exists",
         )
@@ -76,7 +76,7 @@ def new(session: Session, words: list[str]) -> None:
         )
     _write(path, "\n".join(line for wizard in wizards for line in _section(wizard, given)))
     session.template = name
-    session.note(f"template {name} made; `template edit {name}` to fill it in, `template apply {name}` to use it")
+    session.note(f"template {name} created; `template edit {name}` to fill it in, `template apply {name}` to use it")
 
 
 def _free_name(name: str) -> str:
@@ -161,7 +161,7 @@ def apply(session: Session, words: list[str]) -> None:
         apply_loaded(session, statements, method)
     else:
         session.workspace.apply(statements, Mode.UPDATE)
-    session.note(f"template {name} applied; `commit` makes it real")
+    session.note(f"template {name} applied; `commit` activates it")
 
 
 def delete(session: Session, words: list[str]) -> None:

@@ -62,7 +62,7 @@ def transition(session: Session, words: list[str]) -> None:
         verb, *rest = words
         if len(rest) > (2 if verb == "save" else 1):
             raise failed(
-                f"transition {verb}: '{rest[-1]}' is one word too many", "help transition", reason="unexpected-argument"
+                f"transition {verb}: unexpected argument '{rest[-1]}'", "help transition", reason="unexpected-argument"
             )
         one = found.choose(rest[0] if rest else "")
         if verb == "save":
@@ -79,7 +79,7 @@ def transition(session: Session, words: list[str]) -> None:
     names = [w for w in words if w not in _WORDS and w.strip("v")]
     if len(names) > 1:
         raise failed(
-            f"'{names[1]}' is not known here",
+            f"unexpected argument '{names[1]}'",
             f"one transition, and any of {', '.join(_WORDS)}",
             reason="unexpected-argument",
         )
@@ -109,7 +109,7 @@ def _save(session: Session, one: PeInput, name: str) -> None:
     path = shadow_path(session, name)
     if path.exists() and not session.options.force and pretty(read_input(path)) != pretty(read_input(one.path)):
         raise failed(
-            f"there is another shadow CIB {name} already",
+            f"a different shadow CIB {name} already exists",
             "name another, or overwrite it with -F",
             reason="shadow-exists",
         )

@@ -68,11 +68,11 @@ def _parse(words: Arguments) -> _Words:
     if words.has("--run") and not found.command:
         raise _wrong("--run needs a command")
     if _REBOOT in found.flags and not found.command:
-        raise _wrong("--reboot goes with --run")
+        raise _wrong("--reboot requires --run")
     if _RESTART in found.flags and found.command:
-        raise _wrong("--run restarts the nodes anyway, without --restart")
+        raise _wrong("--restart cannot be combined with --run, which already restarts the nodes")
     if _INSTALL in found.flags and (found.command or len(found.flags) > 1):
-        raise _wrong("--install goes with no other option")
+        raise _wrong("--install cannot be combined with other options")
     return found
 
 
@@ -84,8 +84,8 @@ def _from_repository(session: Session, names: Sequence[str]) -> ExitCode:
     found = releases.look(chosen)
     if newer := [one for one in found if compare_feature_sets(one.installed, VERSION) > 0]:
         raise failed(
-            f"{newer[0].name} has hashell {newer[0].installed}, and this machine {VERSION}",
-            f"type it on {newer[0].name}: cluster upgrade --install",
+            f"{newer[0].name} has hashell {newer[0].installed}, which is newer than {VERSION} on this host",
+            f"run it on {newer[0].name}: cluster upgrade --install",
             reason="unsupported-version",
         )
     former = [one.name for one in found if one.installed != VERSION]
@@ -99,7 +99,7 @@ def _from_repository(session: Session, names: Sequence[str]) -> ExitCode:
     away = [host.name for host in chosen if host.name not in [one.name for one in after]]
     if away:
         raise failed(
-            f"{' '.join(away)}: not reached, and left as it is",
+            f"{' '.join(away)}: unreachable, so not upgraded",
             "repeat the command when it is back",
             reason="host-unreachable",
         )
@@ -115,9 +115,9 @@ def _ordered(typed: _Words, begun: Order | None, hosts: Sequence[Host]) -> Order
     """Return the upgrade to run: a new one, or the interrupted one. Raises HashellError."""
     if begun is not None:
         if begun.work not in (INSTALL, RUN):
-            raise failed("a migration was broken off, and comes first", begun.words, reason="operation-unfinished")
+            raise failed("an interrupted migration must be finished first", begun.words, reason="operation-unfinished")
         if typed.command or typed.names:
-            raise failed("an upgrade was broken off, and comes first", begun.words, reason="operation-unfinished")
+            raise failed("an interrupted upgrade must be finished first", begun.words, reason="operation-unfinished")
         return begun
     standby, names = _MAINTENANCE not in typed.flags, list(typed.names)
     everybody = [host.name for host in hosts]
@@ -156,7 +156,7 @@ def _wheel(source: Path) -> Path:
     result = subprocess.run(words, capture_output=True)
     if result.returncode:
         raise failed(
-            f"{source} cannot be made a wheel: {last_line(result.stderr)}",
+            f"cannot build a wheel from {source}: {last_line(result.stderr)}",
             "name a wheel of hashell, or a checkout",
             reason="invalid-package",
         )
@@ -173,7 +173,7 @@ def _of_install(_cib: Cib, _conf: str, machines: Sequence[Facts]) -> Iterable[Di
     for one in machines:
         if one.services.stack not in (None, HASHELL):
             yield CommandFailed(
-                message=f"Pacemaker runs {one.name}, and hashell is only a tool there",
+                message=f"{one.name} runs Pacemaker, and uses hashell only as a client",
                 hint="install the new release there with pip: no node has to stop for it",
                 reason="unsupported-on-pacemaker",
             )

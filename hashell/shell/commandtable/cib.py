@@ -12,32 +12,34 @@ _STATUS = Argument("withstatus", "", ("withstatus",), optional=True)
 
 def cib_level() -> Level:
     return Level("cib", "work on copies of the configuration (shadow CIBs)", (
-        Command("new", "cib:new", "make a shadow CIB and use it", (_OPT, _WORDS),
-                "new [NAME] [withstatus] [force] [empty]\n\nCopies the configuration. From then on `configure` "
-                "changes only the copy, until `use live`.\nAfter `new` as a single command, name the copy in later "
-                "ones: hashell -c NAME configure.\nwithstatus copies the state as well, so that `commit --plan` can "
-                "tell what would happen.",
+        Command("new", "cib:new", "create a shadow CIB and switch to it", (_OPT, _WORDS),
+                "new [NAME] [withstatus] [force] [empty]\n\nCopies the live configuration. `configure` then changes "
+                "only the copy, until `use live`. If you run\n`new` from the login shell, select the copy in later "
+                "commands with `hashell -c NAME configure`.\nwithstatus also copies the status section, so that "
+                "`commit --plan` can predict the actions.",
                 example="new trial withstatus",
-                crmsh="better: as a single command it says how to go on with the copy (-c NAME); unknown words are "
-                      "refused"),
-        Command("use", "cib:use", "work on a shadow CIB, or on the cluster again", (_OPT, _STATUS),
-                "use [NAME|live] [withstatus]\n\nwithstatus copies the state of the cluster into the shadow CIB.",
+                crmsh=
+                    "better: as a single command it explains how to select the copy (-c NAME); unknown arguments "
+                    "are rejected"),
+        Command("use", "cib:use", "switch to a shadow CIB, or back to the live CIB", (_OPT, _STATUS),
+                "use [NAME|live] [withstatus]\n\nwithstatus copies the live status section into the shadow CIB.",
                 example="use trial", crmsh="same"),
-        Command("commit", "cib:commit", "make a shadow CIB the configuration of the cluster", (_OPT,), "commit [NAME]",
+        Command("commit", "cib:commit", "apply a shadow CIB to the cluster", (_OPT,), "commit [NAME]",
                 changes=True, example="commit trial",
-                crmsh="better: asks before it deletes resources that run, in scripts say yes with -y; never takes an "
-                "empty one in the place of what runs"),
-        Command("diff", "cib:diff", "show how the shadow CIB in use differs from the cluster", (), "diff",
+                crmsh=
+                    "better: asks before deleting running resources (use -y in scripts), and never replaces them "
+                    "with an empty shadow CIB"),
+        Command("diff", "cib:diff", "compare the current shadow CIB with the live CIB", (), "diff",
                 example="use trial\ndiff",
-                crmsh="better: says so when no copy is in use"),
-        Command("reset", "cib:reset", "copy the cluster's configuration into a shadow CIB again", (_NAME,),
+                crmsh="better: reports an error if no shadow CIB is in use"),
+        Command("reset", "cib:reset", "overwrite a shadow CIB with the live configuration", (_NAME,),
                 "reset NAME", example="reset trial",
-                crmsh="better: does not create a copy that does not exist"),
+                crmsh="better: does not create a missing shadow CIB"),
         Command("delete", "cib:delete", "delete a shadow CIB", (_NAME,), "delete NAME", example="delete trial",
-                crmsh="better: says so when there is no such copy"),
+                crmsh="better: reports an error if the shadow CIB does not exist"),
         Command("list", "cib:list_", "list shadow CIBs", (), "list", tells=True, example="list", crmsh="same"),
-        Command("import", "cib:import_", "make a shadow CIB of a file", (Argument("FILE", "files"), _OPT),
-                "import FILE|NUMBER [NAME]\n\nFILE may be an input of the policy engine, such as pe-input-12.bz2; "
-                "NUMBER is the number of one.",
+        Command("import", "cib:import_", "create a shadow CIB from a file", (Argument("FILE", "files"), _OPT),
+                "import FILE|NUMBER [NAME]\n\nFILE is a CIB or a scheduler input, such as pe-input-12.bz2. NUMBER "
+                "selects a scheduler input from\nthe history.",
                 example="import pe-input-1.bz2 yesterday", crmsh="same"),
     ), (Below("cibstatus", "cibstatus:cibstatus_level"),), skill="administrator")  # fmt: skip

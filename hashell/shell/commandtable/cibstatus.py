@@ -21,40 +21,43 @@ def cibstatus_level() -> Level:
         "promoted",
         "failed_promoted",
     )
-    return Level("cibstatus", "make up a state of the cluster and see what would be done", (
-        Command("load", "cibstatus:load", "begin with the state of a file or the cluster",
+    return Level("cibstatus", "edit a copy of the cluster status and simulate the response", (
+        Command("load", "cibstatus:load", "load the status from a file, a shadow CIB or the cluster",
                 (Argument("FILE|shadow:NAME|live", "files", ("live",)),), "load FILE|shadow:NAME|live",
                 example="load live", crmsh="same"),
-        Command("save", "cibstatus:save", "write configuration and state to a file",
+        Command("save", "cibstatus:save", "save the configuration and simulated status to a file",
                 (Argument("FILE|shadow:NAME", "files", optional=True),), "save [FILE|shadow:NAME]",
                 example="node node2 offline\nsave state.xml", crmsh="same"),
-        Command("origin", "cibstatus:origin", "show where the state came from", (), "origin", example="origin",
+        Command("origin", "cibstatus:origin", "show where the status was loaded from", (), "origin", example="origin",
                 crmsh="same"),
-        Command("show", "cibstatus:show", "show the state", (Argument("changed", "", ("changed",), optional=True),),
+        Command("show", "cibstatus:show",
+            "show the simulated status", (Argument("changed", "", ("changed",), optional=True),),
                 "show [changed]", example="node node2 offline\nshow changed", crmsh="same"),
-        Command("quorum", "cibstatus:quorum", "give or take quorum", (Argument("BOOL", "", ("true", "false")),),
+        Command("quorum", "cibstatus:quorum",
+            "simulate gaining or losing quorum", (Argument("BOOL", "", ("true", "false")),),
                 "quorum true|false", example="quorum false\nrun", crmsh="same"),
-        Command("node", "cibstatus:node", "change the state of a node",
+        Command("node", "cibstatus:node", "set the simulated state of a node",
                 (_NODE, Argument("STATE", "", ("online", "offline", "unclean"))), "node NODE online|offline|unclean",
                 example="node node1 unclean\nrun", crmsh="same"),
-        Command("ticket", "cibstatus:ticket", "change the state of a ticket",
+        Command("ticket", "cibstatus:ticket", "set the simulated state of a ticket",
                 (Argument("TICKET", "tickets"), Argument("STATE", "", ("grant", "revoke", "activate", "standby"))),
                 "ticket TICKET grant|revoke|activate|standby", example="ticket ticket-a grant\nrun", crmsh="same"),
-        Command("op", "cibstatus:op", "make up the result of an operation",
+        Command("op", "cibstatus:op", "inject the result of an operation",
                 (Argument("OPERATION", "", ("monitor", "probe", "start", "stop", "promote", "demote", "notify",
                                                 "migrate_to", "migrate_from")),
                  Argument("RESOURCE", "primitives"), Argument("RESULT", "", results),
                  Argument("STATUS|NODE", "nodes", ("pending", "done", "cancelled", "timeout", "notsupported", "error"),
                           optional=True), Argument("NODE", "nodes", optional=True)),
-                "op OPERATION[:INTERVAL] RESOURCE RESULT [STATUS] [NODE]\n\nRESULT is a word, or the number that the "
-                "agent returns. Without INTERVAL the first configured\noperation of that name is meant.",
+                "op OPERATION[:INTERVAL] RESOURCE RESULT [STATUS] [NODE]\n\nRESULT is a name such as not_running, "
+                "or the agent's exit code. INTERVAL defaults to that of the\nfirst configured operation with this "
+                "name.",
                 example="op monitor:10s web not_running node1\nrun", crmsh="same"),
-        Command("run", "cibstatus:run", "show what would be done first", (_SHOWN,),
+        Command("run", "cibstatus:run", "show the actions of the next transition", (_SHOWN,),
                 "run [nograph] [v…] [scores] [utilization]", example="run scores",
-                crmsh="better: prints words instead of a graph"),
-        Command("simulate", "cibstatus:simulate", "show all that would be done, and the state after it", (_SHOWN,),
+                crmsh="better: prints text instead of a graph"),
+        Command("simulate", "cibstatus:simulate", "simulate the transition and show the resulting status", (_SHOWN,),
                 "simulate [nograph] [v…] [scores] [utilization]", example="node node2 offline\nsimulate", crmsh="same"),
-    ), help="The state is kept until the session ends; `load live` goes back to that of the cluster. `run` and "
-         "`simulate`\ntake the configuration that came with the state. `configure ptest` adds what you have not "
-         "committed yet."
+    ), help=
+        "The simulated status lasts until the session ends; `load live` resets it. `run` and `simulate` use\nthe "
+        "configuration that was loaded with the status. `configure ptest` also includes your uncommitted\nchanges."
     )  # fmt: skip

@@ -13,62 +13,64 @@ _WORDS = Argument("ARGUMENT", "cluster", optional=True, repeat=True)
 def _membership() -> tuple[Command, ...]:
     nodes = Argument("NODE", "nodes", optional=True, repeat=True)
     return (
-        Command("init", "setup:init", "make a new cluster of this machine", (_WORDS,),
+        Command("init", "setup:init", "create a cluster on this host", (_WORDS,),
                 INIT_HELP, example="init -y -n office -i 192.0.2.11", needs="machine",
                 crmsh="other: sets up hashelld, not Pacemaker, in one step, and shows its plan first",
                 options=options.INIT, strict=True, changes_hosts=True),
-        Command("join", "setup:join", "take this machine into the cluster of another", (_WORDS,),
+        Command("join", "setup:join", "add this host to an existing cluster", (_WORDS,),
                 JOIN_HELP,
                 example="join -y -c node1", needs="machine", crmsh="better: leaves nothing behind when it fails",
                 options=options.JOIN, strict=True, changes_hosts=True),
-        Command("remove", "setup:remove", "take nodes out of the cluster for good", (_WORDS,),
-                "remove [-y] [-F] NODE…\nremove --qdevice\n\nAsks first. Stops the nodes, takes them out of "
-                "corosync.conf and the CIB, deletes their\ncorosync.conf and key, and sets their CIB aside. -F is "
-                "needed for this machine, for the last node,\nand for a node that cannot be reached. "
-                "That one has to be known to be stopped or off.",
-                ("delete",), grave="It leaves the cluster for good.", example="remove -y node3", needs="machine",
-                crmsh="better: asks first, and works for a node that is gone", options=options.REMOVE, strict=True,
+        Command("remove", "setup:remove", "permanently remove nodes from the cluster", (_WORDS,),
+                "remove [-y] [-F] NODE…\nremove --qdevice\n\nAsks for confirmation, stops the nodes, and removes "
+                "them from corosync.conf and the CIB. On each\nremoved node, it deletes corosync.conf and the key "
+                "and moves the CIB to a backup. -F is required to\nremove the local node, the last node or an "
+                "unreachable node. An unreachable node must be known to be\nstopped or powered off.",
+                ("delete",), grave=
+                    "The node is removed from the cluster permanently.", example="remove -y node3", needs="machine",
+                crmsh="better: asks first, and works for an unreachable node", options=options.REMOVE, strict=True,
                 changes_hosts=True),
-        Command("add-remote", "remotes:add", "have a machine outside the ring run services", (_WORDS,),
+        Command("add-remote", "remotes:add", "add a host as a remote node", (_WORDS,),
                 ADD_REMOTE_HELP, ("add_remote",), example="add-remote -y node3", needs="machine", crmsh="new",
                 options=options.ADD_REMOTE, strict=True, changes_hosts=True),
-        Command("remove-remote", "remotes:remove", "take a remote node out of the cluster",
+        Command("remove-remote", "remotes:remove", "remove a remote node from the cluster",
                 (Argument("NODE", "remotes", optional=True, repeat=True),),
-                "remove-remote [-y] [-F] NODE [HOST]\n\nShows what it will do, and asks. Services leave the node "
-                "first. Then its resource, its daemon and its key\nare gone. HOST is its machine, if ssh knows it by "
-                "another name. -F is for a machine that cannot be reached.", ("remove_remote",),
+                "remove-remote [-y] [-F] NODE [HOST]\n\nShows the plan and asks for confirmation. Moves the "
+                "resources off the node, then removes its\nconnection resource, daemon and key. Give HOST if the "
+                "SSH host name differs from the node name. Use\n-F if the host is unreachable.", ("remove_remote",),
                 example="remove-remote -y node3", needs="machine", crmsh="new",
                 options=options.REMOVE_REMOTE, strict=True, changes_hosts=True),
-        Command("migrate", "migrating:migrate", "have hashell or Pacemaker run the nodes, without a window",
+        Command("migrate", "migrating:migrate", "switch nodes between Pacemaker and hashell, one at a time",
                 (nodes,),
                 MIGRATE_HELP, forms=True, confirmed=True, example="migrate --check --to pacemaker", needs="machine",
                 crmsh="new", options=options.MIGRATE, strict=True, changes_hosts=True),
-        Command("upgrade", "upgrading:upgrade", "install another release on all nodes, without a window",
+        Command("upgrade", "upgrading:upgrade", "perform a rolling upgrade of the nodes",
                 (Argument("FILE|NODE", "files", optional=True, repeat=True),),
                 UPGRADE_HELP, forms=True, confirmed=True, example="upgrade -y --run true node1", needs="machine",
                 crmsh="new", options=options.UPGRADE, strict=True, changes_hosts=True),
         Command("rename", "setup:rename", "change the name of the cluster", (Argument("NAME"),),
-                "rename NAME\n\nThe name is in corosync.conf of all nodes, and in the property cluster-name.",
+                "rename NAME\n\nUpdates corosync.conf on all nodes and the cluster-name property.",
                 example="rename office", needs="cluster", crmsh="same", changes_hosts=True),
-        Command("enable", "cluster:enable", "start the cluster when machines boot", (nodes,),
-                "enable [--all|NODE…]\n\nWithout a name, this machine is meant. Needs systemd.",
+        Command("enable", "cluster:enable", "start the cluster services at boot", (nodes,),
+                "enable [--all|NODE…]\n\nThe default is the local node. Requires systemd.",
                 example="enable --all", needs="machine", crmsh="same", options=(options.ALL,), changes_hosts=True),
-        Command("disable", "cluster:disable", "do not start the cluster when machines boot", (nodes,),
+        Command("disable", "cluster:disable", "do not start the cluster services at boot", (nodes,),
                 "disable [--all|NODE…]", example="disable --all", needs="machine", crmsh="same",
                 options=(options.ALL,), changes_hosts=True),
-        Command("geo_init", "geo:geo_init", "make this cluster the first site of several", (),
-                'geo_init -s "NAME=IP NAME=IP…" [-t "TICKET…"] [-a ARBITRATOR]\n\nWrites the configuration of the '
-                "ticket manager booth and defines its resources as group g-booth.", ("geo-init",),
+        Command("geo_init", "geo:geo_init", "set up the first site of a geo cluster", (),
+                "geo_init -s \"NAME=IP NAME=IP…\" [-t \"TICKET…\"] [-a ARBITRATOR]\n\nWrites the configuration of "
+                "the booth ticket manager, and defines its resources as the group\ng-booth.", ("geo-init",),
                 example="geo_init -s \"paris=192.0.2.10 rome=192.0.2.20\" -t ticket-a -a 192.0.2.14",
                 needs="machine", crmsh="same", options=options.GEO_INIT, strict=True, changes_hosts=True),
-        Command("geo_join", "geo:geo_join", "make this cluster a further site", (),
+        Command("geo_join", "geo:geo_join", "add this cluster to a geo cluster", (),
                 'geo_join -c HOST -s "NAME=IP NAME=IP…"\n\nHOST is a node of the first site.', ("geo-join",),
                 example="geo_join -c paris1 -s \"paris=192.0.2.10 rome=192.0.2.20\"", needs="machine", crmsh="same",
                 options=options.GEO_JOIN, strict=True, changes_hosts=True),
-        Command("geo_init_arbitrator", "geo:geo_init_arbitrator", "make this machine the arbitrator between sites",
+        Command("geo_init_arbitrator", "geo:geo_init_arbitrator", "make this host the arbitrator of a geo cluster",
                 (),
-                "geo_init_arbitrator -c HOST\n\nHOST is a node of the first site. Starts booth on this machine, now "
-                "and after each boot.\n`geo_init -a` must have named this machine before.", ("geo-init-arbitrator",),
+                "geo_init_arbitrator -c HOST\n\nHOST is a node of the first site. Starts booth on this host and "
+                "enables it at boot. This host must\nalready have been named with `geo_init -a`.",
+                ("geo-init-arbitrator",),
                 example="geo_init_arbitrator -c paris1", needs="machine", crmsh="same",
                 options=options.GEO_ARBITRATOR, strict=True, changes_hosts=True),
     )  # fmt: skip
@@ -78,10 +80,10 @@ def _everywhere() -> tuple[Command, ...]:
     nodes = Argument("NODE", "nodes", optional=True, repeat=True)
     return (
         Command("run", "hostfiles:run", "run a command on all nodes", (Argument("COMMAND"), nodes),
-                "run COMMAND [NODE…]\n\nRuns over ssh. On embedded nodes the command finds its node in "
-                "HASHELL_TALK_TO.",
+                "run COMMAND [NODE…]\n\nUses SSH. In an embedded cluster, the command runs locally with the node's "
+                "name in HASHELL_TALK_TO.",
                 example="run \"uptime\"", needs="cluster", crmsh="same", changes_hosts=True),
-        Command("copy", "hostfiles:copy", "copy a file to the same place on other nodes",
+        Command("copy", "hostfiles:copy", "copy a file to the same path on other nodes",
                 (Argument("FILE", "files"), nodes), "copy FILE [NODE…]", example="copy /etc/motd", needs="machine",
                 crmsh="same", changes_hosts=True),
         Command("diff", "hostfiles:diff", "compare a file on all nodes",
@@ -112,48 +114,55 @@ def _everywhere() -> tuple[Command, ...]:
                 grave="The missing node is fenced, and may hold newer data.", example="unblock -y", needs="cluster",
                 confirmed=True, crmsh="new", strict=True,
                 options=(Option("--confirm-down", "do not fence: you have verified that the node is powered off"),)),
-        Command("crash_test", "crashtest:crash_test", "break something and see the cluster get over it", (nodes,),
+        Command("crash_test", "crashtest:crash_test", "inject a fault and watch the cluster recover", (nodes,),
                 "crash_test --kill-corosync|--kill-pacemakerd|--kill-controld|--kill-based|--kill-sbd [-l] [-y] "
-                "[NODE]\ncrash_test --split-brain [-y]\ncrash_test --fence-node [-y] NODE\n\nAsks first. Then it "
-                "tells what happens until the cluster is as well as before, for at most three\nminutes. -l kills the "
-                "daemon again and again for 20 s. --split-brain cuts this machine off from the\nothers for 30 s "
-                "(needs root).", ("crash-test",),
-                grave="It breaks a part of the cluster that runs.", example="crash_test -y --kill-controld node1",
-                needs="cluster", confirmed=True, crmsh="better: tells what happens until all is well again",
+                "[NODE]\ncrash_test --split-brain [-y]\ncrash_test --fence-node [-y] NODE\n\nAsks for confirmation, "
+                "injects the fault, and reports each state change until the cluster has\nrecovered, for at most "
+                "three minutes. -l kills the daemon repeatedly for 20 s. --split-brain\nisolates this node for 30 s "
+                "and needs root.", ("crash-test",),
+                grave=
+                    "This injects a real fault into the running cluster.",
+                    example="crash_test -y --kill-controld node1",
+                needs="cluster", confirmed=True, crmsh="better: reports progress until the cluster has recovered",
                 options=options.CRASH_TEST, strict=True, changes_hosts=True),
     )  # fmt: skip
 
 
 def cluster_level() -> Level:
-    return Level("cluster", "make, start and stop the cluster", (
+    return Level("cluster", "create, start and stop the cluster", (
         *_membership(), *_everywhere(),
-        Command("start", "cluster:start", "start the cluster on this machine", (_WORDS,),
-                "start [--all|NODE…]\nstart --embedded [N] [--remotes N]\n\nWithout a name, this machine is meant; "
-                "others are started over ssh. --embedded starts N nodes on\nthis machine, without root, for trying "
-                "things out; --remotes adds N remote nodes. After that, NODE starts\none of these nodes again, and "
-                "`start` alone starts all that do not run, unless this machine is itself\na node.",
+        Command("start", "cluster:start", "start the cluster services", (_WORDS,),
+                "start [--all|NODE…]\nstart --embedded [N] [--remotes N]\n\nThe default is the local node; other "
+                "nodes are started over SSH.\n--embedded starts a test cluster of N nodes on this host, without "
+                "root, and --remotes adds N remote\nnodes to it. Once it exists, `start NODE` starts one of its "
+                "nodes, and `start` alone starts all its\nstopped nodes, unless this host is itself a cluster node.",
                 example="start --embedded 3", needs="embedded",
-                crmsh="better: `--embedded` starts a cluster on this machine",
+                crmsh="better: `--embedded` starts a test cluster on this host",
                 options=(options.ALL, options.EMBEDDED, options.REMOTES), strict=True, changes_hosts=True),
-        Command("stop", "cluster:stop", "stop the cluster on this machine", (_WORDS,),
-                "stop [-y] [--all|NODE…]\n\nStops the embedded cluster if it runs, or NODE of it. Otherwise it stops "
-                "this machine, and others\nover ssh. Resources are moved or stopped first. Asks if services would "
-                "stop that the other nodes\ncannot run, as when these lose quorum.", example="stop node2",
-                needs="cluster", confirmed=True, crmsh="better: asks before services stop for good",
+        Command("stop", "cluster:stop", "stop the cluster services", (_WORDS,),
+                "stop [-y] [--all|NODE…]\n\nThe default is the embedded cluster if one is running, otherwise the "
+                "local node. Other hosts are\nstopped over SSH. Resources are moved or stopped first. Asks for "
+                "confirmation if the remaining nodes\ncannot run them, for example because they would lose quorum.",
+                example="stop node2",
+                needs="cluster", confirmed=True, crmsh="better: asks before causing an outage",
                 options=(options.ALL, options.EMBEDDED), strict=True, changes_hosts=True),
-        Command("restart", "cluster:restart", "stop and start", (_WORDS,),
-                "restart [-y] [--all|NODE…]\n\nAsks first where `stop` does.", example="restart node2",
-                needs="embedded", confirmed=True, crmsh="better: asks before services stop for good",
+        Command("restart", "cluster:restart", "restart the cluster services", (_WORDS,),
+                "restart [-y] [--all|NODE…]\n\nAsks for confirmation in the same cases as `stop`.",
+                example="restart node2",
+                needs="embedded", confirmed=True, crmsh="better: asks before causing an outage",
                 options=(options.ALL, options.EMBEDDED), strict=True, changes_hosts=True),
-        Command("kill", "cluster:kill", "cut the power of an embedded node", (Argument("NODE", "nodes"),),
-                "kill NODE\n\nAll processes of the node are gone at once, and the other nodes fence it.",
-                changes=True, grave="It goes down as if its power failed.", example="kill node2",
+        Command("kill", "cluster:kill", "simulate a power failure of an embedded node", (Argument("NODE", "nodes"),),
+                "kill NODE\n\nKills all of the node's processes at once. The other nodes then fence it.",
+                changes=True, grave="The node goes down as if its power failed.", example="kill node2",
                 needs="cluster", crmsh="new"),
         Command("destroy", "cluster:destroy", "delete the embedded cluster", (),
-                "destroy [-y]\n\nAsks first. Stops the cluster and deletes its files, with its configuration.",
-                grave="The configuration is lost with it.", example="destroy -y", needs="embedded", confirmed=True,
+                "destroy [-y]\n\nAsks for confirmation, stops the embedded cluster, and deletes its files, "
+                "including the\nconfiguration.",
+                grave=
+                    "The cluster's configuration is deleted too.",
+                    example="destroy -y", needs="embedded", confirmed=True,
                 crmsh="new", changes_hosts=True),
-        Command("status", "cluster:status", "show which parts of the cluster run", (_WORDS,), "status",
+        Command("status", "cluster:status", "show whether the cluster services are running", (_WORDS,), "status",
                 tells=True, example="status", needs="embedded", crmsh="same"),
         Command("wait_for_startup", "cluster:wait", "wait until the cluster has settled",
                 (Argument("SECONDS", optional=True),), "wait_for_startup [SECONDS]", ("wait-for-startup", "wait"),

@@ -24,7 +24,7 @@ def _hide(*options: Option) -> tuple[Option, ...]:
 _NEW_CLUSTER = (
     Option("-t --transport", "the Corosync transport", "NAME", words=("knet", "udpu")),
     Option("-A --admin-ip", "a virtual IP for the cluster", "IP"),
-    Option("-N --node", "a further node; may be repeated", "HOST"),
+    Option("-N --node", "an additional node; may be repeated", "HOST"),
 )
 _SETUP = (
     YES,
@@ -78,7 +78,7 @@ ADD_REMOTE = (
 REMOVE_REMOTE = (YES, _QUIET, _FORCE)
 MIGRATE = (
     *_ROLLING,
-    Option("--to", "the stack that is to run the nodes", "STACK", words=("hashell", "pacemaker")),
+    Option("--to", "the cluster stack to switch to", "STACK", words=("hashell", "pacemaker")),
     Option("--finish", "raise the feature set, which rules out the older Pacemaker"),
 )
 UPGRADE = (

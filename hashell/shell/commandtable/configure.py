@@ -41,7 +41,7 @@ def _statement(
 
 
 def _resources() -> tuple[Command, ...]:
-    body = "Sets may begin with $id=ID, a SCORE: and rules; @ID refers to a value of another resource."
+    body = "An attribute set may begin with $id=ID, a SCORE: and rules. @ID refers to another resource's value."
     return (
         _statement(
             "primitive",
@@ -83,7 +83,7 @@ def _resources() -> tuple[Command, ...]:
         ),
         _statement(
             "rsc_template",
-            "define what several primitives have in common",
+            "define a template for primitives",
             "ID AGENT [params …] …",
             "rsc_template ID [class:[provider:]]type [params …] [meta …] [op …]\n\n"
             "A primitive uses it with: primitive ID @TEMPLATE",
@@ -97,7 +97,7 @@ def _constraints() -> tuple[Command, ...]:
     return (
         _statement(
             "location",
-            "say where a resource prefers to run",
+            "define where a resource may or should run",
             "ID RESOURCE SCORE: NODE",
             "location ID {resource|/pattern/|{ set }} [role=R] [resource-discovery=D]\n"
             "    {SCORE: NODE | rule [$id=…] [$role=…] [SCORE:] EXPRESSION …}\n\nExamples:\n"
@@ -109,17 +109,17 @@ def _constraints() -> tuple[Command, ...]:
         ),
         _statement(
             "colocation",
-            "say which resources run together",
+            "keep resources together or apart",
             "ID SCORE: A B…",
-            "colocation ID SCORE: A[:role] B[:role] … [node-attribute=NAME]\n\n"
-            "A runs where B is. ( ) makes a set without order.",
+            "colocation ID SCORE: A[:role] B[:role] … [node-attribute=NAME]\n\nPlaces A on the node where B runs. ( "
+            ") encloses a set whose members do not depend on each other.",
             aliases=("collocation",),
             example="colocation cache-apart -inf: cache web",
             crmsh="same",
         ),
         _statement(
             "order",
-            "say in which order things start",
+            "define the order in which resources start and stop",
             "ID [KIND:] FIRST THEN…",
             "order ID [Mandatory|Optional|Serialize:] A[:action] B[:action] … [symmetrical=true|false]\n\n"
             "( ) starts its members in parallel, [ ] needs only one of them.",
@@ -140,8 +140,9 @@ def _constraints() -> tuple[Command, ...]:
 def _other_statements() -> tuple[Command, ...]:
     return (
         _statement("property", "set cluster options", "[ID:] NAME=VALUE…",
-                   "property [ID:] [rule …] name=value …\nproperty NAME --help\n\nWithout a word you get the names "
-                   "of all options; `ra info cluster` explains them.", "properties", explains="ra:property_help",
+                   "property [ID:] [rule …] name=value …\nproperty NAME --help\n\nWithout arguments, lists the "
+                   "names of all cluster options. `ra info cluster` describes them.",
+                   "properties", explains="ra:property_help",
                    example="property no-quorum-policy=stop", crmsh="same"),
         _statement("rsc_defaults", "set defaults of resource meta attributes", "[ID:] NAME=VALUE…",
                    "rsc_defaults [ID:] [rule …] name=value …",
@@ -157,18 +158,18 @@ def _other_statements() -> tuple[Command, ...]:
                    aliases=("fencing-topology",),
                    example="primitive cut stonith:fence_embedded\nfencing_topology node1: cut node2: cut",
                 crmsh="same"),
-        _statement("role", "define an access role", "ID read|write|deny …",
+        _statement("role", "define an ACL role", "ID read|write|deny …",
                    "role ID {read|write|deny} {xpath:…|ref:…|type:…|meta:RSC[:NAME]|params:RSC|property|node|cib …} …",
                    example="role operators write meta:web:target-role read cib", crmsh="same"),
-        _statement("acl_target", "give access roles to a user", "USER ROLE…", "acl_target USER role [role …]",
+        _statement("acl_target", "assign ACL roles to a user", "USER ROLE…", "acl_target USER role [role …]",
                    example="role readers read cib\nacl_target alice readers", crmsh="same"),
-        _statement("acl_group", "give access roles to a group of users", "GROUP ROLE…", "acl_group GROUP role …",
+        _statement("acl_group", "assign ACL roles to a group of users", "GROUP ROLE…", "acl_group GROUP role …",
                    example="role readers read cib\nacl_group staff readers", crmsh="new"),
-        _statement("user", "define a user the old way (schemas before 2.0)", "ID role:ROLE…", "user ID role:R …",
+        _statement("user", "define a legacy ACL user (schemas before 2.0)", "ID role:ROLE…", "user ID role:R …",
                    example="schema pacemaker-1.2\nuser alice write meta:web:target-role\nrefresh force", crmsh="same"),
-        _statement("tag", "give a name to several objects", "ID OBJECT…", "tag ID object [object …]",
+        _statement("tag", "define a tag that refers to several objects", "ID OBJECT…", "tag ID object [object …]",
                    example="tag fragile web cache", crmsh="same"),
-        _statement("alert", "have a program told of events", "ID PATH [to RECIPIENT…]",
+        _statement("alert", "define an alert agent to notify of cluster events", "ID PATH [to RECIPIENT…]",
                    "alert ID PATH [attributes …] [meta …] [select …] [to RECIPIENT …]",
                    example="alert mail-us /usr/local/bin/mail-alert to admin@example.com", crmsh="same"),
         _statement("xml", "define an object by its XML", "XML",
@@ -190,60 +191,64 @@ def _commands() -> tuple[Command, ...]:
                 "joined by `and` and `or`.\n\nExamples:\n    show type:primitive\n    show related:web\n"
                 "    show changed", tells=True, example="show related:web", crmsh="same"),
         Command("edit", "configure:edit", "edit objects in your editor", (_SPEC,),
-                "edit [xml] [SPEC…]\n\nOpens $EDITOR with the text of the objects, and takes over what you change. "
-                "An object whose\nstatement you remove is deleted.", example="edit web", needs="terminal",
+                "edit [xml] [SPEC…]\n\nOpens the objects in $EDITOR and applies your changes to the working copy. "
+                "Removing a statement\ndeletes its object.", example="edit web", needs="terminal",
                 crmsh="same"),
         Command("verify", "configure:verify", "check the working copy", (),
                 "verify\n\nChecks all objects as a commit would.", tells=True, example="verify",
-                crmsh="better: checks all objects, and names the place of each fault"),
-        Command("diff", "configure:diff", "show what would be changed", (), "diff\n\nSame as: show changed.",
+                crmsh="better: checks all objects, and gives the location of each error"),
+        Command("diff", "configure:diff", "show the uncommitted changes", (), "diff\n\nSame as: show changed.",
                 example="set web.monitor.timeout 30s\ndiff", crmsh="new: `show changed` does the same"),
-        Command("commit", "configure:commit", "make the changes real",
+        Command("commit", "configure:commit", "apply the pending changes to the cluster",
                 (Argument("OPTION", "", ("force", "replace"), optional=True, repeat=True),),
                 "commit [force] [replace] [--plan]\n\n--plan shows what the cluster would do, and changes nothing.\n"
-                "force commits in spite of semantic errors; replace writes the whole configuration.",
+                "force commits despite semantic errors. replace overwrites the whole configuration instead of\n"
+                "merging.",
                 changes=True, example="location web-elsewhere web inf: node2\ncommit --plan\ncommit",
-                crmsh="better: keeps what others changed meanwhile; --plan shows what the cluster would do",
+                crmsh="better: preserves concurrent changes; --plan shows what the cluster would do",
                 options=(_PLAN,)),
-        Command("undo", "configure:undo", "take the last change of the working copy back", (),
-                "undo\n\nEach further `undo` goes one step back, until the configuration is as it was read from the "
+        Command("undo", "configure:undo", "undo the last uncommitted change", (),
+                "undo\n\nRepeat it to undo earlier changes, back to the configuration that was read from the "
                 "cluster.", example="delete cache\nundo",
                 crmsh="new"),
-        Command("rollback", "rollback:rollback", "take back what was committed",
+        Command("rollback", "rollback:rollback", "revert committed changes",
                 (Argument("N|list", "changes", ("list",), optional=True),
                  Argument("OPTION", "", ("force",), optional=True, repeat=True)),
-                "rollback [N] [force] [--plan]\nrollback list\n\nTakes back your last N changes, or the last one. "
-                "Changes made by commands such as `resource stop`\nand by the monitor count as well. What others "
-                "have changed since then stays. If they changed the\nsame thing, nothing is done, and both changes "
-                "are shown.\nYou see the plan first, and are asked at a terminal. A rollback is a change, too: "
-                "another `rollback`\ntakes it back.\n`rollback list` shows the changes that can be taken back: the "
-                "last 50 that you made on this machine.\nThey are kept in $XDG_STATE_HOME/hashell/changes, by "
-                "default ~/.local/state/hashell/changes. Only\nyou can read them, because changed passwords are in "
-                "them.",
+                "rollback [N] [force] [--plan]\nrollback list\n\nReverts your last N changes (default 1), including "
+                "those made in the monitor or by commands such as\n`resource stop`. Later changes by other users "
+                "are preserved. If one of them conflicts, both changes\nare shown and nothing is reverted.\n\nShows "
+                "the plan first, and asks for confirmation at a terminal. A rollback is itself a change, so a\n"
+                "second `rollback` reverts it.\n\n`rollback list` shows the last 50 changes that you made on this "
+                "host. They are stored in\n$XDG_STATE_HOME/hashell/changes, by default "
+                "~/.local/state/hashell/changes. Only you can read them,\nbecause they may contain passwords.",
                 changes=True, example="delete cache\ncommit\nrollback list\nrollback", crmsh="new", options=(_PLAN,)),
-        Command("graph", "drawing:graph", "draw the configuration",
+        Command("graph", "drawing:graph", "draw the configuration with Graphviz",
                 (Argument("dot", "", ("dot",), optional=True), Argument("FILE", "files", optional=True),
                  Argument("FORMAT", "", ("dot", "svg", "png", "pdf"), optional=True)),
-                "graph [dot [FILE [FORMAT]]]\n\nWithout FILE it prints the text for Graphviz. Solid arrows are "
-                "orders, dashed ones colocations,\ndotted ones locations.", example="graph dot", crmsh="same"),
-        Command("rsctest", "rsctest:rsctest", "try resources out with their agents",
+                "graph [dot [FILE [FORMAT]]]\n\nWithout FILE, prints the dot source. Solid arrows are ordering "
+                "constraints, dashed arrows\ncolocations, and dotted arrows location constraints.",
+                example="graph dot", crmsh="same"),
+        Command("rsctest", "rsctest:rsctest", "test resources by calling their agents directly",
                 (Argument("RESOURCE", "resources", repeat=True), Argument("NODE", "nodes", optional=True, repeat=True)),
-                "rsctest RESOURCE… [NODE…]\n\nAsks the agents if the resources are stopped. Then it starts, monitors "
-                "and stops them, in the order\ngiven. Nothing that the cluster runs is touched.",
+                "rsctest RESOURCE… [NODE…]\n\nProbes the resources to check that they are stopped, starts and "
+                "monitors them in the given order,\nthen stops them. Resources that the cluster is running are "
+                "refused.",
                 example="rsctest spare", needs="cluster", crmsh="same"),
-        Command("refresh", "configure:refresh", "drop the changes and read the configuration again",
+        Command("refresh", "configure:refresh", "discard pending changes and reload the configuration",
                 (Argument("force", "", ("force",), optional=True),), "refresh [force]",
                 example="delete cache\nrefresh force", crmsh="same"),
-        Command("load", "configure:load", "take statements from a file",
+        Command("load", "configure:load", "load configuration from a file or URL",
                 (Argument("xml", "load", optional=True), Argument("METHOD", "", ("update", "replace", "push")),
                  Argument("FILE", "files")),
-                "load [xml] update|replace|push FILE|URL|-\n\nupdate adds and changes. replace starts from nothing "
-                "but the nodes. push also deletes everything\nthat is not in the file. Neither deletes a resource that "
-                "runs: `configure delete --force` does. An empty text\nreplaces nothing. push keeps the nodes that the "
-                "cluster knows, and all nodes if the file names none.",
+                "load [xml] update|replace|push FILE|URL|-\n\nupdate adds and changes objects. replace first erases "
+                "everything except the nodes. push is like\nupdate, but also deletes the objects that are not in "
+                "the file. It keeps the nodes that the cluster\nhas seen, and all nodes if the file defines none.\n"
+                "\nreplace and push reject an empty file and refuse to delete a running resource; use\n`configure "
+                "delete --force` for that.",
                 example="load update web.crm",
-                crmsh="better: an empty file is an error. If a resource that runs is not in the file, `replace` "
-                "changes nothing; with -F it adds what is in the file, as crmsh always does"),
+                crmsh=
+                    "better: an empty file is an error. If the file omits a running resource, `replace` changes "
+                    "nothing; with -F it adds the file's objects, as crmsh always does"),
         Command("save", "configure:save", "write the configuration to a file",
                 (Argument("WORDS", "specs", optional=True, repeat=True), Argument("FILE", "files")),
                 "save [xml] [SPEC…] FILE", example="save backup.crm",
@@ -255,23 +260,26 @@ def _changes() -> tuple[Command, ...]:
     return (
         Command("delete", "configure:delete", "delete objects",
                 (Argument("ID", "ids", repeat=True),),
-                "delete [--force] ID…\n\nConstraints and tags that would refer to nothing are deleted as well. "
-                "Members of a deleted group or\nclone stay. Resources that run are only deleted with --force: "
-                "primitives, clones and bundles.", ("rm",), edits=True, example="delete cache",
-                crmsh="better: also refuses a group or template if that would delete a resource that runs; --force "
-                      "does it", options=(_FORCE,)),
+                "delete [--force] ID…\n\nAlso deletes constraints and tags that would be left dangling. The members "
+                "of a deleted group or\nclone are kept. Deleting a running primitive, clone or bundle requires "
+                "--force.", ("rm",), edits=True, example="delete cache",
+                crmsh=
+                    "better: also refuses a group or template if that would delete a running resource; --force "
+                    "overrides", options=(_FORCE,)),
         Command("rename", "configure:rename", "change the id of an object",
                 (Argument("OLD", "ids"), Argument("NEW")), "rename OLD NEW", ("ren",),
                 edits=True, example="rename cache store",
-                crmsh="better: also refuses a member of a clone that runs, because the cluster would start the new "
-                      "one beside the old; -F does it"),
+                crmsh=
+                    "better: also refuses a member of a running clone, because the cluster would start a second "
+                    "instance; -F overrides"),
         Command("modgroup", "configure:modgroup", "add or remove a member of a group",
                 (Argument("GROUP", "groups"), Argument("add|remove", "", ("add", "remove")),
                  Argument("RESOURCE", "primitives"), Argument("after|before", "", ("after", "before"), optional=True),
                  Argument("MEMBER", "primitives", optional=True)),
                 "modgroup GROUP add RESOURCE [after|before MEMBER]\nmodgroup GROUP remove RESOURCE",
                 edits=True, example="modgroup site add cache after ip", crmsh="same"),
-        Command("set", "configure:set_value", "set one value", (Argument("PATH"), Argument("VALUE")),
+        Command("set", "configure:set_value",
+            "set one attribute of an object or operation", (Argument("PATH"), Argument("VALUE")),
                 "set ID.NAME VALUE\nset ID.OP.NAME VALUE\nset ID.OP.INTERVAL.NAME VALUE",
                 edits=True, example="set web.monitor.timeout 30s",
                 crmsh="same"),
@@ -285,10 +293,9 @@ def _changes() -> tuple[Command, ...]:
                 edits=True, example="default-timeouts web", crmsh="same"),
         Command("erase", "configure:erase", "delete everything but the nodes",
                 (Argument("nodes", "", ("nodes",), optional=True),),
-                "erase [nodes|--force]\n\n`nodes` deletes only the nodes. Resources that run are not deleted without "
-                "--force.",
+                "erase [nodes|--force]\n\n`nodes` deletes only the nodes. Deleting running resources requires --force.",
                 edits=True, example="erase --force\nproperty stonith-enabled=false",
-                crmsh="better: with the word --force it also deletes resources that run; the option -F does not",
+                crmsh="better: --force also deletes running resources; the global option -F does not",
                 options=(_FORCE,)),
         Command("schema", "configure:schema", "show or change the schema",
                 (Argument("NAME", "schemas", optional=True),), "schema [NAME]", example="schema", crmsh="same"),
@@ -297,14 +304,14 @@ def _changes() -> tuple[Command, ...]:
                 crmsh="same"),
         Command("get_property", "configure:get_property", "show the value of cluster options",
                 (Argument("NAME", "properties", optional=True, repeat=True),),
-                "get_property [-t] [NAME…]\n\nPrints the default of an option that is not set. -t prints true or "
-                "false. Without NAME you get the\nnames of all options.", ("get-property", "show_property"),
+                "get_property [-t] [NAME…]\n\nPrints the default if an option is not set. -t prints true or false. "
+                "Without NAME, lists the names\nof all options.", ("get-property", "show_property"),
                 tells=True, example="get_property no-quorum-policy", crmsh="same",
                 options=(Option("-t --true", "print true or false"),)),
-        Command("validate-all", "configure:validate_all", "have an agent check its parameters",
+        Command("validate-all", "configure:validate_all", "validate a resource's parameters with its agent",
                 (Argument("RESOURCE", "primitives"),), "validate-all RESOURCE", ("validate_all",),
                 example="validate-all web", crmsh="same"),
-        Command("ptest", "configure:ptest", "show what the cluster would do with the changes",
+        Command("ptest", "configure:ptest", "simulate the effect of the pending changes",
                 (Argument("WORD", "", ("nograph", "v", "scores", "utilization", "actions"), optional=True,
                           repeat=True),), "ptest [scores] [utilization] [actions]", ("simulate",),
                 example="delete web-on-1\nptest actions", crmsh="same"),
@@ -324,8 +331,8 @@ def configure_level() -> Level:
             Below("cibstatus", "cibstatus:cibstatus_level"),
             Below("history", "history:history_level"),
         ),
-        "Changes are made to a working copy; `commit` makes them real, `diff` shows them. Leaving the level commits;\n"
-        "at the prompt you are asked first.",
+        "Commands change a working copy. `diff` shows the changes and `commit` applies them to the cluster.\n"
+        "Leaving the level also commits; at the prompt, you are asked first.",
         leave="configure:leave",
         skill="administrator",
     )

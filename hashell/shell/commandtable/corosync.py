@@ -10,13 +10,14 @@ _ADDRESSES = Argument("NODE=ADDRESS", "link_nodes", optional=True, repeat=True)
 
 
 def link_level() -> Level:
-    return Level("link", "the links of the ring (transport knet)", (
+    return Level("link", "manage knet links", (
         Command("show", "ringconf:link_show", "show the links with their addresses", (), "show",
                 example="show", needs="cluster", crmsh="same"),
         Command("add", "ringconf:link_add", "add a link", (_ADDRESSES,),
-                "add NODE=ADDRESS… [options NAME=VALUE…]\n\nName an address for every node. All nodes get the new "
-                "file, and a ring that runs takes the link into\nuse.\nOptions: mcastport, knet_link_priority, "
-                "knet_ping_interval, knet_ping_timeout, knet_ping_precision,\nknet_pong_count, knet_transport.",
+                "add NODE=ADDRESS… [options NAME=VALUE…]\n\nGive an address for every node. Updates corosync.conf "
+                "on all nodes, and activates the link if the\ncluster is running.\nOptions: mcastport, "
+                "knet_link_priority, knet_ping_interval, knet_ping_timeout, knet_ping_precision,\nknet_pong_count, "
+                "knet_transport.",
                 example="add node1=198.51.100.11 node2=198.51.100.12", needs="machine",
                 crmsh="same", changes_hosts=True),
         Command("update", "ringconf:link_update", "change addresses or options of a link",
@@ -29,46 +30,47 @@ def link_level() -> Level:
 
 
 def corosync_level() -> Level:
-    return Level("corosync", "look at the ring: membership, quorum, configuration", (
-        Command("status", "corosync:status", "show the state of the ring",
+    return Level("corosync", "manage membership, quorum and corosync.conf", (
+        Command("status", "corosync:status", "show link, quorum or process group status",
                 (Argument("PART", "", ("ring", "quorum", "cpg", "qdevice", "qnetd"), optional=True),),
-                "status [ring|quorum|cpg|qdevice|qnetd] [--output-as=text|json|xml]\n\nring: the links to the other "
-                "nodes with their loss, round trip and MTU, the times when this node was\nstalled, and a sentence of "
-                "advice.\nquorum: the votes.\ncpg: which processes are in which groups.\nqdevice, qnetd: the quorum "
-                "device, which is a program of its own.",
+                "status [ring|quorum|cpg|qdevice|qnetd] [--output-as=text|json|xml]\n\nring: packet loss, "
+                "round-trip time and MTU of each link, stalls of this node, and advice.\nquorum: the votes.\ncpg: "
+                "the process groups and their members.\nqdevice, qnetd: the external quorum device and its server.",
                 forms=True, tells=True, example="status quorum", needs="cluster", crmsh="same"),
-        Command("tune", "corosync:tune", "propose a token timeout from what the ring has measured", (),
-                "tune [--output-as=text|json|xml]\n\nChanges nothing: it prints the lines for corosync.conf.",
+        Command("tune", "corosync:tune", "suggest a token timeout based on measured delays", (),
+                "tune [--output-as=text|json|xml]\n\nPrints the suggested lines for corosync.conf, and changes "
+                "nothing.",
                 forms=True, tells=True, example="tune", needs="cluster", crmsh="new"),
         Command("show", "corosync:show", "show corosync.conf", (), "show", tells=True, example="show", needs="cluster",
                 crmsh="same"),
-        Command("get", "corosync:get", "show values of corosync.conf or of the ring's run-time map",
+        Command("get", "corosync:get", "show values from corosync.conf or the runtime map (cmap)",
                 (Argument("PATH|KEY"),),
-                "get PATH|KEY\n\nPATH is one of corosync.conf, such as totem.token. KEY is the beginning of keys in "
-                "the run-time map,\nsuch as runtime.votequorum or nodelist.node.0.",
+                "get PATH|KEY\n\nPATH is a setting in corosync.conf, such as totem.token. KEY is a prefix of cmap "
+                "keys, such as\nruntime.votequorum or nodelist.node.0.",
                 example="get totem.token", needs="cluster", crmsh="same"),
-        Command("set", "ringconf:set_", "change a value of corosync.conf",
+        Command("set", "ringconf:set_", "change a value in corosync.conf",
                 (Argument("PATH"), Argument("VALUE"), Argument("INDEX", optional=True, repeat=True)),
-                "set PATH VALUE [INDEX] [PATH VALUE [INDEX]]…\n\nINDEX chooses one of several equal sections, such "
-                "as nodelist.node. Values that the ring would\nrefuse are refused here, and so is an address that "
-                "the machine does not have. Some values are only\nright together: set these in one command.",
+                "set PATH VALUE [INDEX] [PATH VALUE [INDEX]]…\n\nINDEX selects one of several sections with the "
+                "same name, such as nodelist.node. Invalid values are\nrejected, including an address that the host "
+                "does not have. Set values that depend on each other in\none command.",
                 example="set totem.token 1500", needs="cluster",
                 crmsh="better: validates with hashell's own parser", changes_hosts=True),
         Command("edit", "ringconf:edit", "edit corosync.conf in your editor", (),
-                "edit\n\nIn a script, EDITOR names a program that edits by itself, such as 'sed -i s/A/B/'.",
+                "edit\n\nIn a script, set EDITOR to a non-interactive command, such as 'sed -i s/A/B/'.",
                 example="edit", needs="terminal", crmsh="better: validates with hashell's own parser",
                 changes_hosts=True),
         Command("push", "ringconf:push", "copy corosync.conf to other nodes", (_NODES,),
-                "push [NODE…]\n\nRefused where a node's own file lacks this machine, or has a node that this file "
-                "lacks: this one is\nthen most likely of the past. `hashell -F corosync push` copies it all the same.",
-                example="push", needs="cluster", crmsh="better: refuses a file of the past", changes_hosts=True),
-        Command("pull", "ringconf:pull", "take corosync.conf of another node", (Argument("NODE", "nodes"),),
+                "push [NODE…]\n\nRefuses if the local file looks outdated, that is, if a target's file does not "
+                "list this node or\nlists a node that the local file lacks. `hashell -F corosync push` copies it "
+                "anyway.",
+                example="push", needs="cluster", crmsh="better: refuses to push an outdated file", changes_hosts=True),
+        Command("pull", "ringconf:pull", "copy corosync.conf from another node", (Argument("NODE", "nodes"),),
                 "pull NODE", example="pull node2", needs="cluster", crmsh="same", changes_hosts=True),
         Command("diff", "ringconf:diff", "compare corosync.conf on all nodes", (_NODES,),
                 "diff [--checksum] [NODE…]", example="diff", needs="cluster", crmsh="same", options=(CHECKSUM,)),
-        Command("log", "ringconf:log", "show the log of the ring", (), "log",
+        Command("log", "ringconf:log", "show the membership daemon's log", (), "log",
                 tells=True, example="log", needs="cluster",
                 crmsh="same"),
-        Command("reload", "corosync:reload", "have the ring read corosync.conf again", (), "reload",
+        Command("reload", "corosync:reload", "reload corosync.conf in the running cluster", (), "reload",
                 example="reload", needs="cluster", crmsh="same", changes_hosts=True),
     ), (Below("link", "corosync:link_level"),))  # fmt: skip

@@ -14,12 +14,13 @@ _VALUE = Argument("VALUE", optional=True)
 _TRACES = Option("--all", "also delete its fence devices and constraints")
 _ALL = Option("--all", "all nodes")
 _DELETE = """delete NODE [--all]
-with --all also the fence devices and constraints that are about this node alone"""
+
+--all also deletes the fence devices and constraints that concern only this node."""
 
 
-def _attribute(name: str, what: str, example: str, needs: str = "", crmsh: str = "") -> Command:
+def _attribute(name: str, handler: str, what: str, example: str, needs: str = "", crmsh: str = "") -> Command:
     return Command(
-        name, f"node:{name.replace('-', '_')}", f"show or change {what}", (_ONE, _VERB, _NAME, _VALUE),
+        name, handler, f"show or change {what}", (_ONE, _VERB, _NAME, _VALUE),
         f"{name} NODE set NAME VALUE\n{name} NODE delete NAME\n{name} NODE show NAME", changes=True, example=example,
         needs=needs, confirmed=True, edits=not needs, crmsh=crmsh,
     )  # fmt: skip
@@ -30,36 +31,39 @@ def node_level() -> Level:
         Command("show", "node:show", "show nodes and their attributes", (_NODE,), "show [NODE]", ("list", "status"),
                 tells=True, example="show node1", crmsh="same"),
         Command("standby", "node:standby", "move all resources off nodes", (_NODES,),
-                "standby [-y] [--all|NODE…] [reboot|forever]\n\nWithout NODE, this node is meant. `online` ends it. "
-                "Asks first if services would stop that no\nother node can run.",
+                "standby [-y] [--all|NODE…] [reboot|forever]\n\nThe default is the local node. `online` ends "
+                "standby. Asks for confirmation if resources would stop\nbecause no other node can run them.",
                 changes=True, edits=True, example="standby node2", confirmed=True,
-                crmsh="better: asks before services stop for good", options=(_ALL,)),
-        Command("online", "node:online", "end standby", (_NODES,), "online [--all|NODE…]", changes=True,
+                crmsh="better: asks before causing an outage", options=(_ALL,)),
+        Command("online", "node:online", "take nodes out of standby", (_NODES,), "online [--all|NODE…]", changes=True,
                 edits=True, example="online node2", crmsh="same", options=(_ALL,)),
-        Command("maintenance", "node:maintenance", "leave the node's resources alone", (_NODES,),
-                "maintenance [NODE…]\n\n`ready` ends it. A node that is lost meanwhile is fenced all the same, and its "
-                "resources start elsewhere.", edits=True, example="maintenance node1", crmsh="same", options=(_ALL,)),
-        Command("ready", "node:ready", "end maintenance", (_NODES,), "ready [NODE…]", changes=True,
+        Command("maintenance", "node:maintenance", "put nodes in maintenance mode", (_NODES,),
+                "maintenance [NODE…]\n\nThe cluster stops managing the node's resources until `ready`. If the node "
+                "is lost meanwhile, it is\nstill fenced, and its resources start elsewhere.",
+                edits=True, example="maintenance node1", crmsh="same", options=(_ALL,)),
+        Command("ready", "node:ready", "take nodes out of maintenance mode", (_NODES,), "ready [NODE…]", changes=True,
                 edits=True, example="ready node1", crmsh="same", options=(_ALL,)),
-        Command("fence", "node:fence", "have a node fenced now", (_ONE,),
-                "fence [-y] NODE\n\nThe node is cut off or restarted by its fencing device. Asks first.", ("stonith",),
+        Command("fence", "node:fence", "fence a node", (_ONE,),
+                "fence [-y] NODE\n\nAsks for confirmation, then reboots or isolates the node through its fence "
+                "device.", ("stonith",),
                 changes=True,
-                grave="It goes down as if its power failed.",
+                grave="The node goes down as if its power failed.",
                 example="fence -y node2", needs="cluster", confirmed=True, crmsh="same"),
         Command("clearstate", "node:clearstate", "confirm that a node is down", (_NODE,),
-                "clearstate [-y] NODE\n\nAsks first. Do this only after you made sure that the node is off, because "
-                "the cluster then starts\nits resources elsewhere.",
+                "clearstate [-y] NODE\n\nAsks for confirmation. First make sure that the node is powered off, "
+                "because the cluster then starts\nits resources elsewhere.",
                 changes=True,
-                grave="Only if it is really off: what runs there is started a second time elsewhere.",
+                grave="Only if the node is really off: otherwise its resources will run twice.",
                 example="clearstate -y node2", needs="cluster",
                 confirmed=True, crmsh="same"),
-        Command("server", "node:server", "show the addresses of nodes on the ring", (_NODES,), "server [NODE…]",
+        Command("server", "node:server", "show the network addresses of nodes", (_NODES,), "server [NODE…]",
                 tells=True, example="server", needs="cluster", crmsh="same"),
-        Command("delete", "node:delete", "remove a node that is gone for good", (_ONE,), _DELETE, ("remove",),
+        Command("delete", "node:delete", "delete a decommissioned node from the CIB", (_ONE,), _DELETE, ("remove",),
                 changes=True, example="delete node3", crmsh="same", options=(_TRACES,)),
-        _attribute("attribute", "a permanent attribute of a node", example="attribute node1 set rack 7", crmsh="same"),
-        _attribute("utilization", "a utilization attribute of a node", example="utilization node1 set memory 8192",
-                crmsh="same"),
-        _attribute("status-attr", "an attribute of a node that lasts until it restarts",
+        _attribute("attribute", "node:attribute", "a permanent attribute of a node",
+                   example="attribute node1 set rack 7", crmsh="same"),
+        _attribute("utilization", "node:utilization", "a utilization attribute of a node",
+                   example="utilization node1 set memory 8192", crmsh="same"),
+        _attribute("status-attr", "node:status_attr", "a transient node attribute, which lasts until restart",
                    example="status-attr node1 set load 3", needs="cluster", crmsh="same"),
     ))  # fmt: skip

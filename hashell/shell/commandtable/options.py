@@ -30,18 +30,20 @@ def _single(name: str, value: str) -> Command:
 
 
 def options_level() -> Level:
-    return Level("options", "your preferences", (
+    return Level("options", "show and set shell preferences", (
         Command("show", "options:show", "show options", (Argument("all|OPTION", "options", optional=True),),
-                "show [all|OPTION]\n\nWithout a word you see the options that differ from their defaults.", ("list",),
+                "show [all|OPTION]\n\nWithout arguments, shows the options that differ from their defaults.", ("list",),
                 tells=True, example="show all",
                 crmsh="other: shows what differs from the defaults; `show all` has every option"),
         Command("set", "options:set_", "set an option", (_NAME, Argument("VALUE")),
-                "set OPTION VALUE\n\nIn a session or a script the value holds until its end, and `save` keeps it. As "
-                "a single command it\nis kept at once.", example="set check-mode relaxed",
+                "set OPTION VALUE\n\nAt the prompt or in a script, the value lasts until the session ends, unless "
+                "you `save` it. As a\nsingle command, `set` saves it immediately.", example="set check-mode relaxed",
                 crmsh="other: options are kept in ~/.config/hashell, so you can use both shells side by side; only "
                       "`colorscheme` sets colours"),
-        Command("save", "options:save", "keep the options", (), "save", example="set check-mode relaxed\nsave",
+        Command("save", "options:save",
+            "save the options for future sessions", (), "save", example="set check-mode relaxed\nsave",
                 crmsh="same"),
-        Command("reset", "options:reset", "back to the defaults", (), "reset", example="reset", crmsh="same"),
+        Command("reset", "options:reset",
+            "reset all options to their defaults", (), "reset", example="reset", crmsh="same"),
         *(_single(name, value) for name, value in _SINGLE),
     ))  # fmt: skip

@@ -5,14 +5,14 @@ from __future__ import annotations
 from hashell.shell.commandtypes import Argument, Command, Level
 
 _OWN = """\
-You can add an agent of your own: an executable file PROVIDER/NAME, which is ocf:PROVIDER:NAME here. Put it
-below /usr/lib/ocf/resource.d on every node that may run it. The embedded cluster needs no root for it: use the
-folder resource.d that `cluster start --embedded` names. `info` says what is wrong with an agent."""
+To add a custom agent ocf:PROVIDER:NAME, install it as the executable /usr/lib/ocf/resource.d/PROVIDER/NAME
+on every node that may run it. For an embedded cluster, use the resource.d directory that
+`cluster start --embedded` prints, which needs no root. `info` reports problems with an agent."""
 
 
 def ra_level() -> Level:
     agent = Argument("AGENT", "agents")
-    return Level("ra", "look at resource agents", (
+    return Level("ra", "list and describe resource agents", (
         Command("classes", "ra:classes", "list classes and providers", (), "classes",
                 tells=True, example="classes", crmsh="same"),
         Command("list", "ra:list_", "list the agents of a class",
@@ -24,10 +24,11 @@ def ra_level() -> Level:
         Command("info", "ra:info", "show an agent's parameters and actions",
                 (agent, Argument("CLASS", optional=True), Argument("PROVIDER", optional=True)),
                 "info [CLASS:[PROVIDER:]]TYPE\ninfo TYPE CLASS [PROVIDER]\ninfo cluster\ninfo pacemaker-fenced\n\n"
-                "The last two list the properties of the cluster, and the parameters that every fencing device has.",
+                "`info cluster` describes the cluster properties, and `info pacemaker-fenced` the parameters "
+                "common\nto all fence devices.",
                 ("meta",), tells=True, example="info ocf:pacemaker:Dummy",
                 crmsh="same"),
-        Command("validate", "ra:validate", "have an agent check parameters",
+        Command("validate", "ra:validate", "validate parameters with an agent",
                 (agent, Argument("NAME=VALUE", "agent_values", optional=True, repeat=True)),
                 "validate [CLASS:[PROVIDER:]]TYPE [NAME=VALUE…]", example="validate ocf:pacemaker:Dummy op_sleep=0",
                 crmsh="same"),

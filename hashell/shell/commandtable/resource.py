@@ -24,9 +24,9 @@ _NAME = Argument("NAME")
 _VALUE = Argument("VALUE", optional=True)
 
 
-def _attribute(name: str, what: str, example: str, crmsh: str) -> Command:
+def _attribute(name: str, handler: str, what: str, example: str, crmsh: str) -> Command:
     return Command(
-        name, f"resource:{name}", f"show or change a {what} of a resource", (_RSC, _VERB, _NAME, _VALUE),
+        name, handler, f"show or change a {what} of a resource", (_RSC, _VERB, _NAME, _VALUE),
         f"{name} RESOURCE set NAME VALUE\n{name} RESOURCE delete NAME\n{name} RESOURCE show NAME", changes=True,
         example=example, confirmed=name == "utilization", edits=True, crmsh=crmsh,
     )  # fmt: skip
@@ -35,61 +35,64 @@ def _attribute(name: str, what: str, example: str, crmsh: str) -> Command:
 def _actions() -> tuple[Command, ...]:
     return (
         Command("start", "resource:start", "start resources", (_RSCS,),
-                "start RESOURCE…\n\nSets target-role to Started; constraints decide where it runs. Members that "
-                "somebody stopped on\ntheir own stay stopped, unless you agree when you are asked, or give -y in "
-                "scripts. `stop`,\n`manage`, `unmanage` and `maintenance` treat members in the same way. `options "
-                "manage-children`\nanswers it for good.",
+                "start RESOURCE…\n\nSets target-role to Started; constraints decide where the resource runs. "
+                "Members that were stopped\nindividually stay stopped, unless you confirm the prompt or pass -y. "
+                "`stop`, `manage`, `unmanage`\nand `maintenance` treat members in the same way. `options "
+                "manage-children` sets a fixed answer.",
                 changes=True, edits=True, example="start cache", crmsh="same"),
         Command("stop", "resource:stop", "stop resources", (_RSCS,),
-                "stop RESOURCE…\n\nSets target-role to Stopped. That stops all of a group or clone. Of a group's "
-                "member it stops that\nmember, and those behind it in the group, which need it.", changes=True,
+                "stop RESOURCE…\n\nSets target-role to Stopped. Stopping a group or clone stops all its members. "
+                "Stopping a group\nmember also stops the members after it, which depend on it.", changes=True,
                 edits=True, example="stop cache", crmsh="same"),
         Command("restart", "moving:restart", "stop resources and start them again", (_RSCS,),
-                "restart RESOURCE…\n\nWaits for the stop and then for the start, and tells what it waits for. If you "
-                "interrupt it, the\nresources are started again. A resource that does not run is started.",
+                "restart RESOURCE…\n\nWaits for the stop and then for the start, and reports progress. If you "
+                "interrupt it, the resources\nare started again. A resource that is not running is just started.",
                 changes=True, example="restart web", needs="cluster", crmsh="same"),
         Command("promote", "resource:promote", "promote a clone", (_RSC,), "promote RESOURCE", changes=True,
                 edits=True, example="promote db-clone",
-                crmsh="better: also takes the name of the clone's member"),
+                crmsh="better: also accepts the name of the cloned resource"),
         Command("demote", "resource:demote", "demote a clone", (_RSC,), "demote RESOURCE", changes=True,
                 edits=True, example="demote db-clone",
-                crmsh="better: also takes the name of the clone's member"),
+                crmsh="better: also accepts the name of the cloned resource"),
         Command("manage", "resource:manage", "let the cluster manage a resource", (_RSC,), "manage RESOURCE",
                 changes=True, edits=True, example="manage web", crmsh="same"),
-        Command("unmanage", "resource:unmanage", "keep the cluster's hands off a resource", (_RSC,),
+        Command("unmanage", "resource:unmanage", "stop managing a resource, without stopping it", (_RSC,),
                 "unmanage RESOURCE", edits=True, example="unmanage web", crmsh="same"),
-        Command("maintenance", "resource:maintenance", "maintenance of one resource",
+        Command("maintenance", "resource:maintenance", "turn maintenance mode on or off for a resource",
                 (_RSC, Argument("on|off", "", ("on", "off"), optional=True)),
-                "maintenance RESOURCE [on|off]\n\nIn maintenance it is not even monitored.",
+                "maintenance RESOURCE [on|off]\n\nUnlike an unmanaged resource, a resource in maintenance mode is "
+                "not monitored.",
                 edits=True, example="maintenance web on\nmaintenance web off", crmsh="same"),
         Command("move", "moving:move", "move a resource to a node", (_RSC, _NODE, _HOW),
                 "move RESOURCE [NODE] [--keep] [--lifetime DURATION] [force]\n\nWaits until the resource has moved, "
-                "then removes the constraint cli-prefer-RESOURCE again, unless\nthe resource would go back at once. "
-                "--keep leaves the constraint until `clear`, and --lifetime for a\ntime: PT10M is ten minutes.\n"
-                "If you interrupt it, the cluster goes on with the move, and the constraint stays until `clear`.\n"
-                "Without NODE, or with force, the resource is banned from the node where it runs. If it runs on NODE\n"
-                "already, force, --keep or --lifetime hold it there. Asks first if no other node is left.\n"
-                "Of a promotable clone it is the primary that moves; all copies go on running.",
+                "then removes the constraint cli-prefer-RESOURCE, unless the\nresource would move straight back. "
+                "--keep retains the constraint until `clear`, and --lifetime for a\nduration (PT10M is ten "
+                "minutes). If you interrupt the command, the move continues and the constraint\nstays until "
+                "`clear`.\n\nWithout NODE, or with force, the resource is banned from its current node. If it "
+                "already runs on\nNODE, use force, --keep or --lifetime to pin it there. Asks for confirmation if "
+                "no node would be\nleft to run it.\n\nFor a promotable clone, only the promoted role moves; all "
+                "instances keep running.",
                 ("migrate",), changes=True, confirmed=True,
                 example="move spare node2", needs="cluster",
                 crmsh="other: waits until the resource has moved, then removes the constraint, so that you need not "
                       "remember it; --keep leaves it. Without a node, no `force` is needed",
                 options=(_KEEP, _LIFETIME)),
         Command("ban", "moving:ban", "keep a resource off a node", (_RSC, _NODE, _HOW),
-                "ban RESOURCE [NODE] [--lifetime DURATION] [-y]\n\nLasts until `clear`, or until the lifetime ends: "
-                "PT10M is ten minutes. `status` shows it. Without\nNODE, the node is meant where the resource runs. "
-                "Asks first if no other node is left for it.", changes=True, confirmed=True,
+                "ban RESOURCE [NODE] [--lifetime DURATION] [-y]\n\nNODE defaults to the resource's current node. "
+                "The ban appears in `status`, and lasts until `clear`\nor until its lifetime expires (PT10M is ten "
+                "minutes). Asks for confirmation if no other node can run\nthe resource.", changes=True, confirmed=True,
                 example="ban spare --lifetime PT10M", needs="cluster",
-                crmsh="better: asks before services stop for good",
+                crmsh="better: asks before causing an outage",
                 options=(_KEEP._replace(hidden=True), _LIFETIME)),
-        Command("clear", "resource:clear", "remove the constraints of move and ban", (_RSC, _NODE),
+        Command("clear", "resource:clear", "remove the constraints created by move and ban", (_RSC, _NODE),
                 "clear RESOURCE [NODE]", ("unmove", "unban", "unmigrate"), changes=True,
                 edits=True, example="clear spare", needs="cluster", crmsh="same"),
-        Command("cleanup", "resource:cleanup", "forget failures, so that the cluster tries again",
+        Command("cleanup", "resource:cleanup", "clear failures, so that the cluster tries again",
                 (_OPT_RSC, _NODE, _FORCE), "cleanup [RESOURCE] [NODE] [force]", changes=True,
                 example="cleanup web", needs="cluster",
                 crmsh="better: refuses unknown names"),
-        Command("refresh", "resource:refresh", "forget the history and probe again", (_OPT_RSC, _NODE, _FORCE),
+        Command("refresh", "resource:refresh",
+            "delete the operation history and probe again", (_OPT_RSC, _NODE, _FORCE),
                 "refresh [RESOURCE] [NODE] [force]", ("reprobe",), changes=True,
                 example="refresh web node1", needs="cluster",
                 crmsh="better: refuses unknown names"),
@@ -99,12 +102,13 @@ def _actions() -> tuple[Command, ...]:
 def _tracing() -> tuple[Command, ...]:
     words = (_RSC, Argument("OPERATION", optional=True), Argument("INTERVAL", optional=True))
     return (
-        Command("trace", "resource:trace", "have the agent write a trace of what it does",
+        Command("trace", "resource:trace", "enable tracing of a resource's agent",
                 (*words, Argument("FOLDER", "files", optional=True)),
-                "trace RESOURCE [OPERATION] [INTERVAL] [FOLDER]\n\nWithout OPERATION all operations are traced. "
-                "Works with agents written in shell with the usual\nlibrary.",
+                "trace RESOURCE [OPERATION] [INTERVAL] [FOLDER]\n\nWithout OPERATION, traces all operations. Works "
+                "with shell agents that use ocf-shellfuncs.",
                 example="trace web monitor", crmsh="same"),
-        Command("untrace", "resource:untrace", "end the trace", words, "untrace RESOURCE [OPERATION] [INTERVAL]",
+        Command("untrace", "resource:untrace",
+            "disable tracing of a resource's agent", words, "untrace RESOURCE [OPERATION] [INTERVAL]",
                 example="trace web monitor\nuntrace web monitor", crmsh="same"),
     )  # fmt: skip
 
@@ -120,16 +124,16 @@ def resource_level() -> Level:
                 crmsh="better: without a name it shows all resources"),
         Command("constraints", "resource:constraints", "show the constraints of a resource", (_RSC,),
                 "constraints RESOURCE", tells=True, example="constraints web",
-                crmsh="better: prints statements, and the orders as well"),
-        Command("operations", "resource:operations", "show the operations done", (_OPT_RSC, _NODE),
+                crmsh="better: prints statements, and includes ordering constraints"),
+        Command("operations", "resource:operations", "show the operation history", (_OPT_RSC, _NODE),
                 "operations [RESOURCE] [NODE]", tells=True, example="operations web",
-                crmsh="better: also shows operations that were undone since"),
-        Command("failcount", "resource:failcount", "show or delete the failures of a resource on a node",
+                crmsh="better: also shows operations that later ones have superseded"),
+        Command("failcount", "resource:failcount", "show, set or delete a resource's fail count on a node",
                 (_RSC, _VERB, Argument("NODE", "nodes"), _VALUE, Argument("OPERATION", optional=True),
                  Argument("INTERVAL", optional=True)),
-                "failcount RESOURCE show NODE\nfailcount RESOURCE delete NODE\n"
-                "failcount RESOURCE set NODE VALUE [OPERATION [INTERVAL]]\n\nOPERATION is monitor without a word; 0 "
-                "without one is for all.", example="failcount web show node1", crmsh="same"),
+                "failcount RESOURCE show NODE\nfailcount RESOURCE delete NODE\nfailcount RESOURCE set NODE VALUE "
+                "[OPERATION [INTERVAL]]\n\nOPERATION defaults to monitor. Setting 0 without OPERATION clears the "
+                "counts of all operations.", example="failcount web show node1", crmsh="same"),
         Command("secret", "secret:secret", "keep a parameter out of the CIB",
                 (_RSC, Argument("VERB", "", _SECRET_VERBS, optional=True), Argument("NAME", optional=True),
                  Argument("VALUE", optional=True, repeat=True)),
@@ -150,17 +154,23 @@ def resource_level() -> Level:
                 example="secret web set passwd sesame", needs="cluster",
                 crmsh="better: all nodes get the value or none does, also those that join or return later",
                 options=_SECRET),
-        Command("why", "status:why", "explain where a resource is and why", (_RSC, _NODE),
-                "why RESOURCE|NODE [NODE] [--output-as=text|json|xml]\n\nSays why the resource runs there, is stopped, "
-                "moves or waits. For each cause it names the one\ncommand that removes it.",
+        Command("why", "status:why", "explain a resource's placement or state", (_RSC, _NODE),
+                "why RESOURCE|NODE [NODE] [--output-as=text|json|xml]\n\nExplains why the resource runs where it "
+                "does, or is stopped, moving or waiting. Each cause comes\nwith the command that removes it.",
                 forms=True, tells=True, example="why web node2", crmsh="new"),
-        Command("scores", "resource:scores", "show the scores behind the placement", (), "scores",
+        Command("scores", "resource:scores", "show the placement scores", (), "scores",
                 tells=True, example="scores",
                 crmsh="same"),
     )  # fmt: skip
     attributes = (
-        _attribute("meta", "meta attribute", "meta web set priority 10", crmsh="same"),
-        _attribute("param", "parameter", "param web set op_sleep 1", crmsh="same"),
-        _attribute("utilization", "utilization attribute", "utilization web set memory 512", crmsh="same"),
+        _attribute("meta", "resource:meta", "meta attribute", "meta web set priority 10", crmsh="same"),
+        _attribute("param", "resource:param", "parameter", "param web set op_sleep 1", crmsh="same"),
+        _attribute(
+            "utilization",
+            "resource:utilization",
+            "utilization attribute",
+            "utilization web set memory 512",
+            crmsh="same",
+        ),
     )
-    return Level("resource", "start, stop, move and look at resources", _actions() + looks + attributes + _tracing())
+    return Level("resource", "start, stop, move and inspect resources", _actions() + looks + attributes + _tracing())

@@ -18,42 +18,42 @@ def root_level() -> Level:
         "hashell", "the cluster shell",
         (
             *status_commands(),
-            Command("monitor", "programs:monitor", "watch the cluster on the whole screen", (_WORDS,),
-                    "monitor [--web] …\n\n`hashell monitor --help` has the options.",
+            Command("monitor", "programs:monitor", "open the full-screen cluster monitor", (_WORDS,),
+                    "monitor [--web] …\n\nSee `hashell monitor --help` for the options.",
                     example="monitor", needs="terminal", crmsh="new", parser=PROGRAMS["monitor"]),
-            Command("simulate", "programs:simulate", "show what the cluster would do with a CIB", (_WORDS,),
-                    "simulate …\n\n`hashell simulate --help` has the options.", example="simulate -x cib.xml -S",
+            Command("simulate", "programs:simulate", "simulate the cluster's response to events", (_WORDS,),
+                    "simulate …\n\nSee `hashell simulate --help` for the options.", example="simulate -x cib.xml -S",
                     crmsh="new: `crm_simulate` does the same", parser=PROGRAMS["simulate"]),
-            Command("demo", "programs:demo", "a cluster of three nodes on this machine, with a web server", (_WORDS,),
-                    "demo …\n\n`hashell demo --help` has the options.", example="demo", needs="terminal", crmsh="new",
+            Command("demo", "programs:demo", "run a three-node demo cluster with a web server on this host", (_WORDS,),
+                    "demo …\n\nSee `hashell demo --help` for the options.",
+                    example="demo", needs="terminal", crmsh="new",
                     options=(Option("--stop", "stop an earlier demo's cluster"), Option("-h --help", "print help"))),
-            Command("check", "textfiles:check", "check a file of statements, without a cluster",
+            Command("check", "textfiles:check", "validate configuration files without a cluster",
                     (Argument("FILE", "files", repeat=True),),
-                    "check [--strict] FILE…\n\nChecks syntax, structure, agents and their parameters, and names the "
-                    "place of each fault. Warnings\nalone are no failure, unless you give --strict. - is standard "
-                    "input.",
+                    "check [--strict] FILE…\n\nChecks syntax, structure, agents and their parameters, and gives the "
+                    "location of each error.\nWarnings fail the check only with --strict. Use - for standard input.",
                     example="check web.crm", crmsh="new", options=(_STRICT,), strict=True),
-            Command("fmt", "textfiles:fmt", "rewrite a file of statements in its usual form",
+            Command("fmt", "textfiles:fmt", "reformat configuration files in the standard style",
                     (Argument("FILE", "files", repeat=True),),
-                    "fmt [--check|--diff] FILE…\n\nComments and meaning stay as they are, and so does a statement "
-                    "that cannot be read.\n--check only tells which files would change, --diff shows how. - is "
-                    "standard input.",
+                    "fmt [--check|--diff] FILE…\n\nPreserves comments and meaning, and leaves invalid statements "
+                    "unchanged. --check only lists the\nfiles that would change, and --diff only shows the changes. "
+                    "Use - for standard input.",
                     example="fmt --diff web.crm", crmsh="new", options=_FORMAT, strict=True),
-            Command("from-keepalived", "keepalived:translate", "turn a configuration of keepalived into statements",
+            Command("from-keepalived", "keepalived:translate", "convert keepalived.conf to cluster configuration",
                     (Argument("[NODE=]FILE", "files", repeat=True),),
-                    "from-keepalived [NODE=]FILE…\n\nPrints statements for `configure load update`. Name the file of "
-                    "each node, as node1=FILE, and\ntheir priorities become preferences. What it cannot translate is "
-                    "named by its line, with what to do\ninstead. - is standard input.",
+                    "from-keepalived [NODE=]FILE…\n\nPrints statements for `configure load update`. Give each "
+                    "node's file, as in node1=FILE, to turn the\npriorities into location preferences. Unsupported "
+                    "settings are reported with their line and an\nalternative. Use - for standard input.",
                     example="from-keepalived node1=keepalived.conf", crmsh="new"),
             Command("report", "report:report", "collect configuration, state, logs and scheduler inputs in a file",
                     (_WORDS,), REPORT_HELP, example="report -f 2H trouble", needs="cluster", crmsh="same",
                     options=REPORT_OPTIONS, strict=True),
-            Command("completion", "programs:completion", "print the completion for your login shell",
+            Command("completion", "programs:completion", "print the completion script for your login shell",
                     (Argument("bash|zsh|fish", "", ("bash", "zsh", "fish")),), "completion bash|zsh|fish",
                     example="completion bash", crmsh="new"),
         ),
         tuple(Below(name, f"{name}:{name}_level") for name in (
             "configure", "resource", "node", "cluster", "cib", "maintenance", "corosync", "ra", "options", "script",
             "site", "sbd", "history", "cibstatus")),
-        "Type a command, or the name of a level to enter it. TAB completes, `help COMMAND` explains.",
+        "Type a command, or the name of a level to enter it. TAB completes, and `help COMMAND` shows details.",
     )  # fmt: skip

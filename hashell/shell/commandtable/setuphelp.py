@@ -5,24 +5,24 @@ init [-y] [-n NAME] [-i ADDRESS|INTERFACE]… [-N HOST]… [OPTION]…
 init ssh|firewalld|corosync|sbd|cluster|admin|qdevice [OPTION]…
 init --embedded N
 
-Writes corosync.conf and the ring's key, on this machine and over ssh on each HOST. Then it starts the nodes,
-now and at each boot, and sets a few options. If they are missing, it makes the user hacluster, the group
-haclient and the systemd unit. A running cluster is never replaced, and files of a former one are set aside.
-You can repeat the command: what is done already stays as it is.
+Writes corosync.conf and the authentication key on this host and, over SSH, on each HOST. Then starts the nodes,
+enables them at boot, and sets initial cluster options. Creates the hacluster user, the haclient group and the
+systemd unit if they are missing. Never replaces a running cluster, and backs up the files of a previous one.
+The command is safe to repeat: completed steps are skipped.
 
-    -y                  does not ask
+    -y                  do not ask for confirmation
     -n NAME             the name of the cluster (default: hacluster)
-    -i ADDRESS          this machine's address or interface for the ring; repeat it for further links
-    -N HOST             a further machine that becomes a node
-    --install           installs hashell there, from the repository that this machine's apt has it from
-    -I                  takes IPv6 addresses
-    -t knet|udpu        the transport; knet is encrypted, udpu is open to everybody on its network
-    -A IP               an address of the cluster as a whole, which one of its nodes has
-    -s DEVICE           fencing through a disk that all nodes share, up to three of them (help sbd)
+    -i ADDRESS          this host's address or interface for cluster traffic; once per link
+    -N HOST             an additional node
+    --install           install hashell on the nodes, from the apt repository that this host uses
+    -I                  use IPv6 addresses
+    -t knet|udpu        the transport; knet is encrypted, udpu is open to anyone on its network
+    -A IP               a virtual IP for administering the cluster
+    -s DEVICE           a shared disk for SBD fencing; up to three (see help sbd)
     -w WATCHDOG         for -s: the watchdog device or its driver (default: /dev/watchdog)
-    -q                  says less
+    -q                  print less
 
-For a quorum device on a machine that runs corosync-qnetd:
+For a quorum device, with corosync-qnetd running on HOST:
 
     --qnetd-hostname HOST
     --qdevice-algo ffsplit|lms
@@ -32,57 +32,58 @@ For a quorum device on a machine that runs corosync-qnetd:
     --qdevice-heuristics "/PATH/COMMAND ARGUMENTS;…"
     --qdevice-heuristics-mode on|sync|off
 
-A word without a dash does one step alone. ssh exchanges keys with each -N HOST, firewalld opens the ports,
-corosync writes its file and key, and cluster starts the nodes. On a cluster that runs, sbd -s, admin -A and
-qdevice --qnetd-hostname add what their options say.
---embedded N starts N nodes on this machine, without root, for trying things out."""
+Name a stage to run only that stage: ssh exchanges keys with each -N HOST, firewalld opens the ports,
+corosync writes corosync.conf and the key, and cluster starts the nodes. On a running cluster, sbd -s,
+admin -A and qdevice --qnetd-hostname add SBD, a virtual IP and a quorum device, respectively.
+
+--embedded N starts a test cluster of N nodes on this host, without root."""
 
 JOIN_HELP = """\
 join -c HOST [-y] [-n NAME] [-i ADDRESS|INTERFACE]… [-q] [--voter] [--install]
 join ssh|firewalld|ssh_merge|cluster -c HOST
 
-Shows what it will do, and asks. ssh may ask for the password of HOST, at a terminal. After that, root on each
-node reaches every other node with a key; `join ssh` does only this. You can repeat the command: what is done
-already stays as it is.
+Shows the plan and asks for confirmation. At a terminal, SSH may prompt for the password of HOST. Afterwards,
+root has key-based SSH access between all nodes; `join ssh` sets up only that. The command is safe to repeat:
+completed steps are skipped.
 
     -c HOST      a node of the cluster
-    -y           does not ask
-    -n NAME      only if the cluster has that name
-    -i ADDRESS   this machine's address or interface, for each link (default: the one that reaches HOST)
-    --voter      this machine only votes: it runs no resources, and the loss of one of two nodes leaves a majority
-    --install    installs hashelld here, and hashell's shell on the other nodes, where they are missing
-    -q           says less"""
+    -y           do not ask for confirmation
+    -n NAME      join only if the cluster has this name
+    -i ADDRESS   this host's address or interface; once per link (default: the one that reaches HOST)
+    --voter      join as a voter, which runs no resources but keeps quorum when one of two nodes fails
+    --install    install hashelld here and the hashell shell on the other nodes, if missing
+    -q           print less"""
 
 ADD_REMOTE_HELP = """\
 add-remote [-y] [-q] [-n NAME] [-i ADDRESS] [-p PORT] HOST
 
-HOST becomes a remote node: it runs services of the cluster and has no vote. Its daemon has to be installed:
-hashell, or Debian's package pacemaker-remote. Shows what it will do, and asks. You can repeat the command:
-what is done already stays as it is.
+Adds HOST as a remote node, which runs resources but has no vote. HOST needs hashell or Debian's
+pacemaker-remote package. Shows the plan and asks for confirmation. The command is safe to repeat: completed
+steps are skipped.
 
-    -y           does not ask
-    -n NAME      the name of the node (default: that of the machine)
-    -i ADDRESS   the address at which the cluster reaches it (default: that of HOST)
-    -p PORT      the port of its daemon (default: 3121)
-    -q           says less"""
+    -y           do not ask for confirmation
+    -n NAME      the name of the node (default: its host name)
+    -i ADDRESS   the address that the cluster connects to (default: that of HOST)
+    -p PORT      the port of the remote daemon (default: 3121)
+    -q           print less"""
 
 MIGRATE_HELP = """\
 migrate [-y] [--maintenance] --to hashell|pacemaker [NODE…]
 migrate --check --to hashell|pacemaker [NODE…] [--output-as=text|json]
 migrate --finish
 
-Has hashell run a cluster of Corosync and Pacemaker, or the other way round, while its services go on. First it
-looks at all machines, says what speaks against it, shows what it will do, and asks. Then one node after the
-other has its turn: its services leave, it stops, the other software starts there, and services may come back. A
-node waits until the cluster is well. Without a NODE, all have their turn.
+Migrates a running cluster from Corosync and Pacemaker to hashell, or back. First checks all hosts, reports any
+obstacles, shows the plan and asks for confirmation. Then, one node at a time, it moves the resources away, stops
+the old stack, starts the new one, and lets the resources return. It waits for a healthy cluster before each
+node. The default is all nodes.
 
-If it is broken off at any moment, even by a power loss, type it again: it goes on. With the other --to it goes
-back. A node that does not come back changed is taken back as it was.
+After an interruption, even a power loss, repeat the command to resume, or give the other --to value to go back.
+A node that fails to rejoin with the new stack is rolled back.
 
-    --check         only looks; the exit code is 0 if nothing speaks against it
-    --maintenance   services stay where they are, but nobody recovers one that fails meanwhile
-    --finish        the cluster keeps to what an older Pacemaker knows, so that it can come back; this ends it
-    -y              does not ask"""
+    --check         only run the checks; the exit code is 0 if they pass
+    --maintenance   leave resources running in place; failures are not recovered meanwhile
+    --finish        release the feature set, which was held back to allow a return to an older Pacemaker
+    -y              do not ask for confirmation"""
 
 UPGRADE_HELP = """\
 upgrade [-y] [--check] [--maintenance] WHEEL|FOLDER [NODE…]
@@ -91,17 +92,16 @@ upgrade [-y] [--check] [--maintenance] --restart [NODE…]
 upgrade [-y] --install [NODE…]
 upgrade
 
-Installs another release of hashell, from a wheel or a checkout, while services go on. As with `migrate`, one node
-after the other has its turn: its services leave, it stops, the release is installed, it starts, and services may
-come back. A node that does not start with the new release gets the former one back.
+Installs another release of hashell on a running cluster, from a wheel or a source checkout. One node at a time,
+it moves the resources away, stops the node, installs the release, starts the node, and lets the resources
+return. A node that fails to start is rolled back to the previous release.
 
-With --run, a command of yours is run on each machine while its node is stopped, such as an upgrade of the system.
-Pacemaker's nodes have their turns in the same way. With --restart, nodes that were started before the installed
-release came, from a package for one, are started anew. `upgrade` alone goes on with one that was broken off.
+With --run, it runs your command, such as a system upgrade, on each host while its node is stopped. This also
+works on Pacemaker nodes. With --restart, it restarts the nodes that are not yet running their installed release,
+for example after a package update. With --install, it installs the packages of this host's release on the other
+hosts, and copies the repository if that is a local directory. `upgrade` alone resumes an interrupted upgrade.
 
-With --install, the others get the packages of this machine's release, and their repository if it is a folder here.
-
-    --check         only looks; the exit code is 0 if nothing speaks against it
-    --maintenance   services stay where they are, but nobody recovers one that fails meanwhile
-    --reboot        each machine starts anew after the command
-    -y              does not ask"""
+    --check         only run the checks; the exit code is 0 if they pass
+    --maintenance   leave resources running in place; failures are not recovered meanwhile
+    --reboot        reboot each host after the command
+    -y              do not ask for confirmation"""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hashell.shell.commandtypes import Argument, Command
 
-OUTPUT = "--output-as=text|json|xml chooses the form of the output."
+OUTPUT = "--output-as=text|json|xml selects the output format."
 
 
 def status_commands() -> tuple[Command, ...]:
@@ -34,9 +34,9 @@ def status_commands() -> tuple[Command, ...]:
         Command("verify", "status:verify", "check the configuration of the cluster",
                 (Argument("scores", "", ("scores",), optional=True),), "verify [scores]", tells=True, example="verify",
                 crmsh="same"),
-        Command("why", "status:why", "explain where a resource is and why",
+        Command("why", "status:why", "explain the state of a resource or node",
                 (Argument("RESOURCE|NODE", "members"), Argument("NODE", "nodes", optional=True)),
-                "why RESOURCE|NODE [NODE] [--output-as=text|json|xml]\n\nShows the causes by which the cluster itself "
-                "decided, each with the one command that removes it.\nOf a node it says how it is, and when it was "
-                "fenced last.", forms=True, tells=True, example="why web", crmsh="new"),
+                "why RESOURCE|NODE [NODE] [--output-as=text|json|xml]\n\nFor a resource, shows the scheduler's "
+                "reasons for its placement, each with the command that removes\nit. For a node, shows its state and "
+                "when it was last fenced.", forms=True, tells=True, example="why web", crmsh="new"),
     )  # fmt: skip

@@ -46,7 +46,7 @@ def read_value(path: str, label: str) -> str:
 def validate_value(value: str) -> None:
     """Raise HashellError for a value that cannot be passed to an agent, or is only a stand-in."""
     if value in (PLACEHOLDER, HIDDEN):
-        raise failed(f"{value} only stands for a secret", "enter the real value", reason="invalid-secret")
+        raise failed(f"{value} is only a placeholder for a secret", "enter the real value", reason="invalid-secret")
     if any(character == "\0" or "\ud800" <= character <= "\udfff" for character in value):
         raise failed(
             "the value is not UTF-8 text without NUL characters",

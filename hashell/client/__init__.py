@@ -1,1 +1,1 @@
-"""One connection to a cluster, live or a CIB file, and the one door for changes to it."""
+"""The client API for reading and changing a live cluster or a CIB file."""

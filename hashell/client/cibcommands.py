@@ -1,8 +1,7 @@
-"""A change of the configuration as one command for each object that it touches. Pure.
+"""Converts a configuration change into per-object CIB commands, for users restricted by ACLs. Does no I/O.
 
-A patch of the whole CIB changes its version too, and access rules may keep a user from that although he may change
-some objects. His change is made by one command for each of these objects, as Pacemaker's own tools make theirs. A
-command names only what differs, so objects that the user may not see stay as they are.
+A patch of the whole CIB also changes its version, which ACLs may forbid even to a user who may change some objects.
+Per-object commands, as Pacemaker's tools send them, mention only the differences, so hidden objects stay intact.
 """
 
 from __future__ import annotations
@@ -15,15 +14,15 @@ from hashell.lightclass import dataclass
 from hashell.model.document import CallOption
 from hashell.model.patchset import element_path
 
-#: In these the order of children means something, and merging puts new ones last.
+# Elements whose child order matters. A merge can only append children.
 _ORDERED = ("group", "resource_set", "acl_role", "acl_target", "acl_group", "fencing-topology")
-#: What tells an element from its siblings of the same tag.
+# The attributes that distinguish an element from its siblings of the same tag.
 _NAMES = ("id", "id-ref")
 
 
 @dataclass(frozen=True)
 class CibCommand:
-    """One command for the CIB manager; `section` is an XPath where the options say so."""
+    """A command for the CIB manager. With the XPATH option, `section` is an XPath."""
 
     op: str
     section: str
@@ -32,12 +31,12 @@ class CibCommand:
 
 
 def partly_seen(cib: etree._Element) -> bool:
-    """Whether access rules hide a part of this CIB, its own version first of all."""
+    """Return whether ACLs hide part of this CIB, which shows in its missing version."""
     return "epoch" not in cib.attrib
 
 
 def cib_commands(old: etree._Element, new: etree._Element) -> list[CibCommand]:
-    """The commands that turn one `<configuration>` into another, in the order in which they have to be carried out."""
+    """Return the commands that turn one `<configuration>` into another, in execution order."""
     found = _Difference()
     merged = found.compare(old, new)
     made = [] if merged is None else [CibCommand("cib_modify", "configuration", merged, CallOption.CAN_CREATE)]
@@ -50,14 +49,14 @@ class _Difference:
         self.replaces: list[CibCommand] = []
 
     def compare(self, old: etree._Element, new: etree._Element) -> etree._Element | None:
-        """What has to be merged into `old`, or None. What merging cannot do is noted separately."""
+        """Return the fragment to merge into `old`, or None. Deletions and replacements are collected separately."""
         if _text(old) == _text(new):
             return None
         theirs, ours = _by_key(old), _by_key(new)
         kept = [key for key in theirs if key in ours]
         moved = old.tag in _ORDERED and list(ours)[: len(kept)] != kept
         if any(name not in new.attrib for name in old.attrib) or moved:
-            # The id finds it, whatever section it is in.
+            # The CIB manager finds the element by id in any section.
             self.replaces.append(CibCommand("cib_replace", "configuration", copy.deepcopy(new)))
             return None
         self.deletes += [
@@ -83,7 +82,7 @@ class _Difference:
 
 
 def _by_key(element: etree._Element) -> dict[tuple[str, str, int], etree._Element]:
-    """Children by what identifies them in both trees: tag and id, or the number of those without an id."""
+    """Index an element's children by (tag, id, occurrence number), so that two trees can be matched."""
     found: dict[tuple[str, str, int], etree._Element] = {}
     for child in element.iterchildren(etree.Element):
         number, name = 0, child.get("id") or child.get("id-ref") or ""

@@ -1,4 +1,4 @@
-"""One API over a live cluster or a CIB file: what the shell, the monitor and scripts are written against."""
+"""The common interface to a live cluster or a CIB file, used by the shell, the monitor and scripts."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from hashell.grammar.cib import Cib
     from hashell.stack.wire.cib.storagereport import StorageReport
 
-#: How often a change is begun anew because somebody else changed the configuration meanwhile.
+# How many times a change is attempted when it conflicts with concurrent changes.
 _CHANGE_TRIES = 20
 
 
@@ -31,17 +31,17 @@ def _raise_if_error(diagnostic: Diagnostic) -> None:
 
 
 class Cluster(ABC):
-    """A connection. Every method may raise HashellError with a diagnostic that says what to do.
+    """A connection to a cluster. Every method may raise HashellError with a diagnostic and a remedy.
 
-    A CIB that is handed out is the caller's own copy. What is committed is noted in the user's record of changes.
+    Returned CIBs are the caller's own copies. Commits are added to the user's rollback record.
     """
 
     live = False
 
     def __init__(self, source: Source) -> None:
         self.source = source
-        self.purpose = ""  #: the command that makes the next changes, in short
-        self.takes_back: tuple[str, ...] = ()  #: the recorded changes that the next one puts back
+        self.purpose = ""  # a short form of the command that makes the next changes
+        self.takes_back: tuple[str, ...] = ()  # ids of the recorded changes that the next commit reverts
         self.change_count = 0  #: requests through this connection that changed the configuration or state
         self._record: Record | None = None
         self._is_recording = True
@@ -49,13 +49,13 @@ class Cluster(ABC):
         #: that must not stop between two changes collects them instead.
         self.on_caveat: Callable[[Diagnostic], None] = _raise_if_error
         self._caveats: list[Diagnostic] = []
-        #: By node and resource, the operation that failed last while this connection was followed, and when in epoch
-        #: seconds. What was cleaned up is forgotten, and what went with its node's history is kept.
+        # The last failure seen while following the CIB, as (epoch seconds, operation) by (node, resource). A cleanup
+        # removes the entry; the loss of a node's whole history does not.
         self.failures: dict[tuple[str, str], tuple[float, etree._Element]] = {}
 
     @property
     def record(self) -> Record:
-        """The changes that can be taken back."""
+        """The rollback record of committed changes."""
         if self._record is None:
             from hashell.client.undo.record import Record
 
@@ -64,7 +64,7 @@ class Cluster(ABC):
 
     @property
     def unrecorded(self) -> str:
-        """Why the last change could not be noted; "" if it was."""
+        """The reason why the last change could not be recorded for rollback, or ""."""
         return self._record.problem if self._record is not None else ""
 
     @contextmanager
@@ -78,17 +78,17 @@ class Cluster(ABC):
 
     @abstractmethod
     async def cib(self) -> etree._Element:
-        """The whole CIB, status included."""
+        """Return the whole CIB, including the status section."""
 
     async def commit(self, old: etree._Element, new: etree._Element) -> None:
-        """Make the difference between `old` (as read) and `new` real, if the configuration is still that of `old`.
+        """Apply the difference between `old` and `new`, provided that the configuration still equals `old`.
 
-        Raises HashellError with Conflict when somebody else changed it, with Refused when the cluster says no.
-        Whoever wants a change asks `change`, which begins anew after a conflict.
+        Raises HashellError with Conflict after a concurrent change, or with Refused if the cluster rejects it. Callers
+        should normally use `change`, which retries on conflict.
         """
         from hashell.client.undo.failing import failing
 
-        then = old if not self.live or self.is_newest(old) else await self.newest()  # what runs is another thing by now
+        then = old if not self.live or self.is_newest(old) else await self.newest()  # the status may have changed
         await self._commit(old, new)
         self._count_commit(old, new)
         if self._is_recording:
@@ -117,24 +117,24 @@ class Cluster(ABC):
 
     @abstractmethod
     async def _commit(self, old: etree._Element, new: etree._Element) -> None:
-        """Do what `commit` says."""
+        """Write the difference between `old` and `new`; the backend's part of `commit`."""
 
     def is_newest(self, cib: etree._Element) -> bool:
-        """Whether a CIB that this connection handed out is the newest, as far as that is known without reading."""
+        """Return whether a CIB from this connection is known to be current, without reading it again."""
         return False
 
     async def newest(self) -> etree._Element:
-        """The whole CIB, read again even if this connection follows it."""
+        """Return a freshly read CIB, bypassing any cached copy."""
         return await self.cib()
 
     async def change(
         self, edit: Callable[[Cib], object], *, read: etree._Element | None = None
     ) -> tuple[etree._Element, Cib]:
-        """Have `edit` change the configuration as it is at that moment: the CIB before, and the changed one.
+        """Apply `edit` to the current configuration, commit it, and return the CIB before and after.
 
-        `edit` is called again on the newer configuration when somebody else was first. Raises HashellError.
+        After a conflict, `edit` is called again on the newer configuration. Raises HashellError.
 
-        read: a CIB that the caller has read already. Then `edit` must not change it in place, but set `root` to another
+        read: a CIB that the caller has already read. `edit` must then not modify it in place, but set `root` to another
         document.
         """
         from hashell.grammar.cib import Cib
@@ -154,7 +154,7 @@ class Cluster(ABC):
         return old, cib
 
     async def replace(self, new: etree._Element) -> None:
-        """Make `new` the whole CIB whatever was there before."""
+        """Replace the whole CIB with `new`, overwriting any concurrent changes."""
         old = await self.newest()
         await self._replace(new)
         self._count_commit(old, new)
@@ -163,46 +163,46 @@ class Cluster(ABC):
 
     @abstractmethod
     async def _replace(self, new: etree._Element) -> None:
-        """Do what `replace` says."""
+        """Write `new` as the whole CIB; the backend's part of `replace`."""
 
     @abstractmethod
     async def set_ticket(self, ticket: str, values: Mapping[str, str] | None) -> None:
         """Set attributes of a site ticket's state (granted, standby, last-granted); None deletes the state."""
 
     def on_change(self, callback: Callable[[], None]) -> None:  # noqa: B027  # a file never calls back
-        """Call back after every change of the CIB. A file does not change by itself."""
+        """Register a callback for every CIB change. A CIB file never calls it."""
 
     async def wait_lost(self) -> str:
-        """Return with the reason when the connection is gone."""
+        """Wait until the connection is lost, and return the reason."""
         raise self._needs_live("following changes")
 
     async def alive(self) -> None:  # noqa: B027  # a file is always there
-        """Return when the cluster answers; whoever cannot wait cancels. Raises HashellError when it says it is gone."""
+        """Wait, without a timeout, until the cluster responds. Raises HashellError if the connection is lost."""
 
     async def close(self) -> None:  # noqa: B027  # a file has nothing to close
-        """End the connection."""
+        """Close the connection."""
 
-    # -- what only a running cluster can do ---------------------------------------------------------------------
+    # Operations that need a live cluster
 
     async def fencing_history(self, target: str = "") -> list[FencingEvent]:
-        """Fencing actions of one target or all, newest first."""
+        """Return the fencing actions against one target or all, newest first."""
         raise self._needs_live("the fencing history")
 
     async def ask_fence_device(self, device: str, node: str) -> FenceTest:
-        """Try whether a fence device answers for a node. Nothing is switched."""
+        """Test whether a fence device can report on a node, without fencing it."""
         raise self._needs_live(f"asking {device}")
 
     async def fence(
         self, node: str, action: str = "reboot", timeout: float = 120.0, *, asked: float | None = None
     ) -> None:
-        """Have a node fenced; returns when it is confirmed. action: reboot, off or on.
+        """Fence a node and wait for confirmation. action: reboot, off or on.
 
-        asked: when the user was asked whether he wants it, epoch seconds. What the cluster has done since then counts.
+        asked: when the user was prompted, in epoch seconds. Fencing that completed since then satisfies the request.
         """
         raise self._needs_live(f"fencing {node}")
 
     async def confirm_fenced(self, node: str, state: Callable[[], Awaitable[str]]) -> None:
-        """Tell the cluster that a human made sure the node is down. state: what the cluster takes it for right now."""
+        """Manually confirm that a node is down. state: returns the node's current state in the cluster."""
         raise self._needs_live(f"confirming that {node} is down")
 
     async def set_attribute(self, node: str, name: str, value: str | None, *, dampen: str = "") -> None:
@@ -210,15 +210,15 @@ class Cluster(ABC):
         raise self._needs_live(f"attribute {name}")
 
     async def attributes(self, name: str) -> dict[str, str]:
-        """The values of a transient attribute by node name."""
+        """Return the values of a transient attribute by node name."""
         raise self._needs_live(f"attribute {name}")
 
     async def cleanup(self, resource: str = "", node: str = "", operation: str = "", interval: str = "") -> None:
-        """Forget failures, so that the cluster tries again. Empty arguments mean all."""
+        """Clear resource failures, so that the cluster tries again. Empty arguments mean all."""
         raise self._needs_live("cleanup")
 
     async def refresh(self, resource: str = "", node: str = "") -> None:
-        """Forget the history and probe again. Empty arguments mean all."""
+        """Delete the operation history and probe again. Empty arguments mean all."""
         raise self._needs_live("refresh")
 
     async def fail(self, resource: str, node: str) -> None:
@@ -226,26 +226,26 @@ class Cluster(ABC):
         raise self._needs_live("fail")
 
     async def forget_node(self, node: str) -> None:
-        """Remove a node that is down for good from every daemon's memory."""
+        """Purge a permanently removed node from all daemons' caches."""
         raise self._needs_live(f"removing {node}")
 
     async def is_ours(self, node: str) -> bool:
-        """Whether hashell runs on a member, and not Pacemaker; as far as anybody can tell."""
+        """Return whether a member runs hashell rather than Pacemaker, as far as that can be determined."""
         return True
 
     async def silent_controller(self, seconds: float) -> str | None:
-        """Whose controller does not answer in time: "" for the DC's, the name of this node for its own, None for none.
+        """Return which controller is unresponsive: "" for the DC's, this node's name for the local one, or None.
 
-        None also where nobody may ask.
+        The result is also None if the user may not query the controller.
         """
         return None
 
     async def release_feature_set(self) -> None:
-        """Let the cluster use all that its nodes can. Nodes of an older release, to which it kept, cannot come back."""
+        """Let the feature set rise to the newest that all nodes support. Older releases can then no longer join."""
         raise self._needs_live("releasing the feature set")
 
     async def wait_idle(self, seconds: float, on_wait: Callable[[str], None] | None = None) -> bool:
-        """Wait until the DC has nothing left to do; False when `seconds` ran out."""
+        """Wait until the DC is idle. Return False after `seconds`."""
         raise self._needs_live("waiting for the cluster")
 
     def _needs_live(self, what: str) -> HashellError:

@@ -1,11 +1,11 @@
-"""How a change that waits to be confirmed is confirmed from any node of its cluster.
+"""Cluster-wide confirmation of a change that is otherwise rolled back automatically.
 
-Whoever came by an address that moved comes back by another node. While the way back of his change waits, all nodes know
-of it by a private attribute of the attribute manager, ours or the original's, which is never written into the CIB.
-Where that cannot be had, the change is confirmed only where it was made.
+A user who was connected through a virtual IP that moved may reconnect to another node. The pending change is therefore
+announced in a private node attribute, which hashell and Pacemaker both support and never write to the CIB. If that
+fails, the change can be confirmed only on the node where it was made.
 
-The attribute goes from `MARK UNTIL` to `MARK kept` when somebody confirms, and to `MARK stays` or `MARK back` when the
-way back has decided, which alone knows whether the word was in time.
+The attribute changes from `MARK UNTIL` to `MARK kept` when a user confirms. The rollback process, which alone knows
+whether that was in time, then sets `MARK stays` or `MARK back`.
 """
 
 from __future__ import annotations
@@ -23,13 +23,13 @@ T = TypeVar("T")
 _NOTE = "hashell-way-back"
 _KEPT, _STAYS, _BACK = "kept", "stays", "back"
 _SECONDS = 3.0
-#: How long is waited for the answer to a word, and how often it is looked for, in seconds.
+# Timeout and polling interval for the response to a confirmation, in seconds.
 _ANSWER_SECONDS, _LOOK_SECONDS = 15.0, 0.5
 
 
 @dataclass(frozen=True)
 class Waiting:
-    """A change that is taken back unless somebody confirms it: made on which node, its mark, until when (epoch)."""
+    """A change that awaits confirmation: its originating node, its id and its rollback deadline in epoch seconds."""
 
     node: str
     mark: str
@@ -37,41 +37,41 @@ class Waiting:
 
     @property
     def seconds(self) -> float:
-        """How long there is to confirm it."""
+        """The seconds left to confirm the change."""
         return self.until - time.time()
 
 
 async def announce(settings: NodeSettings, mark: str, until: float) -> None:
-    """Let all nodes know of a change that was made on this one."""
+    """Announce to all nodes that a change made on this node awaits confirmation."""
     await _asked(settings, lambda manager: manager.update(_NOTE, f"{mark} {until:.0f}", private=True))
 
 
 async def answer(settings: NodeSettings, mark: str, *, stays: bool) -> None:
-    """It is decided. That is left to be read by whoever has confirmed the change, or still wants to."""
+    """Publish whether a change was kept or rolled back, for users who have confirmed it or still try to."""
     decided = f"{mark} {_STAYS if stays else _BACK}"
     await _asked(settings, lambda manager: manager.update(_NOTE, decided, private=True))
 
 
 async def is_kept(settings: NodeSettings, mark: str) -> bool:
-    """Whether somebody has confirmed the change."""
+    """Return whether a user has confirmed the change."""
     return f"{mark} {_KEPT}" in (await _notes(settings)).values()
 
 
 async def waiting(settings: NodeSettings) -> list[Waiting]:
-    """The changes of this cluster that wait to be confirmed."""
+    """Return the cluster's changes that await confirmation."""
     told = [(node, *note.partition(" ")[::2]) for node, note in (await _notes(settings)).items()]
     known = [Waiting(node, mark, float(until)) for node, mark, until in told if until.isdecimal()]
     return [one for one in known if one.seconds > 0]
 
 
 async def decision(settings: NodeSettings, change: Waiting) -> bool | None:
-    """Whether a change stays; None as long as nobody has decided."""
+    """Return whether a change was kept, or None while that is undecided."""
     mark, _, word = (await _notes(settings)).get(change.node, "").partition(" ")
     return {_STAYS: True, _BACK: False}.get(word) if mark == change.mark else None
 
 
 async def keep(settings: NodeSettings, change: Waiting) -> bool | None:
-    """Confirm a change: whether that was in time; None when nobody answers that."""
+    """Confirm a change. Return whether that was in time, or None if the rollback process does not respond."""
     if (decided := await decision(settings, change)) is not None:
         return decided
     await _asked(settings, lambda manager: manager.update(_NOTE, f"{change.mark} {_KEPT}", change.node, private=True))
@@ -82,18 +82,18 @@ async def keep(settings: NodeSettings, change: Waiting) -> bool | None:
 
 
 async def _notes(settings: NodeSettings) -> dict[str, str]:
-    """What the nodes have noted, by their names."""
+    """Return the value of the confirmation attribute by node name."""
     found = await _asked(settings, lambda manager: manager.query(_NOTE)) or {}
     return {node: note for node, note in found.items() if note}
 
 
 async def _asked(settings: NodeSettings, work: Callable[[AttrdClient], Awaitable[T]]) -> T | None:
-    """What the attribute manager answers; None when it does not do its part."""
+    """Run a request against the attribute manager and return its result, or None on failure."""
     manager = AttrdClient(settings, "hashell", timeout=_SECONDS)
     try:
         await manager.connect(patience=_SECONDS)
         return await work(manager)
-    except (OSError, TimeoutError):  # which IpcError is, too
+    except (OSError, TimeoutError):  # includes IpcError
         return None
     finally:
         await manager.close()

@@ -1,4 +1,4 @@
-"""Opening a cluster wherever it is."""
+"""Opens the right `Cluster` implementation for a live cluster, a CIB file or a .crm file."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from hashell.client.source import FileSource, Source, is_drawing
 
 
 async def open_cluster(source: Source) -> Cluster:
-    """Connect. Raises HashellError with NotConnected, NotPermitted or UnreadableCib."""
+    """Open a live cluster or a file. Raises HashellError with NotConnected, NotPermitted or UnreadableCib."""
     if isinstance(source, FileSource):
         return await open_file(source)
     from hashell.client.live import LiveCluster
@@ -16,7 +16,7 @@ async def open_cluster(source: Source) -> Cluster:
 
 
 async def open_file(source: FileSource) -> Cluster:
-    """Open a CIB file or a drawing, which never waits for anything. Raises HashellError."""
+    """Open a CIB file or a .crm file, without ever suspending. Raises HashellError."""
     if is_drawing(source.path):
         from hashell.client.crmfile import CrmFile
 

@@ -1,4 +1,4 @@
-"""A cluster for callers that wait for each answer: connected on first use, and again after `end`."""
+"""A synchronous wrapper around `Cluster` that connects on first use and reconnects after `end`."""
 
 from __future__ import annotations
 
@@ -22,10 +22,11 @@ T = TypeVar("T")
 
 
 class Connection:
-    """The cluster that an environment points to. Every method may raise HashellError.
+    """A blocking connection to the cluster that the environment selects. Every method may raise HashellError.
 
-    environ: asked whenever a connection is opened. tell: takes a warning when the cluster does not run and its files
-    are read instead. place: where the cluster is, for callers that know it better than the environment.
+    environ: called each time a connection is opened.
+    tell: receives warnings, such as when a stopped cluster's saved CIB is read instead.
+    place: returns the source to use, overriding the environment.
     """
 
     def __init__(
@@ -36,7 +37,7 @@ class Connection:
     ) -> None:
         self.environ = environ
         self._place = place
-        self.purpose = ""  #: the command that makes the next changes, in short and without values
+        self.purpose = ""  # a short form of the command that makes the next changes, without values
         self.opened: Cluster | None = None
         self._caveats: list[Diagnostic] | None = None
         #: Called before the first change over each connection; it raises HashellError to prevent the change.
@@ -56,13 +57,13 @@ class Connection:
         self._change_count += 1
 
     def place(self) -> Source:
-        """Where the cluster is."""
+        """Return the live cluster or file that this connection refers to."""
         from hashell.client.source import find_source
 
         return self._place() if self._place is not None else find_source(self.environ())
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
-        """Run one piece of asynchronous work to its end."""
+        """Run a coroutine to completion and return its result."""
         if self._loop is None:
             from hashell.client.loop import LoopThread
 
@@ -70,11 +71,11 @@ class Connection:
         return self._loop.run(work)
 
     def result_of(self, work: Coroutine[Any, Any, T]) -> T:
-        """The result of reading or changing the CIB, for which a CIB file never waits and needs no event loop."""
+        """Run a coroutine that reads or changes the CIB, without starting an event loop for a CIB file."""
         return self.run(work) if self.cluster().live else _at_once(work)
 
     def cluster(self) -> Cluster:
-        """The connection, opened on first use and kept until `end`."""
+        """Return the underlying `Cluster`, opened on first use and kept until `end`."""
         if self.opened is None:
             from hashell.client.source import FileSource
 
@@ -131,7 +132,7 @@ class Connection:
             self._is_approved = True
 
     def cib(self) -> Cib:
-        """The CIB as it is now."""
+        """Return the current CIB."""
         from hashell.grammar.cib import Cib
 
         return Cib(self.result_of(self.cluster().cib()))
@@ -139,19 +140,19 @@ class Connection:
     def change(
         self, edit: Callable[[Cib], object], *, read: etree._Element | None = None
     ) -> tuple[etree._Element, Cib]:
-        """Have `edit` change the CIB, as `Cluster.change` says: the CIB before, and the changed one."""
+        """Apply `edit` through `Cluster.change`, and return the CIB before and after."""
         self.approve_change()
         return self.result_of(self.cluster().change(edit, read=read))
 
     def read_cib(self) -> etree._Element:
-        """The CIB; of a cluster that does not run, the configuration that was written last."""
+        """Return the current CIB or, if the cluster is stopped, the last saved one."""
         try:
             return self.cib().root
         except HashellError as error:
             return self.read_instead(self.place(), error)
 
     def read_instead(self, place: Source, error: HashellError) -> etree._Element:
-        """What is known of a cluster that could not be read, with a warning. Raises `error` when it is nothing."""
+        """Return the last saved CIB of an unreachable cluster, with a warning. Raises `error` if there is none."""
         from hashell.client.stopped import last_written
 
         found = last_written(place, error)
@@ -161,7 +162,7 @@ class Connection:
         return found.cib
 
     def end(self) -> None:
-        """End the connection; the next use opens another."""
+        """Disconnect; the next use reconnects."""
         self._change_count = self.change_count
         self._is_approved = False
         cluster, self.opened = self.opened, None
@@ -172,14 +173,14 @@ class Connection:
                 pass
 
     def close(self) -> None:
-        """End the connection for good."""
+        """Disconnect and stop the event loop."""
         self.end()
         if self._loop is not None:
             self._loop.close()
 
 
 def _at_once(work: Coroutine[Any, Any, T]) -> T:
-    """The result of a coroutine that never waits, without the cost of an event loop."""
+    """Run a coroutine that never suspends, without the cost of an event loop."""
     try:
         work.send(None)
     except StopIteration as end:

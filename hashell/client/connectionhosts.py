@@ -1,6 +1,7 @@
-"""Which node holds the connection to a remote node or guest: what is asked of one goes through it.
+"""Finds the cluster node that hosts a remote or guest node's connection, through which requests must be routed.
 
-The history has it: the connection is a resource that carries the name of its node (docs/reference/remote.md 5.6).
+The operation history shows it, because the connection is a resource named after its node (docs/reference/remote.md
+5.6).
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ _CONNECTS = ("start", "migrate_from", "monitor")
 
 
 def is_remote(cib: etree._Element, node: str) -> bool:
-    """Whether a node is reached over a connection, and not in the ring."""
+    """Return whether a node is a Pacemaker Remote node rather than a cluster member."""
     state = next((one for one in cib.iterfind("status/node_state") if one.get("uname") == node), None)
     if state is not None:
         return is_true(state.get("remote_node"))
@@ -22,7 +23,7 @@ def is_remote(cib: etree._Element, node: str) -> bool:
 
 
 def host_of(cib: etree._Element, node: str) -> str:
-    """The node that holds the connection to `node`, "" when there is none."""
+    """Return the node that hosts the connection to `node`, or ""."""
     for state in cib.iterfind("status/node_state"):
         for entry in state.iterfind("lrm/lrm_resources/lrm_resource"):
             if entry.get("id") == node and entry.get("type") == "remote" and _connected(entry):
@@ -31,7 +32,7 @@ def host_of(cib: etree._Element, node: str) -> str:
 
 
 def _connected(entry: etree._Element) -> bool:
-    """Whether the last thing that was done there has left the connection open."""
-    done = [op for op in entry.iterfind("lrm_rsc_op") if integer_of(op, "rc-code") != 193]  # that one is under way
+    """Return whether the last completed operation in a history entry left the connection open."""
+    done = [op for op in entry.iterfind("lrm_rsc_op") if integer_of(op, "rc-code") != 193]  # 193 means pending
     last = max(done, key=lambda op: integer_of(op, "call-id"), default=None)
     return last is not None and last.get("operation") in _CONNECTS and integer_of(last, "rc-code") == 0

@@ -1,4 +1,4 @@
-"""A cluster that is only drawn: its configuration as text in a .crm file, which need not be there yet."""
+"""A `Cluster` backed by a .crm text file, which need not exist yet."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ from hashell.stack.localfiles import read_text
 
 
 class CrmFile(CibFile):
-    """Read and written as a CIB file is, so that all that works on one works on a drawing."""
+    """A .crm file that is read and written like a CIB file, so that the same commands work on both."""
 
     def read(self) -> etree._Element:
-        """The configuration as a CIB without status. Its version is the time of the file."""
+        """Return the configuration as a CIB without status, with a version derived from the file's mtime."""
         try:
             text, changed = read_text(self.path), self.path.stat().st_mtime_ns // 1_000_000
         except FileNotFoundError:

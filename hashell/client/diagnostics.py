@@ -1,4 +1,4 @@
-"""What the client says when a cluster cannot be reached, read or changed."""
+"""Errors for a cluster that cannot be reached, read or changed."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 from hashell.model.inputlimits import OVER_LIMIT
 
-#: How asking a node ends that is down or frozen, so that it is worth asking another one.
+# Exit codes that indicate a down or hung node, so that another node is worth trying.
 AWAY = (ExitCode.DISCONNECT, ExitCode.TIMEOUT)
-#: What helps on a machine that is in no cluster.
+# The hint for a host that belongs to no cluster.
 FIRST_STEP = (
     "make one with: hashell cluster init, join one with: hashell cluster join -c HOST, or try one here with: "
     "hashell cluster start --embedded 3"
@@ -20,7 +20,7 @@ FIRST_STEP = (
 
 
 class Worded(Diagnostic):
-    """Base of what is worded where it is said: `message` says what is so, `hint` what helps."""
+    """Base class of diagnostics whose `message` and `hint` are supplied by the caller."""
 
     message: str = ""
     hint: str = ""
@@ -29,16 +29,16 @@ class Worded(Diagnostic):
 
 
 class NotConnected(Diagnostic):
-    """No daemon answers at the place where the cluster should be."""
+    """The cluster daemons are not running or cannot be reached."""
 
     code = "H501"
     exit_code = ExitCode.DISCONNECT
     where: str
     reason: str = ""
-    pacemaker: bool = False  #: the original's stack is installed here
-    ask: tuple[str, ...] = ()  #: the nodes that know the cluster, where this machine only votes in it
-    member: bool = True  #: this machine is in a cluster, be it a stopped one
-    embedded: bool = False  #: it has the nodes of an embedded cluster, all of them off
+    pacemaker: bool = False  # Pacemaker is installed on this host
+    ask: tuple[str, ...] = ()  # on a voter, the nodes that have the CIB
+    member: bool = True  # this host belongs to a cluster, even a stopped one
+    embedded: bool = False  # this host has an embedded cluster, which is stopped
 
     def text(self) -> str:
         if self.ask:
@@ -68,7 +68,7 @@ class NotPermitted(Diagnostic):
 
 
 class NotAllowed(Diagnostic):
-    """The cluster's access control does not let this user do that."""
+    """The cluster's ACLs deny the request to this user."""
 
     code = "H519"
     exit_code = ExitCode.INSUFFICIENT_PRIV
@@ -90,7 +90,7 @@ class NoAnswer(Diagnostic):
 
 
 class Refused(Diagnostic):
-    """The cluster refused a change; `reason` is its own word."""
+    """The cluster rejected a change, for the reason given."""
 
     code = "H504"
     what: str
@@ -99,7 +99,7 @@ class Refused(Diagnostic):
 
 
 class Conflict(Diagnostic):
-    """Somebody changed the configuration since it was read."""
+    """Another client changed the configuration after it was read."""
 
     code = "H505"
     exit_code = ExitCode.OLD
@@ -110,7 +110,7 @@ class Conflict(Diagnostic):
 
 
 class ChangedSince(Diagnostic):
-    """What shall be taken back was changed again by somebody else."""
+    """A value to be rolled back has been changed again since."""
 
     code = "H528"
     exit_code = ExitCode.OLD
@@ -146,13 +146,13 @@ class UnwritableCib(Diagnostic):
 
 
 class ChangeImpossible(Worded):
-    """A change that does not fit the configuration."""
+    """The change cannot be applied to the current configuration."""
 
     code = "H509"
 
 
 class CibInvalid(Diagnostic):
-    """The CIB manager was started on a document that breaks its schema."""
+    """The CIB manager started with a CIB that violates its schema."""
 
     code = "H518"
     exit_code = ExitCode.CONFIG
@@ -177,7 +177,7 @@ class UnreadableFile(Diagnostic):
 
 
 class CommandFailed(Worded):
-    """A command that could not do its work."""
+    """A command failed."""
 
     code: ClassVar[str] = "H106"
     reason: str = "command-failed"

@@ -1,4 +1,4 @@
-"""What other nodes know when the one that was asked is gone: mostly because it was fenced, as somebody wished."""
+"""Fallback to other embedded nodes when the connected node is gone, usually because the user had it fenced."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from hashell.settings import NodeSettings
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.stonithd.client import FencerClient
 
-#: How often the others are asked, how long one may take to answer, and for how long nobody may know of it, in seconds.
+# In seconds: the polling interval, the timeout per node, and how long to keep trying while no node knows the request.
 _PAUSE, _PATIENCE, _UNHEARD = 0.5, 5.0, 10.0
 
 
 def neighbours(settings: NodeSettings) -> list[LiveSource]:
-    """The other nodes of an embedded node's cluster that run. Those of a machine's cluster are other machines."""
+    """Return the other running nodes of an embedded cluster. A real cluster has none that can be reached locally."""
     return [LiveSource(node) for node in _others(settings) if is_running(node)]
 
 
@@ -29,9 +29,10 @@ def _others(settings: NodeSettings) -> list[NodeSettings]:
 
 
 async def end_of_fencing(settings: NodeSettings, node: str, client: str, since: float) -> FencingEvent:
-    """How the fencing of `node` ended that `client` has asked for since then (epoch seconds).
+    """Ask the other nodes for the result of the fencing of `node` that `client` requested after `since` (epoch
+    seconds).
 
-    Raises HashellError when nobody knows of it.
+    Raises HashellError if no node knows of the request.
     """
     ours = f"{client}.{os.getpid()}"
     given_up = time.monotonic() + _UNHEARD
@@ -51,7 +52,7 @@ async def end_of_fencing(settings: NodeSettings, node: str, client: str, since: 
 
 
 async def _events(settings: NodeSettings, node: str) -> list[FencingEvent]:
-    """What a node's fencer remembers, nothing if it does not answer."""
+    """Return one fencer's history for `node`, or [] if it does not respond."""
     fencer = FencerClient(settings, name="hashell")
     with contextlib.suppress(IpcError, TimeoutError, OSError):
         try:

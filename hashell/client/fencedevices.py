@@ -1,4 +1,4 @@
-"""What fences each node, as the configuration has it: devices, their levels, and how their monitors are."""
+"""Fencing coverage according to the CIB: each node's devices, their topology levels and their monitor results."""
 
 from __future__ import annotations
 
@@ -28,8 +28,11 @@ Element = etree._Element
 
 @dataclass(frozen=True)
 class FenceDevice:
-    """One device for one node. level: 0 where there is no topology. named: whether it is configured for this node by
-    name; others are asked by the cluster which nodes they know."""
+    """A fence device as it applies to one node.
+
+    level: 0 without a topology. named: the device lists this node statically, as opposed to reporting its targets at
+    run time.
+    """
 
     id: str
     agent: str
@@ -40,7 +43,10 @@ class FenceDevice:
 
 @dataclass(frozen=True)
 class NodeFencing:
-    """inside: the resource that a guest or bundle node runs in. Such a node ends with it and needs no device."""
+    """The ways to fence one node.
+
+    inside: the container resource of a guest or bundle node. Stopping it fences the node, so no device is needed.
+    """
 
     node: str
     devices: tuple[FenceDevice, ...] = ()
@@ -52,7 +58,7 @@ class NodeFencing:
         return bool(self.inside) or self.has_a_way()
 
     def has_a_way(self, without: Collection[FenceDevice] = ()) -> bool:
-        """Any device will do, but a level needs all of its own."""
+        """Return whether the node can be fenced without the given devices. A level needs all of its devices."""
         if self.watchdog:
             return True
         useless = [device for device in self.devices if device.missing or device in without]
@@ -62,7 +68,7 @@ class NodeFencing:
 
 @dataclass(frozen=True)
 class Monitored:
-    """The newest result that the cluster itself has of a device."""
+    """The latest start or monitor result of a fence device."""
 
     good: bool
     since: int  #: epoch seconds
@@ -70,12 +76,12 @@ class Monitored:
 
 
 def fencing_of_nodes(root: Element, *, switched_off: bool = False) -> list[NodeFencing]:
-    """Each node of a CIB, and what fences it. switched_off: also what would if it were started."""
+    """Return the fencing methods of each node in a CIB. switched_off: include stopped devices."""
     cib = Cib(root)
     devices = {device.id: device for device in _devices(cib, switched_off=switched_off)}
     topology = _topology(cib)
     has_watchdog, targets = has_watchdog_fencing(cib.query), find_watchdog_targets(cib.query)
-    covers_remotes = OUR_MARK not in cib.query.option("dc-version")  # our fencer never assumes that they reset
+    covers_remotes = OUR_MARK not in cib.query.option("dc-version")  # hashell never assumes that they reset
     found = []
     for name in cib.node_names():
         remote = cib.remote_node(name)
@@ -111,11 +117,13 @@ def _names(device: Device, node: str) -> bool:
 
 
 def waiting_for_a_device(root: Element) -> dict[str, str]:
-    """The nodes that nobody can fence, each with the stopped device that could; "" where no device is for a node at
-    all. Nothing where there are no devices: that is told as such."""
+    """Map each unfenceable node to a stopped device that would cover it, or to "" if there is none.
+
+    The result is empty if no devices are configured at all, which is reported separately.
+    """
     cib = Cib(root)
     every = _devices(cib, switched_off=True)
-    # A board is made with each change of the cluster: mostly this is all that is looked at.
+    # Fast path: this runs on every change of the cluster's status.
     if not every or (
         any(map(_is_dynamic, _devices(cib))) and cib.configuration.find("fencing-topology/fencing-level") is None
     ):
@@ -134,12 +142,12 @@ def _is_dynamic(device: Device) -> bool:
     return device.agent != WATCHDOG_AGENT and device.host_check() != HostCheck.STATIC
 
 
-#: Parameters of devices that are different for each node, whatever they look like.
+# Device parameters that are node-specific even if their value looks like a boolean.
 _OF_ONE_NODE = ("port", "plug")
 
 
 def device_like_others(root: Element, node: str) -> str:
-    """The command that gives a node a device, as another node has one. What is its own is to be filled in."""
+    """Suggest a command that creates a fence device for a node, modelled on another node's, with placeholders."""
     models = [device for device in _devices(Cib(root), switched_off=True) if device.host_check() == HostCheck.STATIC]
     model = next((device for device in models if len(set(device.aliases) or set(device.targets)) == 1), None)
     if model is None:
@@ -149,12 +157,12 @@ def device_like_others(root: Element, node: str) -> str:
 
 
 def _like(name: str, value: str) -> str:
-    """A switch is the same for all, and everything else may be secret, or another one."""
+    """Return a boolean value as is, and a placeholder for any other, which may be secret or node-specific."""
     return value if boolean(value) is not None and name not in _OF_ONE_NODE else name.upper()
 
 
 def fencers_of(root: Element, nodes: Collection[str]) -> dict[str, tuple[str, ...]]:
-    """The devices that can fence each of these nodes, none of which was stopped."""
+    """Return the ids of the enabled devices that can fence each of the nodes."""
     return {
         each.node: tuple(dict.fromkeys(device.id for device in each.devices if not device.missing))
         for each in fencing_of_nodes(root)
@@ -163,7 +171,7 @@ def fencers_of(root: Element, nodes: Collection[str]) -> dict[str, tuple[str, ..
 
 
 def targets_of(root: Element, device: str) -> list[str]:
-    """The nodes that a device is for."""
+    """Return the nodes that a device is configured to fence."""
     return [each.node for each in fencing_of_nodes(root) if any(one.id == device for one in each.devices)]
 
 
@@ -184,9 +192,10 @@ def _topology(cib: Cib) -> Topology:
 
 
 def monitored(root: Element, device: str) -> Monitored | None:
-    """What the cluster found when it last looked after a device; None if it never did.
+    """Return a device's latest start or monitor result, or None if it has none.
 
-    Where it runs well that counts, whatever has failed elsewhere: a monitor that stays good is not written again.
+    A node where it is running well wins over newer failures elsewhere, because a repeated success is not recorded
+    again.
     """
     found: list[tuple[bool, Monitored]] = []
     for state in root.iterfind("status/node_state"):
@@ -207,7 +216,7 @@ def _has_failed(op: Element) -> bool:
 
 
 def hanging_on_failed(root: Element) -> dict[str, str]:
-    """The nodes that can be fenced only by devices whose newest result is a failure, each with one of these."""
+    """Map each node whose fencing depends on failed devices to one of those devices."""
     results = {device.id: monitored(root, device.id) for device in find_fence_devices(CibQuery(root))}
     failed = {name for name, known in results.items() if known is not None and not known.good}
     if not failed:

@@ -1,4 +1,4 @@
-"""Asking a fence device wherever in the cluster it is in use: a node often may not use the one that fences itself."""
+"""Tests a fence device from a node that may use it. A node is often banned from the device that fences it."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from hashell.settings import embedded_dir
 
 
 async def ask_in_cluster(source: Source, device: str, node: str, environ: Mapping[str, str]) -> FenceTest:
-    """Ask the fencer of `source`, and those of the other embedded nodes where it does not use the device."""
+    """Test a device through the fencer of `source` or, if it is not registered there, through other embedded nodes."""
     test = await _ask(source, device, node)
     if test.known or not isinstance(source, LiveSource):
         return test

@@ -1,7 +1,7 @@
-"""Who can fence whom now. A device is of use only on the nodes that its location constraints let it run on.
+"""Finds nodes that currently cannot be fenced, taking the location constraints of fence devices into account.
 
-It need not run there: a node in standby or maintenance fences with it all the same. The rule is the fencer's own
-(docs/reference/daemons.md 5.1).
+A node can use a device if the constraints allow it there. The device need not be running: a node in standby or
+maintenance can still use it. This mirrors the fencer's rule (docs/reference/daemons.md 5.1).
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ _RULES = "configuration/constraints/rsc_location"
 
 
 class Lack(NamedTuple):
-    """Why nobody can fence a node: there is no device for it, or that is stopped, or `barred` from the other nodes."""
+    """Why a node cannot be fenced: it has no device, or the device is stopped or `barred` from other nodes."""
 
     device: str = ""
     barred: bool = False
@@ -50,9 +50,9 @@ class Lack(NamedTuple):
 
 
 def lacks(root: Element, users: Users | None = None) -> dict[str, Lack]:
-    """The nodes that nobody can fence, for whichever reason. Nothing where there are no devices at all.
+    """Map each unfenceable node to the reason. The result is empty if no devices are configured at all.
 
-    users: what `device_users` says for the moment in question, if that is not the present.
+    users: the result of `device_users` for a time other than now.
     """
     waiting = {node: Lack(device) for node, device in waiting_for_a_device(root).items()}
     if bare := {node for node, lack in waiting.items() if not lack.device}:
@@ -78,12 +78,12 @@ def _find_causes(root: Element, nodes: Collection[str]) -> Iterator[tuple[str, s
 
 
 def lacks_at(root: Element, wall: float) -> dict[str, Lack]:
-    """The same at `wall` (epoch seconds): rules may depend on the date."""
+    """Map each node that is unfenceable at `wall` (epoch seconds) to the reason. Rules may depend on the date."""
     return lacks(root, device_users(root, wall))
 
 
 def by_reason(lacking: Mapping[str, Lack]) -> dict[Lack, list[str]]:
-    """The nodes that lack the same."""
+    """Group unfenceable nodes by reason."""
     nodes: dict[Lack, list[str]] = {}
     for node, lack in lacking.items():
         nodes.setdefault(lack, []).append(node)
@@ -91,12 +91,12 @@ def by_reason(lacking: Mapping[str, Lack]) -> dict[Lack, list[str]]:
 
 
 def bared(before: Element, after: Element) -> Iterator[Warned]:
-    """A warning for each reason why a change, or the stop of nodes, leaves nodes that nobody can fence."""
+    """Yield a warning for each reason why nodes become unfenceable between two CIBs."""
     lacking = lacks(after) if is_fencing_enabled(CibQuery(after)) else {}
     since = " now that fencing is on"
     if lacking and is_fencing_enabled(CibQuery(before)):
         known, fenced = lacks(before), {node.node for node in fencing_of_nodes(before) if node.is_safe}
-        # A first device is for some of the nodes only.
+        # Adding the first device, which covers only some nodes, makes nothing worse for the others.
         new = {node: lack for node, lack in lacking.items() if node not in known and (lack.device or node in fenced)}
         started = {node: lack for node, lack in lacking.items() if lack.barred and not known.get(node, lack).barred}
         yield from _warnings(started, " yet")
@@ -123,13 +123,13 @@ def _warnings(lacking: Mapping[str, Lack], since: str) -> Iterator[Warned]:
 
 
 def bared_by_edit(before: Cib, after: Cib) -> Iterator[Warned]:
-    """The same where the configuration alone changes. Mostly that does not concern any device."""
+    """Yield warnings about nodes that a configuration edit makes unfenceable, skipping edits unrelated to fencing."""
     if is_fencing_enabled(after.query) and not same(_about(before), _about(after)):
         yield from bared(before.root, after.root)
 
 
 def device_users(root: Element, wall: float) -> Users:
-    """For each device the nodes that may use it at `wall` (epoch seconds); nothing where no rule keeps any from one."""
+    """Map each device to the nodes that may use it at `wall` (epoch seconds), or return {} if nothing restricts any."""
     anywhere = all(map(is_true, CibQuery(root).options().possible("symmetric-cluster")))
     if anywhere and root.find(_RULES) is None:
         return {}
@@ -142,13 +142,13 @@ def device_users(root: Element, wall: float) -> Users:
         # A fencer knows permanent attributes only, but it also uses a device that the cluster starts on its node.
         for device, nodes in users_of_devices(informed, wall).items() if informed is not None else ():
             users[device] |= nodes
-    except HashellError:  # whoever plans with such a CIB tells what is wrong with it
+    except HashellError:  # an invalid CIB is reported when it is scheduled
         return {}
     return users
 
 
 def _with_transient(part: Element, root: Element) -> Element | None:
-    """A copy in which the status attributes that its rules ask for are permanent; None when they ask for none."""
+    """Return a copy of `part` with the transient attributes that its rules use made permanent, or None if unused."""
     asked = {expression.get("attribute") for expression in part.iterfind(f"{_RULES}//expression")}
     pairs = [
         pair for pair in root.iterfind("status/node_state/transient_attributes//nvpair") if pair.get("name") in asked
@@ -164,7 +164,10 @@ def _with_transient(part: Element, root: Element) -> Element | None:
 
 
 def _about(cib: Cib) -> Element:
-    """A copy without what has no say in where the devices may be: a board is made with each change of the cluster."""
+    """Return a copy of the CIB reduced to the parts that affect the placement of fence devices.
+
+    This keeps the check cheap, because it runs on every change of the cluster's status.
+    """
     members = f"/cib/{_RULES}//resource_ref/@id"
     referring = (
         f"configuration//@id-ref | {members} | configuration/tags/*[@id=/cib/{_RULES}/@rsc or @id={members}]//@id"
@@ -172,7 +175,7 @@ def _about(cib: Cib) -> Element:
     needed = {device.id for device in find_fence_devices(cib.query)}
     needed.update(map(str, cib.root.xpath(referring)) if needed else ())  # type: ignore[arg-type]
     tops = [top for top in cib.section("resources") if needed and (top.tag == "template" or needed & _ids(top))]
-    named = needed.union(*map(_ids, tops), [""])  # a rule with a pattern or a set names none
+    named = needed.union(*map(_ids, tops), [""])  # a constraint with a pattern or a set has no `rsc`
     rules = [rule for rule in cib.root.iterfind(_RULES) if rule.get("rsc", "") in named or needed & _ids(rule)]
     kept: dict[object, Iterable[Element]] = {"resources": tops, "constraints": rules}
     copy = etree.Element("cib", {"validate-with": cib.root.get("validate-with", "")})
@@ -188,9 +191,9 @@ def _ids(element: Element) -> set[str]:
 
 
 def _out_of_reach(root: Element, users: Users) -> dict[str, str]:
-    """The nodes that have devices and yet cannot be fenced, each with one that no other node here may use.
+    """Map each node whose devices no other online node may use to one of those devices.
 
-    Left out is a node that has stopped in good order, and one beside which there is no other.
+    Nodes that have shut down cleanly, and nodes without any online peer, are omitted.
     """
     if not users:
         return {}
@@ -206,7 +209,7 @@ def _out_of_reach(root: Element, users: Users) -> dict[str, str]:
 
 
 def _presence(root: Element) -> tuple[set[str], set[str]]:
-    """The names of the nodes in the ring, and of all that have stopped in good order. Without a status all are here."""
+    """Return the names of the current members and of the cleanly stopped nodes. Without a status, all are members."""
     nodes = [node for node in root.iterfind("configuration/nodes/node") if node.get("type") != "remote"]
     states = {state.get("id"): state for state in root.iterfind("status/node_state")}
     here = (node for node in nodes if not states or (node.get("id") in states and is_member(states[node.get("id")])))

@@ -1,4 +1,4 @@
-"""Trying whether a fence device answers for a node. It is only asked: nothing is ever switched."""
+"""A read-only test of a fence device, which never changes a node's power state."""
 
 from __future__ import annotations
 
@@ -9,17 +9,17 @@ from hashell.lightclass import dataclass
 if TYPE_CHECKING:
     from hashell.stack.wire.stonithd.client import FencerClient
 
-#: Actions that ask; anything else that a configuration may put in their place is not tried.
+# The read-only actions. The test is skipped if the configuration substitutes any other.
 _HARMLESS = ("status", "monitor", "list", "metadata")
 _HAS_STATUS = 2  #: in the flags of a device
-#: The exit codes of `status`: the node is on, or it is off. Both are answers.
+# The exit codes of `status` for a node that is on or off. Both mean that the device works.
 _ON, _OFF = 0, 2
 SECONDS = 60.0
 
 
 @dataclass(frozen=True)
 class FenceTest:
-    """What came of it. known: whether the node that was asked has the device at all."""
+    """The result of a fence device test. known: the device is registered on the node that ran the test."""
 
     device: str
     node: str
@@ -31,7 +31,7 @@ class FenceTest:
 
 
 async def ask_device(fencer: FencerClient, device: str, node: str) -> FenceTest:
-    """Ask a device about a node, by `status` where its agent has that, else by `monitor`."""
+    """Test a device with `status` for the node if its agent supports that, otherwise with `monitor`."""
     found = next((one for one in await fencer.devices() if one.id == device), None)
     if found is None:
         return FenceTest(device, node, False, "it is not in use here", known=False)

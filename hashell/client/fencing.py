@@ -1,4 +1,4 @@
-"""What the fencer remembers of its actions."""
+"""Entries of the fencing history."""
 
 from __future__ import annotations
 
@@ -29,24 +29,24 @@ class FencingEvent:
 
     @property
     def moment(self) -> float:
-        """`when`, as exactly as it is known."""
+        """The completion time in epoch seconds, including microseconds."""
         return self.when + self.microseconds / 1e6
 
     @property
     def by_hand(self) -> bool:
-        """Whether somebody only confirmed that the node was down. If it was not, its services ran twice."""
+        """Whether a user only confirmed that the node was down. If it was not, its resources ran twice."""
         from hashell.stack.wire.stonithd.operation import A_HUMAN
 
         return self.delegate == A_HUMAN
 
     @property
     def by_cluster(self) -> bool:
-        """Whether the cluster itself asked for it, as the policy engine had decided it, and no user."""
+        """Whether the controller requested the fencing, rather than a user."""
         return self.client.partition(".")[0] in CONTROLLER_NAMES
 
     @property
     def done(self) -> str:
-        """What became of the node when it succeeded."""
+        """The phrase that reports success after the node's name, such as "was fenced"."""
         return "was confirmed by hand to be down" if self.by_hand else "was fenced"
 
     @classmethod

@@ -1,4 +1,4 @@
-"""A cluster that is only a CIB file: read, changed with the same rules as a live one, written atomically."""
+"""A `Cluster` backed by a CIB file, which is versioned like a live CIB and written atomically."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ from hashell.stack.localfiles import read_file
 
 
 class CibFile(Cluster):
-    """The CIB in one file. Nothing is kept: other programs may change the file at any time."""
+    """A CIB in a file. It is read again for each use, because other programs may change it at any time."""
 
     def __init__(self, source: FileSource) -> None:
         super().__init__(source)
         self.path = source.path
-        #: What `open` has read and nobody has taken yet, with the state of the file then.
+        # The file's signature and the CIB that `open` read, until the first caller takes it.
         self._opened: tuple[tuple[int, ...], etree._Element] | None = None
-        self._given: tuple[tuple[int, ...], etree._Element] | None = None  #: the same of what was handed out last
+        self._given: tuple[tuple[int, ...], etree._Element] | None = None  # signature and CIB last returned
 
     @classmethod
     async def open(cls, source: FileSource) -> CibFile:
@@ -38,7 +38,7 @@ class CibFile(Cluster):
         return cluster
 
     def _state(self) -> tuple[int, ...]:
-        """What tells one content of the file from another; empty without a file."""
+        """Return the file's signature (inode, size, mtime) for detecting changes, or () if it is missing."""
         try:
             found = self.path.stat()
         except OSError:
@@ -46,7 +46,7 @@ class CibFile(Cluster):
         return found.st_ino, found.st_size, found.st_mtime_ns
 
     def read(self) -> etree._Element:
-        """The CIB as it is in the file now."""
+        """Read and parse the CIB file."""
         try:
             root = parse(read_file(self.path, MAX_XML_BYTES))
         except OSError as error:
@@ -94,7 +94,7 @@ class CibFile(Cluster):
 
 
 def _bumped(old: etree._Element, new: etree._Element) -> etree._Element:
-    """`new` with the counters a live CIB would have after this change (docs/reference/daemons.md 2.4)."""
+    """Return a copy of `new` with its version incremented as in a live CIB (docs/reference/daemons.md 2.4)."""
     from hashell.model.threeway import same
 
     result = copy.deepcopy(new)

@@ -1,7 +1,6 @@
-"""A way back for whoever may lock himself out: a change is taken back unless he says in time that he is still there.
+"""Automatic rollback of a change that may lock the user out, unless the user confirms it in time.
 
-The guard is a process of its own on the node where the change is made. It outlives the terminal of its user, because
-the loss of that is what it is for.
+The guard is a separate process on the node where the change is made, so that it survives the loss of the terminal.
 """
 
 from __future__ import annotations
@@ -33,28 +32,28 @@ from hashell.stack.interpreter import python_command, with_our_code
 
 Element = etree._Element
 _ARMED, _KEEP = b"armed\n", b"keep\n"
-#: What the guard says as soon as it is decided: from then on no word changes it.
+# The guard's final verdict, which no later confirmation changes.
 _STAYS, _LATE = b"stays\n", b"late\n"
-#: How long the guard may take to begin, and to reach the cluster in the end, in seconds.
+# Timeouts in seconds for starting the guard and for performing the rollback.
 _BEGIN_SECONDS, _TRY_SECONDS = 20.0, 300.0
-#: How long it may take to say whether a word was in time: it may be asking the attribute manager just then.
+# Timeout for the verdict after a confirmation. The guard may be busy querying the attribute manager.
 _ANSWER_SECONDS = 15.0
 _AGAIN_SECONDS = 2.0
-#: How often it is looked whether the change was confirmed on another node, in seconds.
+# Polling interval for a confirmation from another node, in seconds.
 _ASK_SECONDS = 2.0
-#: How the guard ends when the change stays.
+# The guard's exit code if the change is kept.
 _KEPT = 3
 
 
 @dataclass(frozen=True)
 class Guard:
-    """A running guard. It alone decides whether a change stays."""
+    """A handle to the guard process, which alone decides whether a change is kept or rolled back."""
 
     process: subprocess.Popen[bytes]
 
     @classmethod
     def arm(cls, source: LiveSource, before: Element, after: Element, seconds: float) -> Guard:
-        """Start one that takes back the change from `before` to `after`. Raises HashellError when it does not begin."""
+        """Start a guard that reverts the change from `before` to `after` unless confirmed. Raises HashellError."""
         texts = [etree.tostring(cib) for cib in (before, after)]
         order = {"seconds": seconds, "settings": source.settings.to_json(), "lengths": [len(text) for text in texts]}
         process = subprocess.Popen(
@@ -71,7 +70,7 @@ class Guard:
             process.stdin.write(json.dumps(order).encode() + b"\n" + b"".join(texts))
             process.stdin.flush()
             ready, _, _ = select.select([process.stdout], [], [], _BEGIN_SECONDS)
-            # No more than this: what it says next would wait in a buffer, where `select` does not see it.
+            # Read only this much: buffered reading could hide the verdict from a later `select`.
             if ready and os.read(process.stdout.fileno(), len(_ARMED)) == _ARMED:
                 return cls(process)
         except OSError:
@@ -85,33 +84,33 @@ class Guard:
         )
 
     def is_over(self) -> bool:
-        """Whether the change has been taken back, or that was given up."""
+        """Return whether the guard has exited, with any outcome."""
         return self.process.poll() is not None
 
     def has_failed(self) -> bool:
-        """Whether the change is still there although it was to be taken back."""
+        """Return whether the guard failed, so that the unconfirmed change is still in effect."""
         return self.process.poll() not in (None, 0, _KEPT)
 
     def was_kept(self) -> bool:
-        """Whether the change stays, because it was confirmed, be it on another node."""
+        """Return whether the change was confirmed, on this or another node."""
         return self.process.poll() == _KEPT
 
     def keep(self) -> bool:
-        """Have the change stay: whether the word was in time. It may be some seconds until that is known."""
+        """Confirm the change, and return whether that was in time. May block for several seconds."""
         stdin, stdout = self.process.stdin, self.process.stdout
         assert stdin is not None and stdout is not None
-        with contextlib.suppress(OSError, ValueError):  # it has ended, or was told before, which came too late
+        with contextlib.suppress(OSError, ValueError):  # the guard has exited, or an earlier call closed the pipe
             stdin.write(_KEEP)
             stdin.close()
         ready, _, _ = select.select([stdout], [], [], _ANSWER_SECONDS)
         if not ready or stdout.readline() != _STAYS:
             return False
-        threading.Thread(target=self.process.wait, daemon=True).start()  # it has something to tidy up
+        threading.Thread(target=self.process.wait, daemon=True).start()  # the guard still has to publish its verdict
         return True
 
 
 def main() -> int:
-    """Wait for the word that all is well, or take the change back. Returns the exit code."""
+    """Wait for confirmation, roll the change back if none arrives, and return the exit code."""
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     source = sys.stdin.buffer
@@ -124,18 +123,18 @@ def main() -> int:
     sys.stdout.buffer.flush()
     asyncio.run(confirming.announce(place.settings, change.ident, time.time() + order["seconds"]))
     stays = _is_confirmed(place.settings, change.ident, deadline)
-    with contextlib.suppress(OSError):  # nobody may be there any more to hear it
+    with contextlib.suppress(OSError):  # the parent process may be gone
         os.write(sys.stdout.fileno(), _STAYS if stays else _LATE)
     asyncio.run(confirming.answer(place.settings, change.ident, stays=stays))
     if stays:
         return _KEPT
     asyncio.run(_take_back(place, change))
-    asyncio.run(confirming.answer(place.settings, change.ident, stays=False))  # a late word may stand there
+    asyncio.run(confirming.answer(place.settings, change.ident, stays=False))  # overwrite a late confirmation
     return 0
 
 
 def _is_confirmed(settings: NodeSettings, mark: str, deadline: float) -> bool:
-    """Whether the word came in time, here or on another node. That nobody is there any more to say it is none."""
+    """Return whether the change is confirmed before the deadline, on any node. A closed pipe is no confirmation."""
     told = [sys.stdin]
     while True:
         left = deadline - time.monotonic()

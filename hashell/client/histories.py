@@ -1,4 +1,4 @@
-"""What nodes have done with resources, as a CIB has it: that is what `cleanup` and `refresh` have forgotten."""
+"""The resource history entries in a CIB that `cleanup` and `refresh` delete."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ class HistoryPlace:
     agent: ResourceAgent
     node: str
     online: bool
-    router: str = ""  #: the node that holds the connection to a remote one
-    left: bool = False  #: the node is away, and this is all that says that the resource may still run there
+    router: str = ""  # for a remote node, the host of its connection
+    left: bool = False  # the node is offline, and only this entry shows that the resource may still run there
 
     @property
     def path(self) -> str:
-        """Where it is in the CIB."""
+        """The XPath of this entry in the CIB."""
         return f"//node_state[@uname='{self.node}']/lrm/lrm_resources/lrm_resource[@id='{self.agent.id}']"
 
     @property
@@ -43,10 +43,10 @@ class HistoryPlace:
 
 
 def places_of(cib: etree._Element, resource: str, node: str) -> Iterator[HistoryPlace]:
-    """The histories of a resource, or of the members of a group or clone; '' stands for all."""
+    """Yield the history entries of a resource, or of its members, on a node. "" matches any resource or node."""
     wanted = _members(cib, resource) if resource else None
     remotes = (node for part in cib.iterfind("configuration") for node in remote_nodes(part))
-    inside = {node.name for node in remotes if node.kind is not NodeKind.REMOTE}  # they end with their resource
+    inside = {node.name for node in remotes if node.kind is not NodeKind.REMOTE}  # these stop with their container
     states = cib.findall("status/node_state")
     here = {state.get("uname") for state in states if (state.get("crmd") or "") not in ("", "0", "offline")}
     for state in states:
@@ -65,9 +65,9 @@ def places_of(cib: etree._Element, resource: str, node: str) -> Iterator[History
 
 
 def to_forget(places: Iterable[HistoryPlace], node: str) -> list[HistoryPlace]:
-    """Without those that keep the cluster from starting a resource a second time.
+    """Return the entries that are safe to delete, omitting those that prevent a resource from starting twice.
 
-    Raises HashellError when the `node` that somebody has named has such a one.
+    Raises HashellError if the user named a `node` that has such an entry.
     """
     found = list(places)
     if node and (kept := next((place for place in found if place.left), None)):
@@ -80,12 +80,12 @@ def to_forget(places: Iterable[HistoryPlace], node: str) -> list[HistoryPlace]:
 
 
 def check_nothing_left(cib: etree._Element, node: str) -> None:
-    """Raise HashellError when a node that is to be forgotten as a whole may still run something."""
+    """Raise HashellError if a node that is about to be deleted may still be running resources."""
     to_forget(places_of(cib, "", node), node)
 
 
 def _members(cib: etree._Element, resource: str) -> dict[str, None]:
-    """The primitives below a resource, itself included, by id."""
+    """Return the ids of the primitives in a resource, which may itself be one."""
     for element in cib.iterfind("configuration/resources//*"):
         if element.get("id") == resource and element.tag in ("primitive", "group", "clone", "master", "bundle"):
             return {p.get("id") or "": None for p in element.iter("primitive")}
@@ -93,7 +93,7 @@ def _members(cib: etree._Element, resource: str) -> dict[str, None]:
 
 
 def cleaned_up(notification: etree._Element, cib: etree._Element) -> Iterator[tuple[str, str]]:
-    """The nodes and resources whose failures a change of the CIB has removed, and not just all that the node had."""
+    """Yield (node, resource) for each failure that a CIB diff deletes, unless it deletes the node's whole history."""
     for change in notification.iterfind(".//change[@operation='delete']"):
         if found := _FAILURE.search(change.get("path") or ""):
             state = cib.find(f"status/node_state[@id='{found['node']}']")

@@ -1,4 +1,4 @@
-"""The machines of a cluster, for commands on all of them: over ssh, or the embedded nodes of this machine."""
+"""Runs commands and transfers files on the cluster's hosts, over SSH or locally for embedded nodes."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ from hashell.stack.localfiles import read_text
 
 T = TypeVar("T")
 _SECONDS = 60.0
-#: A machine that has lost its power says nothing: after half a minute of silence ssh gives up.
+# A host that loses power does not close the connection, so SSH gives up after 30 s without a reply.
 _ALIVE = ("-o", "ServerAliveInterval=10", "-o", "ServerAliveCountMax=3")
 _SSH = ("ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", *_ALIVE, "--")
 
 
 @dataclass(frozen=True)
 class Host:
-    """One machine, or one embedded node. `local` is done here, everything else over ssh without questions."""
+    """A host or embedded node. Commands run directly if it is `local`, otherwise over non-interactive SSH."""
 
     name: str
     settings: NodeSettings
@@ -53,7 +53,7 @@ class Host:
         return [*_SSH, self.login, f"sudo -n -H sh -c {shlex.quote(command)}" if self.needs_sudo else command]
 
     def run(self, command: str, data: bytes | None = None) -> subprocess.CompletedProcess[bytes]:
-        """Run a shell command. Raises HashellError when the machine is not reached or it takes too long."""
+        """Run a shell command. Raises HashellError if the host is unreachable or the command times out."""
         words = self._build_argv(command)
         env = {**os.environ, "HASHELL_TALK_TO": self.name} if self.settings.embedded else None
         try:
@@ -89,9 +89,9 @@ class Host:
         return result
 
     def open(self, command: str) -> subprocess.Popen[bytes]:
-        """A shell command that goes on, with pipes to and from it; it ends at the latest with its connection.
+        """Start a long-running shell command with pipes for input and output. It ends when its connection does.
 
-        The keys of the terminal do not reach it: Ctrl-C is for who opened it, and may have something left to do.
+        It runs in its own session, so Ctrl-C reaches only the caller, which may still need the command for cleaning up.
         """
         words = self._build_argv(command)
         return subprocess.Popen(
@@ -109,7 +109,7 @@ class Host:
         return None if result.returncode else result.stdout
 
     def read(self, path: Path) -> bytes:
-        """The contents of a file. Raises HashellError."""
+        """Return the contents of a file. Raises HashellError."""
         result = self.run(f"cat -- {shlex.quote(str(path))}")
         if result.returncode:
             reason = result.stderr.decode(errors="replace").strip().rpartition(": ")[2] or "unreadable"
@@ -117,7 +117,7 @@ class Host:
         return result.stdout
 
     def conf(self) -> str:
-        """The text of its corosync.conf. Raises HashellError."""
+        """Return the text of the host's corosync.conf. Raises HashellError."""
         return decode_conf(self.read(self.settings.corosync_conf))
 
     def update(self, path: Path, data: bytes, mode: int = 0o644) -> bool:
@@ -128,9 +128,9 @@ class Host:
         return differs
 
     def write(self, path: Path, data: bytes, mode: int = 0o644) -> None:
-        """Replace a file as a whole, or leave it when the connection ends on the way. Raises HashellError.
+        """Replace a file atomically, so that a lost connection leaves it intact. Raises HashellError.
 
-        Whoever may read the file can also reach it: a folder that is missing is made for everybody, or for root alone.
+        Missing directories are created world-readable if the file is, and private otherwise.
         """
         target, part = shlex.quote(str(path)), shlex.quote(f"{path}.hashell-new")
         folder, hidden = shlex.quote(str(path.parent)), "022" if mode & 0o004 else "077"
@@ -146,17 +146,17 @@ class Host:
 
 
 def _in_short(command: str) -> str:
-    """The beginning of a shell command, on one line."""
+    """Shorten a shell command to one line for an error message."""
     return textwrap.shorten(command, 70, placeholder=" …")
 
 
 def last_line(output: bytes, otherwise: str = "no reason given") -> str:
-    """The last line that a program printed, which mostly says why it failed."""
+    """Return the last line of a program's output, which usually gives the cause of a failure."""
     return (output.decode(errors="replace").strip().splitlines() or [otherwise])[-1].removeprefix("error: ")
 
 
 def at_once(hosts: Iterable[Host], work: Callable[[Host], T]) -> list[T]:
-    """Do something on all machines at once. Raises HashellError with the first fault when all have ended."""
+    """Call `work` for all hosts in parallel and return the results. After all finish, raises the first host's error."""
     with ThreadPoolExecutor(max_workers=16) as pool:
         return [begun.result() for begun in [pool.submit(work, host) for host in hosts]]
 
@@ -170,13 +170,13 @@ def this_host(settings: NodeSettings | None = None) -> Host:
 
 
 def other_host(word: str, settings: NodeSettings | None = None) -> Host:
-    """A machine as people name it for ssh: HOST or USER@HOST."""
+    """Return the host for an SSH destination, HOST or USER@HOST."""
     user, _, name = word.rpartition("@")
     return Host(name, settings or NodeSettings(), user=user)
 
 
 def own_cluster(settings: NodeSettings) -> CorosyncText | None:
-    """The cluster that this machine's corosync.conf speaks of. Raises HashellError when it cannot be read."""
+    """Return the parsed local corosync.conf, or None if it defines no cluster. Raises HashellError if unreadable."""
     try:
         return cluster_in(read_text(settings.corosync_conf))
     except FileNotFoundError:
@@ -188,7 +188,7 @@ def own_cluster(settings: NodeSettings) -> CorosyncText | None:
 
 
 def in_cluster(settings: NodeSettings) -> bool:
-    """Whether a node belongs to a cluster, be it a stopped one; True where its file cannot be read."""
+    """Return whether a node belongs to a cluster, even a stopped one. An unreadable corosync.conf counts as yes."""
     try:
         return settings.embedded or own_cluster(settings) is not None
     except HashellError:
@@ -196,7 +196,7 @@ def in_cluster(settings: NodeSettings) -> bool:
 
 
 def all_hosts(environ: Mapping[str, str]) -> list[Host]:
-    """Every machine of the cluster, or the embedded nodes where `environ` points to them. Raises HashellError."""
+    """Return all hosts of the cluster, or the embedded nodes that `environ` selects. Raises HashellError."""
     embedded = _embedded(environ)
     if embedded:
         return [Host(settings.name, settings, local=True) for settings in embedded]
@@ -214,7 +214,7 @@ def all_hosts(environ: Mapping[str, str]) -> list[Host]:
 
 
 def own_of(hosts: Sequence[Host]) -> Host:
-    """This machine among those of a cluster, or the first of them if it is not one."""
+    """Return the local host among `hosts`, or else the first."""
     return next((host for host in hosts if host.local), hosts[0])
 
 
@@ -224,7 +224,7 @@ def _embedded(environ: Mapping[str, str]) -> list[NodeSettings]:
 
 
 def chosen_hosts(environ: Mapping[str, str], names: list[str]) -> list[Host]:
-    """The named machines, all without a name. Raises HashellError for one that is not of the cluster."""
+    """Return the named hosts, or all if none is named. Raises HashellError for an unknown name."""
     known = all_hosts(environ)
     for name in names:
         if name not in [h.name for h in known]:

@@ -1,4 +1,4 @@
-"""A running cluster: the daemons of one node, ours or the original's, over their local sockets."""
+"""A `Cluster` backed by the hashell or Pacemaker daemons of one node, over their local sockets."""
 
 from __future__ import annotations
 
@@ -49,23 +49,23 @@ from hashell.stack.wire.stonithd.client import FencerClient
 
 C = TypeVar("C", FencerClient, CrmdClient, AttrdClient)
 
-#: A commit competes with status updates, which only cost a new attempt; more than this means trouble.
+# A commit is retried when it races with a status update. Needing more attempts than this indicates a problem.
 _COMMIT_TRIES = 20
 #: How long a daemon may take to accept a connection, in seconds: one that takes longer is frozen.
 _ACCEPT_SECONDS = 15.0
 _PRESENT = ("online", "standby", "maintenance", "pending")
-#: How long the ring may take to notice that a node has lost its power, in seconds, and how often one looks.
+# How long the membership may take to detect a powered-off node, and the polling interval, in seconds.
 _NOTICED_SECONDS, _LOOK_SECONDS = 5.0, 0.5
-#: Seconds after which somebody who waits is told for what.
+# Seconds of waiting after which progress messages name the pending operations.
 _TELL_SECONDS = 5.0
 #: How long a node may take to report on its disk, in seconds.
 _REPORT_SECONDS = 2.0
-_CLIENT = "hashell"  #: as the fencers know us
+_CLIENT = "hashell"  # the client name in the fencing history
 _OURS_AT_BOOT = Path("/etc/systemd/system/multi-user.target.wants/hashelld.service")
 
 
 class LiveCluster(Cluster):
-    """A connection to the CIB manager, followed; the other daemons are asked when they are needed."""
+    """A live cluster. It stays subscribed to the CIB manager, and connects to other daemons on demand."""
 
     live = True
 
@@ -114,7 +114,7 @@ class LiveCluster(Cluster):
             raise self._refusal(error) from None
 
     def _refusal(self, error: CibError) -> HashellError:
-        """What is said when the CIB manager lets nobody read."""
+        """Return the user-facing error for a failed CIB read."""
         if error.rc == Rc.SCHEMA_VALIDATION:
             return HashellError(CibInvalid(where=str(self.source)))
         return _refused("reading the configuration", error.rc)
@@ -124,7 +124,7 @@ class LiveCluster(Cluster):
             await self._commit_by_object(old, new)
             return
         expected = CibVersion.of(old)
-        current = self._cib.cib  # it may lag behind, which the manager notices
+        current = self._cib.cib  # may be stale; the CIB manager then rejects the patch
         for _ in range(_COMMIT_TRIES):
             if current is None or CibVersion.of(current)[:2] != expected[:2]:
                 current = await self._query()
@@ -150,7 +150,7 @@ class LiveCluster(Cluster):
         raise HashellError(Conflict(expected=str(expected), found="changing all the time"))
 
     async def _commit_by_object(self, old: etree._Element, new: etree._Element) -> None:
-        """Commit for a user who may write or see only some objects: all of the change or nothing."""
+        """Commit all or none of a change with per-object commands, for a user whom ACLs restrict."""
         before, after = old.find("configuration"), new.find("configuration")
         commands = cib_commands(before, after) if before is not None and after is not None else []
         if not commands:
@@ -195,7 +195,7 @@ class LiveCluster(Cluster):
         await self._note_missing_quorum()
 
     def _unguarded(self, error: CibError) -> HashellError | None:
-        """What a change was refused for that has the cluster rely on watchdogs; None for any other refusal."""
+        """Return the error for a change that was rejected because watchdog fencing is unavailable, or else None."""
         reason = obstacle(self.settings) if error.rc == Rc.EOPNOTSUPP else ""
         return HashellError(Refused(what="the change", reason=reason)) if reason else None
 
@@ -274,7 +274,7 @@ class LiveCluster(Cluster):
             async with self._errors("the CIB manager", 30):
                 await self._cib.query("crm_config")
         except CibError:
-            pass  # an answer, too
+            pass  # an error reply also proves that the daemon is alive
 
     async def wait_lost(self) -> str:
         return await asyncio.shield(self._lost)
@@ -302,7 +302,7 @@ class LiveCluster(Cluster):
         except HashellError:
             if target:
                 raise
-            return []  # the rest of the board is worth showing without it
+            return []  # the rest of the status is still useful
 
     async def ask_fence_device(self, device: str, node: str) -> FenceTest:
         async with self._fencer() as fencer:
@@ -327,7 +327,7 @@ class LiveCluster(Cluster):
         self.change_count += 1
 
     async def confirm_fenced(self, node: str, state: Callable[[], Awaitable[str]]) -> None:
-        """Somebody who has just switched a node off may confirm it before the ring has noticed."""
+        """Confirm that a node is down, retrying briefly because the membership may not have detected the loss yet."""
         deadline = time.monotonic() + _NOTICED_SECONDS
         while reason := await self._confirm(node, await state()):
             if time.monotonic() > deadline:
@@ -336,8 +336,8 @@ class LiveCluster(Cluster):
         self.change_count += 1
 
     async def _confirm(self, node: str, state: str) -> str:
-        """Why it was refused, or nothing."""
-        # Pacemaker's own fencer believes it of any node, and then starts elsewhere what still runs there.
+        """Try once to confirm that a node is down. Return the reason for a refusal, or ""."""
+        # Pacemaker's fencer would accept this even for a running node, whose resources would then run twice.
         if state in _PRESENT:
             return f"it is {state}: switch it off first, or have it fenced"
         async with self._fencer() as fencer:
@@ -398,7 +398,7 @@ class LiveCluster(Cluster):
         raise HashellError(Refused(what=f"failing {resource}", reason=f"it was never active on {node}"))
 
     async def _try_forgetting(self, places: list[HistoryPlace]) -> None:
-        """Raise what the CIB manager would refuse, because the attribute manager clears failures for anybody."""
+        """Raise if ACLs forbid deleting these history entries. The attribute manager itself does not check ACLs."""
         for place in places if os.geteuid() else ():
             try:
                 async with self._errors("the CIB manager", 120):
@@ -436,10 +436,10 @@ class LiveCluster(Cluster):
         async with self._controller() as controller:
             await controller.forget_node(node)
         self.change_count += 1
-        with contextlib.suppress(HashellError):  # else what failed there would need attention for ever
+        with contextlib.suppress(HashellError):  # otherwise its failed fencing would be reported forever
             async with self._fencer() as fencer:
                 await fencer.cleanup_history(node)
-        if remote:  # no node of the ring leaves, so nobody else would do this
+        if remote:  # no membership event triggers this cleanup for a remote node
             async with self._attrd() as attrd:
                 await attrd.remove_node(node)
             async with self._errors("the CIB manager", 120):
@@ -503,7 +503,7 @@ class LiveCluster(Cluster):
 
     @contextlib.asynccontextmanager
     async def _asked(self, client: C, daemon: str, seconds: float) -> AsyncIterator[C]:
-        """A client that is connected meanwhile; seconds: how long the daemon may take to answer."""
+        """Connect a client for the duration of the block. seconds: the reply timeout to name in errors."""
         async with self._errors(daemon, _ACCEPT_SECONDS):
             await client.connect(patience=_ACCEPT_SECONDS)
         async with self._errors(daemon, seconds):
@@ -525,7 +525,7 @@ class LiveCluster(Cluster):
         except IpcError as error:
             if error.errno in (errno.EACCES, errno.EPERM):
                 raise HashellError(NotPermitted(what=f"connecting to {daemon}")) from None
-            if error.errno == errno.EAGAIN:  # not ready, or frozen for so long that nobody may wait in line any more
+            if error.errno == errno.EAGAIN:  # not ready, or hung for so long that its listen backlog is full
                 raise HashellError(NoAnswer(daemon=daemon, seconds=seconds)) from None
             from hashell.ra.systemtools import is_real_tool
 
@@ -543,14 +543,14 @@ class LiveCluster(Cluster):
 
 
 def _refused(what: str, rc: int) -> HashellError:
-    """What is said to a user whose request the CIB manager answered with that code."""
+    """Return the user-facing error for a result code of the CIB manager."""
     if rc == Rc.EACCES:
         return HashellError(NotAllowed(what=what, user=user_name(os.geteuid())))
     return HashellError(Refused(what=what, reason=rc_text(rc)))
 
 
 def _patch(current: etree._Element, new: etree._Element) -> etree._Element | None:
-    """The patchset that gives the running CIB the configuration and the schema of `new`; None when it has them."""
+    """Return the patchset that gives `current` the configuration and schema of `new`, or None if they match."""
     old, wanted = current.find("configuration"), new.find("configuration")
     found = patchset.changes_within([(old, wanted)]) if old is not None and wanted is not None else []
     root = shallow(current)

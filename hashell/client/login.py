@@ -1,4 +1,4 @@
-"""Who works on this machine: the name that he logged in with, and the ssh session by which he came."""
+"""Identifies the person behind this process by login name and SSH connection."""
 
 from __future__ import annotations
 
@@ -8,22 +8,22 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 
-#: Set by the ssh server: the address and port where one came from, and those where one came in.
+# Set by sshd: the client's address and port, then the server's.
 _CONNECTION = "SSH_CONNECTION"
 _LOGIN = Path("/proc/self/loginuid")
 
 
 def connection(environ: Mapping[str, str] = os.environ) -> list[str]:
-    """The four words of the ssh session; none for one who sits at the machine.
+    """Return the four fields of SSH_CONNECTION, or [] for a local login.
 
-    sudo takes the variable away: then the program that was started before it still has it.
+    sudo removes the variable, so the parent processes are searched too.
     """
     words = environ.get(_CONNECTION, "").split() or next(_of_parents(), [])
     return words if len(words) == 4 else []
 
 
 def _of_parents() -> Iterator[list[str]]:
-    """The same of the programs that started this one, as far as one may read it."""
+    """Yield the fields of SSH_CONNECTION from each ancestor process, as far as they are readable."""
     pid = os.getppid()
     while pid > 1:
         try:
@@ -35,13 +35,13 @@ def _of_parents() -> Iterator[list[str]]:
 
 
 def person(environ: Mapping[str, str] = os.environ) -> str:
-    """`anna from 192.0.2.7`: several people may work as root, and some log in as that."""
+    """Return a label such as `anna from 192.0.2.7`, which distinguishes people who share the root account."""
     came = connection(environ)
     return f"{_name(environ)} from {came[0]}" if came else _name(environ)
 
 
 def _name(environ: Mapping[str, str]) -> str:
-    with suppress(OSError, ValueError, KeyError):  # -1 where nobody logged in, such as in a container
+    with suppress(OSError, ValueError, KeyError):  # the login uid is -1 without a login, as in a container
         return pwd.getpwuid(int(_LOGIN.read_text())).pw_name
     with suppress(KeyError):
         return environ.get("SUDO_USER") or pwd.getpwuid(os.geteuid()).pw_name

@@ -1,4 +1,4 @@
-"""An event loop in a thread of its own: commands wait for asynchronous work, also while the prompt's loop runs."""
+"""An event loop in a background thread, so that commands can await coroutines while the prompt's loop runs."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ class LoopThread:
         self._thread: threading.Thread | None = None
 
     def run(self, work: Coroutine[Any, Any, T]) -> T:
-        """The result of `work`, or its exception. An interrupt of the caller cancels it."""
+        """Run a coroutine and return its result. A KeyboardInterrupt in the caller cancels it."""
         if self._loop is None:
             self._loop = asyncio.new_event_loop()
             self._thread = threading.Thread(target=self._loop.run_forever, name="hashell-loop", daemon=True)
@@ -31,7 +31,7 @@ class LoopThread:
             raise
 
     def close(self) -> None:
-        """End the loop; tasks that are left are cancelled."""
+        """Cancel the remaining tasks and stop the loop."""
         loop, thread = self._loop, self._thread
         if loop is None or thread is None:
             return

@@ -1,4 +1,4 @@
-"""Ends what keeps a node from its work until it restarts, such as `crm_standby --lifetime reboot` sets it."""
+"""Clears transient standby and maintenance attributes, such as those from `crm_standby --lifetime reboot`."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from hashell.client.cluster import Cluster
 from hashell.grammar.edit.nodes import transient
 from hashell.model.values import is_true
 
-#: How long the attribute manager may take until the CIB shows what it was told, and how often one looks, in seconds.
+# Timeout and polling interval, in seconds, for an attribute change to appear in the CIB.
 _SECONDS = 30.0
 _LOOK_SECONDS = 0.1
 
 
 async def end_transient(cluster: Cluster, node: str, attribute: str) -> None:
-    """Return when a running cluster has taken the attribute away, or takes too long. Raises HashellError."""
+    """Delete a transient attribute, and wait until the CIB shows that or the timeout expires. Raises HashellError."""
     if not cluster.live or not transient(await cluster.newest(), node, attribute):
         return
     await cluster.set_attribute(node, attribute, None)
@@ -25,7 +25,7 @@ async def end_transient(cluster: Cluster, node: str, attribute: str) -> None:
 
 
 async def end_objection(cluster: Cluster, node: str, attribute: str) -> None:
-    """The same for one that says no: it would overrule the permanent one. Raises HashellError."""
+    """Delete a transient attribute if it is false, because it would override the permanent one. Raises HashellError."""
     pairs = transient(await cluster.newest(), node, attribute) if cluster.live else []
     if not all(is_true(pair.get("value")) for pair in pairs):
         await end_transient(cluster, node, attribute)

@@ -1,4 +1,4 @@
-"""Reads the timeouts of the local node's ring, sbd and booth, and checks a CIB against them."""
+"""Reads the local node's membership, sbd and booth timeouts, and checks a CIB against them."""
 
 from __future__ import annotations
 

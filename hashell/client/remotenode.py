@@ -1,4 +1,4 @@
-"""Whether this machine is a remote node: its daemon belongs to a cluster whose members are other machines."""
+"""Detects whether this host is a remote node of a cluster."""
 
 from __future__ import annotations
 
@@ -19,23 +19,23 @@ _SECONDS = 5.0
 
 @dataclass(frozen=True)
 class OwnRemoteNode:
-    """What this machine is called in its cluster; "" while no member is connected, for only that knows it."""
+    """This host as a remote node. `name` is "" while no member is connected, because only members know it."""
 
     name: str
 
     @property
     def words(self) -> str:
-        """What this machine is, to follow an `is`."""
+        """A description that completes "this host is …"."""
         return f"remote node {self.name}" if self.name else "a remote node, and no member is connected to it"
 
     def refusal(self, command: str) -> HashellError:
-        """That something is for members. command: what is typed there; NODE stands for this machine."""
+        """Return an error that suggests running `command` on a member. NODE in it is replaced by this node's name."""
         there = command.replace("NODE", self.name or "NODE")
         return failed(f"this machine is {self.words}", f"type on a member: {there}", reason="wrong-node-type")
 
 
 async def own_remote_node(settings: NodeSettings) -> OwnRemoteNode | None:
-    """None for a member, and for a machine that belongs to no cluster."""
+    """Return this host's identity as a remote node, or None if it is not one."""
     if settings.embedded or not await _refuses(settings):
         return None
     client = CrmdClient(settings)
@@ -48,7 +48,7 @@ async def own_remote_node(settings: NodeSettings) -> OwnRemoteNode | None:
 
 
 async def _refuses(settings: NodeSettings) -> bool:
-    """The daemon of a remote node refuses one service for no other purpose than to be known by it."""
+    """Return whether the pacemakerd socket fails with EREMOTEIO, by which a remote node's daemon identifies itself."""
     client = PacemakerClient(settings, "pacemakerd")
     try:
         await client.connect(patience=_SECONDS)

@@ -1,4 +1,4 @@
-"""Where the cluster is: a CIB file, the stack of this machine, or an embedded node."""
+"""Selects the cluster that a command works on: a CIB file, this host's daemons, or an embedded node."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from hashell.lightclass import dataclass
 from hashell.settings import NodeSettings, embedded_dir
 from hashell.stack.localfiles import read_text
 
-#: The ending of files that are drawings.
+# The suffix of configuration files in crm syntax.
 DRAWN = ".crm"
 
 
@@ -40,7 +40,7 @@ Source = FileSource | LiveSource
 
 
 def is_drawing(path: Path) -> bool:
-    """Whether a file is, or is going to be, the text of a configuration. Under this name there may be a CIB, too."""
+    """Return whether a path is an existing or new file in crm syntax. A .crm file that contains XML is not."""
     if path.suffix != DRAWN:
         return False
     try:
@@ -51,11 +51,11 @@ def is_drawing(path: Path) -> bool:
 
 
 def find_source(environ: Mapping[str, str] | None = None, node: str = "") -> Source:
-    """What a command without further options works on.
+    """Return the cluster that commands use by default.
 
-    In this order: the file of CIB_file, the shadow CIB of CIB_shadow, the embedded node asked for by name, the stack
-    of this machine when it runs, a running embedded node, and else the stack of this machine, which is then reported
-    as not running by whoever connects to it. Raises HashellError for a name that no node has.
+    In order of precedence: CIB_file, CIB_shadow, the named embedded node, this host's daemons if they are running, any
+    running embedded node, and finally this host's daemons, so that connecting reports them as stopped. Raises
+    HashellError for an unknown node name.
     """
     env = os.environ if environ is None else environ
     if path := env.get("CIB_file"):
@@ -78,7 +78,7 @@ def find_source(environ: Mapping[str, str] | None = None, node: str = "") -> Sou
 
 
 def check_node(node: str, environ: Mapping[str, str]) -> None:
-    """Raises HashellError for a name that no node has, neither an embedded one nor one of this machine's cluster."""
+    """Raise HashellError if a name is neither an embedded node nor a node of this host's cluster."""
     from hashell.stack.corosyncconf.text import CorosyncText
 
     names = [settings.name for settings in embedded_nodes(embedded_dir(environ))]
@@ -89,7 +89,7 @@ def check_node(node: str, environ: Mapping[str, str]) -> None:
 
 
 def shadow_folder(environ: Mapping[str, str]) -> Path:
-    """Where shadow CIBs are, the same as for the original's tools: root's beside the CIB, others' in their home."""
+    """Return the directory of shadow CIBs: as in Pacemaker, the CIB directory for root and ~/.cib for others."""
     if chosen := environ.get("CIB_shadow_dir"):
         return Path(chosen)
     beside = NodeSettings().cib_dir
@@ -128,7 +128,7 @@ def _looks_like_cib(path: Path) -> bool:
 
 
 def embedded_nodes(base: Path) -> list[NodeSettings]:
-    """The settings of every embedded node below `base`, by name; unreadable ones are left out."""
+    """Return the settings of the embedded nodes below `base`, sorted by name, skipping unreadable ones."""
     found = []
     for path in sorted(base.glob("**/settings.json")):
         try:
@@ -139,7 +139,7 @@ def embedded_nodes(base: Path) -> list[NodeSettings]:
 
 
 def is_running(settings: NodeSettings) -> bool:
-    """Whether the CIB manager of that node accepts connections. Another program under its name does not count."""
+    """Return whether a node's CIB manager accepts connections. A listener run by an untrusted user does not count."""
     import socket
 
     from hashell.stack.wire.ipc.frame import abstract_address

@@ -1,4 +1,4 @@
-"""The configuration as a node of this machine wrote it last: all that is known of a cluster that does not run."""
+"""Reads the CIB that a local node last saved to disk, which is available even while the cluster is stopped."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from hashell.settings import NodeSettings, embedded_dir
 
 @dataclass(frozen=True)
 class LastKnown:
-    """A CIB of the past; `when` is epoch seconds, and `words` have to stand beside it."""
+    """A saved CIB with its time in epoch seconds. `words` is the notice that must be shown with it."""
 
     cib: etree._Element
     when: int
@@ -26,9 +26,9 @@ class LastKnown:
 
 
 def last_written(source: Source, error: HashellError) -> LastKnown | None:
-    """The configuration of a cluster that does not run, without status, as a node of this machine wrote it last.
+    """Return the last saved CIB, without status, if `error` means that the cluster is not running.
 
-    None when it runs and failed otherwise, when there is nothing, and for users who may not read the file.
+    Return None after any other error, or if the file is missing or unreadable.
     """
     if not isinstance(source, LiveSource) or not isinstance(error.diagnostics[0], NotConnected):
         return None
@@ -40,10 +40,10 @@ def last_written(source: Source, error: HashellError) -> LastKnown | None:
 
 
 def member_file(source: Source) -> etree._Element | None:
-    """The configuration that a member of a cluster wrote last, also while it runs.
+    """Return a cluster member's CIB file, even while the node is running.
 
-    That is quicker than asking the member, but its last change may not be written yet. None where the file cannot be
-    read, and on a machine that is no member: its file may be that of a former cluster.
+    This is faster than a query, but may lack the latest change. Return None if the file is unreadable, or if the host
+    is not a member, because the file may then belong to a former cluster.
     """
     if not isinstance(source, LiveSource) or not source.settings.corosync_conf.exists():
         return None

@@ -1,4 +1,4 @@
-"""The tickets of a site: what each thing that is done to one writes, and where that stands in a CIB."""
+"""Changes of ticket state in the status section of a CIB."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from lxml import etree
 
-#: The attribute of its state that each sets.
+# The attribute and value that each ticket action sets.
 VERBS: Mapping[str, tuple[str, str]] = {
     "grant": ("granted", "true"),
     "revoke": ("granted", "false"),
@@ -16,7 +16,7 @@ VERBS: Mapping[str, tuple[str, str]] = {
 
 
 def written_by(verb: str, when: float) -> dict[str, str]:
-    """The attributes that change. when: epoch seconds, the time of a grant."""
+    """Return the state attributes that a ticket action sets. when: the time of a grant, in epoch seconds."""
     name, value = VERBS[verb]
     return {name: value} | ({"last-granted": str(int(when))} if verb == "grant" else {})
 

@@ -1,4 +1,4 @@
-"""What a cluster is doing right now, by its own records: for whoever waits and wants to know for what."""
+"""Describes the pending operations in a CIB, for progress messages."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _SHOWN = 3
 
 
 def under_way(cib: etree._Element) -> str:
-    """The operations that have not ended, in words; "" for none."""
+    """Return a short list of the pending non-recurring operations, or ""."""
     found = sorted(_pending(cib))
     more = f" and {len(found) - _SHOWN} more" if len(found) > _SHOWN else ""
     return ", ".join(found[:_SHOWN]) + more

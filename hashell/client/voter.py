@@ -1,4 +1,4 @@
-"""Machines that only vote in their cluster: the ring runs on them, and nothing there knows of resources."""
+"""Detection of voters, which run only the membership daemon and have no CIB."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from hashell.stack.supervisor.prepare import running_pid
 
 
 def nodes_to_ask(settings: NodeSettings) -> tuple[str, ...]:
-    """The nodes that run resources, if this machine only votes; else none. Any of them may be down."""
+    """Return the nodes that can run resources if this host is a voter, else (). Any of them may be down."""
     if settings.embedded:
         return ()
     with contextlib.suppress(HashellError):
@@ -24,14 +24,14 @@ def nodes_to_ask(settings: NodeSettings) -> tuple[str, ...]:
 
 
 def resource_hosts(hosts: Sequence[Host]) -> list[Host]:
-    """Those of a cluster's machines that run resources. Raises HashellError."""
+    """Return the hosts that are not voters. Raises HashellError."""
     text = own_cluster(NodeSettings())
     voters = text.voters() if text is not None else []
     return [host for host in hosts if host.name not in voters]
 
 
 def _was_started_as_one(settings: NodeSettings) -> bool:
-    """Whether its node was started by `hashelld --only-ring`, of which corosync.conf need not know."""
+    """Return whether the node was started with `hashelld --only-ring`, which corosync.conf need not reflect."""
     try:
         return b"--only-ring" in Path(f"/proc/{running_pid(settings)}/cmdline").read_bytes().split(b"\0")
     except OSError:

@@ -1,4 +1,4 @@
-"""Reading the DC's waits from a live cluster."""
+"""Queries the conditions that the DC is waiting for."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _TIMEOUT = 2.0
 
 
 async def read_waits(source: Source) -> tuple[Wait, ...]:
-    """Return the DC's waits, or none if no DC can be asked. An unresponsive controller is reported separately."""
+    """Return the conditions that the DC is waiting for, or () if it is unreachable, which is reported separately."""
     if not isinstance(source, LiveSource):
         return ()
     client = CrmdClient(source.settings)

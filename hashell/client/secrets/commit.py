@@ -24,9 +24,9 @@ Element = etree._Element
 
 
 class SecretDelivery:
-    """The secrets that the step from CIB `old` to CIB `new` needs.
+    """Copies the secrets that the change from CIB `old` to CIB `new` requires to the nodes.
 
-    With `force`, a secret that cannot be delivered is a warning, and a node that is down gets a ban.
+    With `force`, an undeliverable secret is only a warning, and its resource is banned from any node that is down.
     """
 
     def __init__(
@@ -66,7 +66,7 @@ class SecretDelivery:
             raise
 
     def _check_reused_names(self) -> None:
-        """Object to a resource that would silently keep the files of its name although its placeholder is another's.
+        """Refuse a change after which a resource would silently use secret files that belong to another definition.
 
         This happens when a primitive is renamed to an id that the same commit frees, or falls back to its template.
         """

@@ -1,4 +1,4 @@
-"""A snapshot of the copies that the nodes have of some secrets, and which value is the valid one."""
+"""A snapshot of the nodes' copies of secrets, and the choice of the valid value among them."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Taking committed changes back: what each one changed, and the record in which they are kept."""
+"""Rollback of committed changes: their representation and the per-user record of them."""

@@ -1,7 +1,7 @@
-"""One committed change: what differs between the configuration before and after it, and putting it back. Pure.
+"""A committed configuration change: its difference, description and reversal. Does no I/O.
 
-Both sides are kept pruned: what the change left alone is there by name only. So they can be merged into any later
-configuration, and nothing that was not changed is kept a second time, passwords least of all.
+Both sides are pruned so that unchanged elements keep only their tag and id. They can then be merged into any later
+configuration, and unchanged values, especially passwords, are not stored a second time.
 """
 
 from __future__ import annotations
@@ -23,14 +23,15 @@ from hashell.model.version import CibVersion
 Element = etree._Element
 _NAMED = 4
 _OPTIONS = "configuration/crm_config/cluster_property_set"
-_SECTIONS = ("resources", "constraints", "nodes")  #: what matters most to somebody who looks for a change
+_SECTIONS = ("resources", "constraints", "nodes")  # the order in which changes are described
 
 
 @dataclass(frozen=True)
 class Change:
-    """`when` is epoch seconds, `command` what was typed in short; `takes_back` names the changes that it undid.
+    """A recorded change, with the pruned configuration before and after it.
 
-    who: the person that made it. failed: what did not run with the configuration before it, and why.
+    when: epoch seconds. command: a short form of the command. takes_back: the ids of the changes that it reverted. who:
+    its author. failed: the resources that had failed before it, with the reasons.
     """
 
     ident: str
@@ -48,19 +49,21 @@ class Change:
         return same(self.before, self.after)
 
     def is_of(self, cib: Element) -> bool:
-        """Whether that CIB can have had this change. A new CIB in the same place is younger."""
+        """Return whether this change can belong to a CIB's past. A recreated CIB has a lower version."""
         return is_past(self.version, cib)
 
     def matters(self, cib: Element) -> bool:
-        """Whether that CIB would be another one without it. It is not when somebody put all of it back by hand."""
+        """Return whether reverting this change would alter the CIB, which it does not if it was already undone
+        manually.
+        """
         try:
             without = put_back([self], cib)
-        except HashellError:  # others have changed the same since: whoever takes it back has to be told
+        except HashellError:  # a conflict, which a rollback must report
             return True
         return not same(without.find("configuration"), cib.find("configuration"))
 
     def words(self) -> str:
-        """What was changed, in short, resources first: `web target-role=Stopped, new cache`."""
+        """Summarize the change, resources first: `web target-role=Stopped, new cache`."""
         parts = sorted(_differences(self.before.find("configuration"), self.after.find("configuration")), key=_rank)
         sides = _resources(self.before), _resources(self.after)
         told = list(dict.fromkeys(text for part in parts for text in _told(*part, *sides))) or ["the schema"]
@@ -68,31 +71,31 @@ class Change:
         return ", ".join(told[:_NAMED]) + more
 
     def words_back(self) -> str:
-        """The same of taking it back: `web target-role unset, cache deleted`."""
+        """Summarize the reversal of the change: `web target-role unset, cache deleted`."""
         return replace(self, before=self.after, after=self.before).words()
 
     def stranger(self, person: str) -> str:
-        """Who made it, where that is not the person who asks; '' else, and where nobody knows."""
+        """Return the author if known and different from `person`, else ""."""
         return self.who if self.who != person else ""
 
 
 def is_past(version: CibVersion, cib: Element) -> bool:
-    """Whether a CIB can have had that version."""
+    """Return whether a configuration version is not newer than that of the CIB."""
     return version[:2] <= CibVersion.of(cib)[:2]
 
 
 def change_between(
     old: Element, new: Element, ident: str, when: float, command: str, takes_back: tuple[str, ...] = ()
 ) -> Change:
-    """The change from one CIB to another."""
+    """Return the change from one CIB to another."""
     before, after = pruned(old, new)
     return Change(ident, when, command, CibVersion.of(old), before, after, takes_back)
 
 
 def put_back(changes: Iterable[Change], current: Element) -> Element:
-    """`current` without these changes, newest first; what others changed since stays.
+    """Return `current` with these changes (newest first) reverted, preserving later changes.
 
-    Raises HashellError with ChangedSince when others changed the same.
+    Raises HashellError with ChangedSince if a later change conflicts.
     """
     root = current
     clashes: list[Clash] = []
@@ -106,7 +109,7 @@ def put_back(changes: Iterable[Change], current: Element) -> Element:
 
 
 def standing(changes: Iterable[Change]) -> list[Change]:
-    """Of these changes, newest first, those in force: neither taken back nor made to take another one back."""
+    """Return the changes (newest first) that are still in effect, omitting rollbacks and the changes they reverted."""
     undone: set[str] = set()
     found = []
     for change in changes:
@@ -122,7 +125,7 @@ def standing(changes: Iterable[Change]) -> list[Change]:
 
 
 def pruned(old: Element, new: Element) -> tuple[Element, Element]:
-    """Two CIBs with their configurations only, and in them in full only what differs."""
+    """Return copies of two CIBs without status, with all unchanged elements reduced to stubs."""
     before, after = etree.Element("cib"), etree.Element("cib")
     for cib, result in ((old, before), (new, after)):
         if schema := cib.get("validate-with"):
@@ -136,7 +139,7 @@ def pruned(old: Element, new: Element) -> tuple[Element, Element]:
 
 
 def _leave_to_cluster(before: Element, after: Element) -> None:
-    """Take out the options that the cluster writes itself: they are nobody's change."""
+    """Remove the options that the cluster sets itself, because they are not part of a user's change."""
     known = [{one.get("id") for one in side.iterfind(_OPTIONS)} for side in (after, before)]
     for side, others in zip((before, after), known, strict=True):
         for options in side.findall(_OPTIONS):
@@ -163,7 +166,7 @@ def _pruned(old: Element, new: Element) -> tuple[Element, Element]:
 
 
 def _stub(element: Element) -> Element:
-    """The element by name only."""
+    """Return an element with only the tag and the id or id-ref."""
     if not isinstance(element.tag, str):
         return copy.deepcopy(element)
     return etree.Element(
@@ -175,11 +178,11 @@ def _attributes(element: Element) -> dict[str, str]:
     return {str(name): str(value) for name, value in element.items()}
 
 
-# -- words -------------------------------------------------------------------------------------------------------
+# Descriptions
 
 
 def _differences(old: Element | None, new: Element | None) -> Iterator[tuple[Element | None, Element | None]]:
-    """Pairs of elements that belong together; None where one side lacks it."""
+    """Yield the (old, new) pairs of elements that differ, with None for a missing side."""
     present = new if new is not None else old
     if present is None or same(old, new):
         return
@@ -203,14 +206,14 @@ def _differences(old: Element | None, new: Element | None) -> Iterator[tuple[Ele
 
 
 def _rank(part: tuple[Element | None, Element | None]) -> int:
-    """Where a part stands in the words about a change: options of the cluster are told last."""
+    """Return the sort key of a difference in a summary: resources first, cluster options last."""
     present = next(side for side in part if side is not None)
     sections = [str(one.tag) for one in (present, *present.iterancestors())]
     return next((rank for rank, name in enumerate(_SECTIONS) if name in sections), len(_SECTIONS))
 
 
 def _is_of_pairs(element: Element) -> bool:
-    """Whether each pair in it can be told by itself."""
+    """Return whether an element is a set of nvpairs that can be described individually."""
     return is_set(element) or (len(element) > 0 and all(part.tag == "nvpair" for part in element))
 
 
@@ -221,7 +224,10 @@ def _resources(side: Element) -> dict[str, Element]:
 def _told(
     old: Element | None, new: Element | None, before: Mapping[str, Element], after: Mapping[str, Element]
 ) -> Iterator[str]:
-    """before, after: what there is of resources, by id: one that was only taken out of a group is not gone."""
+    """Yield phrases that describe one difference.
+
+    before, after: all resources by id, so that a resource that only left a group is not reported as deleted.
+    """
     present = new if new is not None else old
     assert present is not None
     owner = owner_of(present)

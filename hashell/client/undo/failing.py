@@ -1,4 +1,4 @@
-"""What did not run with a configuration: whoever goes back to that has to know it. Pure."""
+"""Finds resources that had failed before a change, so that a rollback can warn about them. Does no I/O."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ Element = etree._Element
 
 
 def failing(old: Element, new: Element, status: Element) -> tuple[str, ...]:
-    """The resources that a change touches and that had failed before it: `vip: no card is in its network`.
+    """Return "resource: reason" for each resource that the change modifies and that was down after a failure.
 
-    status: a CIB as it was at the time of the change.
+    status: the CIB at the time of the change.
     """
     reasons: dict[str, str] = {}
     running: set[str] = set()
@@ -30,7 +30,7 @@ def failing(old: Element, new: Element, status: Element) -> tuple[str, ...]:
 
 
 def _touched(old: Element, new: Element) -> Iterator[str]:
-    """The resources of before that the change makes others."""
+    """Yield the primitives of `old` whose top-level resource is changed or deleted in `new`."""
     later = {each.get("id"): each for each in new.iterfind("configuration/resources/*")}
     for each in old.iterfind("configuration/resources/*"):
         if each.get("id") not in later or not same(each, later[each.get("id")]):

@@ -1,8 +1,8 @@
-"""The record of committed changes: one file for each cluster and CIB file, of each user, for this machine.
+"""The rollback record: a local file of committed changes for each user and cluster or CIB file.
 
-The shell and the monitor write it by way of `Cluster.commit`, so whatever changes a configuration with them is in it.
-It holds what was changed in clear, passwords too where they were changed, and is for its owner only. It is no
-journal: a change counts when the cluster has taken it, whether it could be noted or not.
+`Cluster.commit` writes it, so it covers all changes made with the shell or the monitor. It holds changed values in
+clear text, including passwords, and only its owner can read it. It is not a journal: a change takes effect even if it
+cannot be recorded.
 """
 
 from __future__ import annotations
@@ -31,15 +31,15 @@ from hashell.model.xmltext import compact, parse, representable
 Element = etree._Element
 #: How many changes are kept, how many bytes they may take, and for how many clusters and files.
 CHANGES, BYTES, FILES = 50, 4 << 20, 40
-#: Seconds to wait for other writers; one that is frozen must not hold up what is done already.
+# Seconds to wait for the lock. A hung writer must not block a command whose change is already committed.
 PATIENCE = 10.0
 _BEGINNING, _END = "<change ", "\n</changes>\n"
-#: What `Record.forget` does for the cluster of a machine, for root's shell there.
+# The equivalent of `Record.forget` as a shell command, for root on another host.
 FORGET = 'test -O "$HOME" || HOME=~root; rm -f -- "${XDG_STATE_HOME:-$HOME/.local/state}/hashell/changes/cluster.xml"'
 
 
 def record_folder(environ: Mapping[str, str]) -> Path:
-    """`$XDG_STATE_HOME/hashell/changes`; whoever became root in another user's home has his own all the same."""
+    """Return `$XDG_STATE_HOME/hashell/changes`. If HOME belongs to another user, as under sudo, use the real home."""
     if state := environ.get("XDG_STATE_HOME"):
         return Path(state) / "hashell" / "changes"
     home = Path(environ.get("HOME") or "/")
@@ -50,32 +50,32 @@ def record_folder(environ: Mapping[str, str]) -> Path:
 
 
 def record_name(source: Source) -> str:
-    """The file of a cluster or a CIB file."""
+    """Return the name of the record file for a cluster or CIB file."""
     if isinstance(source, FileSource):
         path = source.path.resolve()
         return f"file-{path.name}-{hashlib.sha256(os.fsencode(path)).hexdigest()[:12]}.xml"
-    if source.settings.embedded:  # all its nodes are one cluster
+    if source.settings.embedded:  # all embedded nodes share one record
         folder = os.fsencode(source.settings.state_dir.parent.parent)
         return f"embedded-{hashlib.sha256(folder).hexdigest()[:12]}.xml"
     return "cluster.xml"
 
 
 class Record:
-    """The changes of one user to one cluster."""
+    """One user's recorded changes to one cluster."""
 
     def __init__(self, source: Source, environ: Mapping[str, str] | None = None) -> None:
         self._environ = os.environ if environ is None else environ
         self.path = record_folder(self._environ) / record_name(source)
-        self.problem = ""  #: why the last change could not be noted
-        self.has_noted = False  #: whether it was, and can be taken back; one that changed nothing cannot
+        self.problem = ""  # why the last change could not be recorded
+        self.has_noted = False  # the last change was recorded and can be reverted; false if it was empty
         self._began: tuple[Change, Element, Element] | None = None
 
     def changes(self, current: Element | None = None) -> list[Change]:
-        """Newest first. With the CIB as it is now, none of an earlier CIB in the same place. Raises OSError."""
+        """Return the changes, newest first. With `current`, omit those of an earlier cluster. Raises OSError."""
         return [change for change in self._read() if current is None or change.is_of(current)]
 
     def forget(self) -> None:
-        """A new cluster begins in this place. Never fails: at worst, changes of the old one are offered."""
+        """Delete the record, because the cluster is replaced. Never fails: at worst, stale changes are offered."""
         with contextlib.suppress(OSError):
             self.path.unlink(missing_ok=True)
 
@@ -87,10 +87,10 @@ class Record:
         takes_back: tuple[str, ...] = (),
         failed: tuple[str, ...] = (),
     ) -> None:
-        """Note a change that `command` made. Never fails: `problem` says what went wrong.
+        """Record a change made by `command`. Never raises; `problem` describes any failure.
 
-        What one command changes in several steps is one change; what it took back itself is none. failed: what did not
-        run before.
+        The steps of one command are merged into one change, which is dropped if they cancel out. failed: the resources
+        that had failed before.
         """
         self.problem, self.has_noted = "", False
         ident, before, after = f"{time.time_ns():x}", old, new
@@ -122,7 +122,7 @@ class Record:
 
     @contextlib.contextmanager
     def _locked(self) -> Iterator[None]:
-        """One writer at a time. Raises OSError, also for a folder that is another user's."""
+        """Hold the exclusive write lock. Raises OSError, also if the directory belongs to another user."""
         folder = self.path.parent
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC | os.O_NOFOLLOW)
@@ -139,7 +139,7 @@ class Record:
             os.close(handle)
 
     def _read(self) -> list[Change]:
-        """The recorded changes, without those that cannot be understood."""
+        """Return the recorded changes, skipping any that cannot be parsed."""
         found = []
         for text in self._texts():
             with contextlib.suppress(etree.XMLSyntaxError, ValueError, IndexError):
@@ -147,7 +147,7 @@ class Record:
         return found
 
     def _texts(self) -> list[str]:
-        """The same as they are written, each from the beginning of a line. They may take megabytes."""
+        """Return the XML text of each change, unparsed because it may take megabytes. Each starts on a new line."""
         try:
             text = read_own(self.path).decode(errors="replace")
         except FileNotFoundError:
@@ -164,7 +164,7 @@ class Record:
 
 
 def _taken(handle: int) -> bool:
-    """Whether the lock could be had at once."""
+    """Try to take the lock without blocking, and return whether that succeeded."""
     try:
         fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
@@ -173,7 +173,7 @@ def _taken(handle: int) -> bool:
 
 
 def read_own(path: Path) -> bytes:
-    """A file that is the user's own. Raises OSError."""
+    """Read a file, which must belong to the current user. Raises OSError."""
     _check_owner(os.lstat(path))
     return path.read_bytes()
 
@@ -184,7 +184,7 @@ def _check_owner(state: os.stat_result) -> None:
 
 
 def element_of(change: Change) -> Element:
-    """A change as it is written."""
+    """Serialize a change as an XML element."""
     element = etree.Element(
         "change",
         ident=change.ident,
@@ -201,7 +201,7 @@ def element_of(change: Change) -> Element:
 
 
 def _still_counts(text: str, ident: str, cib: Element) -> bool:
-    """Whether a written change is another one than `ident`, and of this CIB. Its first tag tells that."""
+    """Return whether a serialized change belongs to this CIB and is not `ident`, parsing only its start tag."""
     try:
         head = parse(text[: text.index(">")].removesuffix("/") + "/>")
         return head.get("ident") != ident and is_past(_version_of(head), cib)
@@ -214,7 +214,7 @@ def _version_of(element: Element) -> CibVersion:
 
 
 def change_of(element: Element) -> Change:
-    """A change as it was written. Raises ValueError or IndexError for what is none."""
+    """Deserialize a change. Raises ValueError or IndexError if the element is malformed."""
     version = _version_of(element)
     before, after = element[0], element[1]
     for side in (before, after):

@@ -187,4 +187,4 @@ def _at_once(work: Coroutine[Any, Any, T]) -> T:
         found: T = end.value
         return found
     work.close()
-    raise RuntimeError(f"{work} waits for something")
+    raise RuntimeError(f"{work} suspended without an event loop")

@@ -14,7 +14,7 @@ from hashell.model.inputlimits import OVER_LIMIT
 AWAY = (ExitCode.DISCONNECT, ExitCode.TIMEOUT)
 # The hint for a host that belongs to no cluster.
 FIRST_STEP = (
-    "make one with: hashell cluster init, join one with: hashell cluster join -c HOST, or try one here with: "
+    "create one with: hashell cluster init, join one with: hashell cluster join -c HOST, or try one here with: "
     "hashell cluster start --embedded 3"
 )
 
@@ -42,16 +42,14 @@ class NotConnected(Diagnostic):
 
     def text(self) -> str:
         if self.ask:
-            return "this machine only votes in its cluster, and does not know its resources"
+            return "this host is a voter and has no information about resources"
         return f"no cluster is running on {self.where}" + (f": {self.reason}" if self.reason else "")
 
     def remedy(self) -> str:
         if self.ask:
-            return (
-                f"ask a node that does, {' or '.join(self.ask)}: `ssh -t {self.ask[0]} hashell` opens the shell there"
-            )
+            return f"use {' or '.join(self.ask)} instead: `ssh -t {self.ask[0]} hashell` opens the shell there"
         if self.embedded:
-            return "the embedded cluster is off; start it as it was with: hashell cluster start --embedded"
+            return "the embedded cluster is stopped; start it with: hashell cluster start --embedded"
         if not self.member:
             return FIRST_STEP
         if self.pacemaker:
@@ -74,7 +72,7 @@ class NotAllowed(Diagnostic):
     exit_code = ExitCode.INSUFFICIENT_PRIV
     what: str
     user: str
-    says = "{what} was refused: the cluster's access rules (ACLs) do not let user {user} do it"
+    says = "{what} was refused: the cluster's ACLs do not permit it for user {user}"
     helps = "nothing was changed; an administrator can allow it with `acl_target` and `role` in hashell configure"
 
 
@@ -106,7 +104,7 @@ class Conflict(Diagnostic):
     expected: str
     found: str
     says = "the configuration was changed meanwhile (was {expected}, is {found})"
-    helps = "refresh, look at the difference and commit again"
+    helps = "refresh, review the differences and commit again"
 
 
 class ChangedSince(Diagnostic):
@@ -116,7 +114,7 @@ class ChangedSince(Diagnostic):
     exit_code = ExitCode.OLD
     clash: str
     says = "changed since: {clash}"
-    helps = "nothing was changed; take back the newer changes as well, or set the value yourself"
+    helps = "nothing was changed; roll back the newer changes as well, or set the value yourself"
 
 
 class NeedsLiveCluster(Diagnostic):
@@ -142,7 +140,7 @@ class UnwritableCib(Diagnostic):
     path: str
     reason: str
     says = "cannot write {path}: {reason}"
-    helps = "check the folder's permissions and free space; the file is as it was"
+    helps = "check the directory's permissions and free space; the file is unchanged"
 
 
 class ChangeImpossible(Worded):
@@ -170,7 +168,7 @@ class UnreadableFile(Diagnostic):
 
     def remedy(self) -> str:
         if self.reason in (os.strerror(errno.ENOSPC), os.strerror(errno.EDQUOT)):
-            return "make room there, or name another place"
+            return "free space there, or choose another path"
         if self.reason.startswith(OVER_LIMIT):
             return "check that it is the right file, or split it"
         return "check the name and the permissions"

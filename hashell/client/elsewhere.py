@@ -45,7 +45,7 @@ async def end_of_fencing(settings: NodeSettings, node: str, client: str, since: 
                     return event
         await asyncio.sleep(_PAUSE)
     raise failed(
-        f"nobody here knows how the fencing of {node} ended: the fencer that was asked for it is gone",
+        f"the result of fencing {node} is unknown: the connection to the fencer was lost",
         "check on another node before fencing it again: hashell status",
         reason="fencing-result-unknown",
     )

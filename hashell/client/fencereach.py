@@ -27,7 +27,7 @@ from hashell.stack.stonithd.placement import users_of_devices
 
 Element = etree._Element
 Users = Mapping[str, Collection[str]]
-HARM = "what runs there could not start elsewhere"
+HARM = "resources running there could not be recovered"
 _RULES = "configuration/constraints/rsc_location"
 
 
@@ -40,13 +40,17 @@ class Lack(NamedTuple):
 
     def __str__(self) -> str:
         if self.barred:
-            return f"no other node that is up may use {self.device}"
-        return f"{self.device} is stopped" if self.device else self.cause or "no device is for it"
+            return f"no other online node may use {self.device}"
+        return f"{self.device} is stopped" if self.device else self.cause or "no device covers it"
 
     def hint(self) -> str:
         if self.barred:
-            return f"`resource constraints {self.device}` shows the rules that keep it from the others"
-        return f"`resource start {self.device}` mends that" if self.device else "`help Fencing` tells how to set one up"
+            return f"`resource constraints {self.device}` shows the constraints that ban it from the other nodes"
+        return (
+            f"`resource start {self.device}` fixes that"
+            if self.device
+            else ("`help Fencing` explains how to set one up")
+        )
 
 
 def lacks(root: Element, users: Users | None = None) -> dict[str, Lack]:
@@ -114,12 +118,12 @@ def _left_to_failed(before: Element, after: Element) -> Iterator[Warned]:
     for device in dict.fromkeys(doubted.values()):
         if names := [node for node, failed in doubted.items() if failed == device and node not in known]:
             message = f"fencing of {' '.join(names)} now depends on {device}, which has failed"
-            yield Warned(message=message, hint=f"`why {device}` tells how")
+            yield Warned(message=message, hint=f"`why {device}` shows the failure")
 
 
 def _warnings(lacking: Mapping[str, Lack], since: str) -> Iterator[Warned]:
     for lack, names in by_reason(lacking).items():
-        yield Warned(message=f"nobody can fence {' '.join(names)}{since}, as {lack}: {HARM}", hint=lack.hint())
+        yield Warned(message=f"no node can fence {' '.join(names)}{since}, as {lack}: {HARM}", hint=lack.hint())
 
 
 def bared_by_edit(before: Cib, after: Cib) -> Iterator[Warned]:

@@ -34,12 +34,12 @@ async def ask_device(fencer: FencerClient, device: str, node: str) -> FenceTest:
     """Test a device with `status` for the node if its agent supports that, otherwise with `monitor`."""
     found = next((one for one in await fencer.devices() if one.id == device), None)
     if found is None:
-        return FenceTest(device, node, False, "it is not in use here", known=False)
+        return FenceTest(device, node, False, "it is not registered on this node", known=False)
     action = "status" if found.flags & _HAS_STATUS else "monitor"
     meant = found.params.get(f"pcmk_{action}_action", action)
     if meant not in _HARMLESS:
         return FenceTest(
-            device, node, False, f"not tried: pcmk_{action}_action={meant} may switch something", was_asked=False
+            device, node, False, f"not tried: pcmk_{action}_action={meant} may change the power state", was_asked=False
         )
     outcome = await fencer.execute(device, action, SECONDS, target=node if action == "status" else "")
     if action == "status" and outcome.rc in (_ON, _OFF) and (outcome.ok or outcome.rc == _OFF):

@@ -157,7 +157,7 @@ async def _take_back(place: LiveSource, change: Change) -> None:
         while True:
             try:
                 cluster = await open_cluster(place)
-                cluster.purpose = "taken back, as nobody confirmed it"
+                cluster.purpose = "automatic rollback of an unconfirmed change"
                 cluster.on_caveat = lambda caveat: None  # the rollback is in effect, so it must not be repeated
                 try:
                     await cluster.change(edit)

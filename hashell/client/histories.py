@@ -39,7 +39,7 @@ class HistoryPlace:
 
     @property
     def forgetting(self) -> str:
-        return f"forgetting what {self.agent.id} did on {self.node}"
+        return f"clearing the history of {self.agent.id} on {self.node}"
 
 
 def places_of(cib: etree._Element, resource: str, node: str) -> Iterator[HistoryPlace]:
@@ -72,7 +72,7 @@ def to_forget(places: Iterable[HistoryPlace], node: str) -> list[HistoryPlace]:
     found = list(places)
     if node and (kept := next((place for place in found if place.left), None)):
         raise failed(
-            f"{node} is away, and {kept.agent.id} may still run there: if that were forgotten, it would run twice",
+            f"{node} is offline, and {kept.agent.id} may still run there: clearing its history could make it run twice",
             f"bring {node} back, or make sure that it is off and type `node clearstate {node}`",
             reason="node-unclean",
         )

@@ -62,12 +62,10 @@ class Host:
             )
         except FileNotFoundError:
             raise failed(
-                f"{self.name}: there is no ssh on this machine", "install an ssh client", reason="not-installed"
+                f"{self.name}: there is no ssh on this host", "install an ssh client", reason="not-installed"
             ) from None
         except subprocess.TimeoutExpired:
-            hint = (
-                "`uptime` tells whether the machine has too much to do" if self.local else "run it on the node itself"
-            )
+            hint = "check with `uptime` whether the host is overloaded" if self.local else "run it on the node itself"
             raise failed(
                 f"{self.name}: timed out after {self.seconds:.0f} s: {_in_short(command)}", hint, reason="timed-out"
             ) from None
@@ -205,7 +203,7 @@ def all_hosts(environ: Mapping[str, str]) -> list[Host]:
         names = CorosyncText(read_text(settings.corosync_conf)).names()
     except OSError as error:
         raise failed(
-            f"this machine is in no cluster: {settings.corosync_conf}: {error.strerror}",
+            f"this host is not in a cluster: {settings.corosync_conf}: {error.strerror}",
             FIRST_STEP,
             reason="not-in-cluster",
         ) from None

@@ -147,7 +147,7 @@ class LiveCluster(Cluster):
                 raise self._unguarded(error) or _refused("the change", error.rc) from None
             await self._note_missing_quorum()
             return
-        raise HashellError(Conflict(expected=str(expected), found="changing all the time"))
+        raise HashellError(Conflict(expected=str(expected), found="still changing"))
 
     async def _commit_by_object(self, old: etree._Element, new: etree._Element) -> None:
         """Commit all or none of a change with per-object commands, for a user whom ACLs restrict."""
@@ -521,7 +521,7 @@ class LiveCluster(Cluster):
         except StrangerError as error:
             raise HashellError(error.diagnostic) from None
         except Denied:
-            raise _refused(f"what was asked of {daemon}", Rc.EACCES) from None
+            raise _refused(f"the request to {daemon}", Rc.EACCES) from None
         except IpcError as error:
             if error.errno in (errno.EACCES, errno.EPERM):
                 raise HashellError(NotPermitted(what=f"connecting to {daemon}")) from None

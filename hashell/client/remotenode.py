@@ -31,7 +31,7 @@ class OwnRemoteNode:
     def refusal(self, command: str) -> HashellError:
         """Return an error that suggests running `command` on a member. NODE in it is replaced by this node's name."""
         there = command.replace("NODE", self.name or "NODE")
-        return failed(f"this machine is {self.words}", f"type on a member: {there}", reason="wrong-node-type")
+        return failed(f"this host is {self.words}", f"run on a cluster member: {there}", reason="wrong-node-type")
 
 
 async def own_remote_node(settings: NodeSettings) -> OwnRemoteNode | None:

@@ -66,5 +66,5 @@ def _written(settings: NodeSettings) -> LastKnown | None:
     from hashell.model.dates import stamp
 
     when = int(path.stat().st_mtime)
-    what = f"this is its configuration as this node wrote it at {stamp(when)}: {path}"
-    return LastKnown(cib, when, f"the cluster does not run here; {what}")
+    what = f"showing the configuration that this node saved at {stamp(when)}: {path}"
+    return LastKnown(cib, when, f"the cluster is not running here; {what}")

@@ -92,6 +92,6 @@ class Inventory:
         if find_ban(self.cib, secret, node) is not None:
             return "out of date"
         if node not in values:
-            return "missing" if self.copies[node][secret].data is None else "does not fit its checksum"
+            return "missing" if self.copies[node][secret].data is None else "does not match its checksum"
         others = [other for other, value in values.items() if value != values[node]]
         return f"differs from {' '.join(others)}" if others else OK

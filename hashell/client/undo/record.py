@@ -132,7 +132,7 @@ class Record:
             deadline = time.monotonic() + PATIENCE
             while not _taken(handle):
                 if time.monotonic() > deadline:
-                    raise TimeoutError(None, "another process holds it")
+                    raise TimeoutError(None, "another process holds the lock")
                 time.sleep(0.02)
             yield
         finally:

@@ -1,4 +1,4 @@
-"""`python -m hashell.agenttools TOOL [OPTION…]`: carry out one tool. Exit codes are Pacemaker's."""
+"""`python -m hashell.agenttools TOOL [OPTION…]`: run one tool, with Pacemaker's exit codes."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def _explain(error: Exception) -> tuple[str, ExitCode]:
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Exit code; a message on stderr says what was wrong."""
+    """Run the tool named by the first argument, print any error to stderr, and return the exit code."""
     tool, *words = arguments or ("",)
     try:
         settings = NodeSettings.from_json(os.environ.get("HASHELL_SETTINGS") or "{}")

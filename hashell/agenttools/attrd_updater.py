@@ -38,7 +38,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
 
 
 async def run(settings: NodeSettings, words: list[str]) -> int:
-    """Exit code. Raises IpcError and TimeoutError where the attribute manager does not answer."""
+    """Run `attrd_updater` and return the exit code. Raises IpcError or TimeoutError if the daemon is unavailable."""
     given = _parse(words)
     if given.node is None or given.node.lower() in LOCAL_NAMES:
         given.node = attribute_target(None)
@@ -62,9 +62,9 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
 
 
 async def several(settings: NodeSettings, words: list[str]) -> int:
-    """Set what standard input has, a line `NAME VALUE` each, with one dampening: one process instead of many.
+    """Set the attributes in `NAME VALUE` lines on standard input, with one dampening, to save a process per attribute.
 
-    Exit code. Raises IpcError and TimeoutError where the attribute manager does not answer.
+    Returns the exit code. Raises IpcError or TimeoutError if the attribute manager is unavailable.
     """
     client = AttrdClient(settings, "attrd_updater")
     try:

@@ -1,7 +1,7 @@
-"""What `bin/` starts: have the tools' server carry out one tool, or become that tool where there is no server.
+"""The launcher behind `bin/`: runs a tool through the tool server, or directly if there is no server.
 
-Agents call tools many times in each action, and most of what a call costs is the start of Python. So this is run
-without site packages and imports only what is part of the interpreter: already `os` and `socket` would double it.
+Agents call tools many times per action, and Python's start-up dominates the cost. This script therefore runs without
+site packages and imports only built-in modules; even `os` and `socket` would double the time.
 """
 
 import _socket
@@ -9,12 +9,12 @@ import marshal
 import posix
 import sys
 
-_PATIENCE = 3.0  #: seconds until a server that does not take the call is given up
+_PATIENCE = 3.0  # seconds to wait for the server to accept the call
 _DESCRIPTORS = b"".join(number.to_bytes(4, sys.byteorder) for number in range(3))
 
 
 def _have_it_done(server: bytes) -> int | None:
-    """The tool's exit code; None when it was not begun."""
+    """Run the tool in the server and return its exit code, or None if the server did not start it."""
     mask = posix.umask(0)
     posix.umask(mask)
     link = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)

@@ -1,4 +1,4 @@
-"""`crm_mon`: the status once, or again and again into a file, as agents keep a page for people and web servers."""
+"""`crm_mon`: print the cluster status once, or write it to a file periodically, as agents do for a status page."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
 
 
 def run(settings: NodeSettings, words: list[str]) -> int:
-    """Exit code. Raises HashellError when the status cannot be had or written."""
+    """Run `crm_mon` and return the exit code. Raises HashellError if the status cannot be read or written."""
     given = _parse(words)
     if not given.daemonize:
         _look(settings, given, words)
@@ -71,7 +71,7 @@ def run(settings: NodeSettings, words: list[str]) -> int:
     if given.pid_file:
         write_atomically(Path(given.pid_file), f"{os.getpid()}\n", mode=0o644)
     while True:
-        # The cluster may be away for a while: the page then shows when it was last seen.
+        # While the cluster is unreachable, the file keeps the last status with its timestamp.
         with contextlib.suppress(HashellError, OSError):
             _look(settings, given, words)
         time.sleep(seconds)

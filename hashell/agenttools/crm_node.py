@@ -1,4 +1,4 @@
-"""`crm_node`: the name and number of this node, and who is a member."""
+"""`crm_node`: show the local node's name and id, the membership and quorum."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from hashell.settings import NodeSettings
 
 
 async def run(settings: NodeSettings, words: list[str]) -> int:
-    """Exit code. Raises HashellError, IpcError and TimeoutError where the cluster does not answer."""
+    """Run `crm_node` and return the exit code. Raises HashellError, IpcError or TimeoutError without a cluster."""
     options = Options("crm_node", "Show this node and the members of its cluster.")
     options.command("-n", "--name", text="the name of this node")
     options.command("-N", "--name-for-id", operand="ID", text="the name of the node with that number")
@@ -45,7 +45,7 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
 
 
 async def _nodes(settings: NodeSettings) -> list[tuple[str, str, str]]:
-    """Number, name and `member` or `lost` of each node."""
+    """Return (id, name, "member" or "lost") for each cluster node."""
     cluster = await open_cluster(LiveSource(settings))
     try:
         cib = await cluster.cib()

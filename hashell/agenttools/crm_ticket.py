@@ -1,7 +1,7 @@
-"""`crm_ticket`: the state of a site's ticket, as the ticket manager booth reads and writes it.
+"""`crm_ticket`: read and write ticket state, as the booth ticket manager needs it.
 
-One call is one change of the CIB (docs/reference/booth.md 4). The cluster does not look when a ticket expires. So while
-booth does not run, its agent has all revoked whose time is over: another site may have them.
+Each call is one CIB change (docs/reference/booth.md 4). The cluster does not check ticket expiry, so while booth is not
+running, its agent uses --revoke-expired: another site may hold those tickets by now.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def _parse(words: list[str]) -> argparse.Namespace:
 
 
 async def run(settings: NodeSettings, words: list[str]) -> int:
-    """Exit code. Raises IpcError and TimeoutError where the CIB manager does not answer."""
+    """Run `crm_ticket` and return the exit code. Raises IpcError or TimeoutError if the CIB manager is unavailable."""
     given = _parse(words)
     client = CibClient(settings, "crm_ticket")
     await client.connect()
@@ -87,6 +87,6 @@ async def _carry_out(client: CibClient, given: argparse.Namespace) -> int:
         state.attrib.pop(given.delete_attr, "")
         await client.call("cib_replace", section=place, data=state, options=CallOption.XPATH)
     else:
-        # booth leaves out the first two lines.
+        # booth skips the first two lines.
         print("State XML:\n", etree.tostring(state, encoding="unicode", with_tail=False), sep="\n")
     return ExitCode.OK

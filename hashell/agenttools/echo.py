@@ -1,6 +1,6 @@
-"""`ping_hosts ATTEMPTS SECONDS HOST…`: which hosts answer an ICMP echo request, on machines without the program ping.
+"""`ping_hosts ATTEMPTS SECONDS HOST…`: an ICMP echo client for hosts without the ping program.
 
-Prints the hosts that answer, one a line. Needs no privileges where the sysctl net.ipv4.ping_group_range allows it.
+Prints the hosts that reply, one per line. Needs no privileges if the sysctl net.ipv4.ping_group_range allows it.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 from hashell.model.commandcodes import ExitCode
 
-#: Types of request and answer by address family.
+# ICMP types of the echo request and reply, by address family.
 _TYPES: dict[int, tuple[int, int]] = {socket.AF_INET: (8, 0), socket.AF_INET6: (128, 129)}
 
 
 def run(words: list[str]) -> int:
-    """Exit code: INSUFFICIENT_PRIV when this user may not ask, which says nothing of the hosts."""
+    """Print the hosts that reply. Return INSUFFICIENT_PRIV if the user may not send pings at all."""
     try:
         attempts, seconds, hosts = int(words[0]), float(words[1]), words[2:]
     except (IndexError, ValueError):
@@ -36,7 +36,7 @@ def run(words: list[str]) -> int:
 
 
 def answers(host: str, attempts: int, seconds: float) -> bool:
-    """Whether one of so many requests is answered, each in so many seconds. Raises PermissionError."""
+    """Return whether a host replies to one of `attempts` pings, each within `seconds`. Raises PermissionError."""
     try:
         family, _, _, _, address = socket.getaddrinfo(host, None)[0]
         link = _socket(family)
@@ -51,7 +51,7 @@ def answers(host: str, attempts: int, seconds: float) -> bool:
                 link.sendto(_request(family, sequence), address)
                 if _answered(link, family, str(address[0]), sequence, seconds):
                     return True
-            except OSError:  # no way there, for now
+            except OSError:  # no route at the moment
                 time.sleep(max(0.0, min(1.0, seconds) - (time.monotonic() - began)))
     return False
 
@@ -65,7 +65,7 @@ def _socket(family: int) -> socket.socket:
 
 
 def _request(family: int, sequence: int) -> bytes:
-    # The kernel puts its own id into what a datagram socket sends, and the checksum into all of IPv6.
+    # The kernel overwrites the id on datagram sockets, and the checksum for IPv6.
     plain = struct.pack("!BBHHH", _TYPES[family][0], 0, 0, os.getpid() & 0xFFFF, sequence)
     total = sum(struct.unpack("!4H", plain))
     total = (total & 0xFFFF) + (total >> 16)
@@ -83,7 +83,7 @@ def _answered(link: socket.socket, family: int, host: str, sequence: int, second
             return False
         if raw and family == socket.AF_INET:
             packet = packet[(packet[0] & 15) * 4 :]
-        if len(packet) < 8 or sender[0] != host:  # a raw socket gets everybody's
+        if len(packet) < 8 or sender[0] != host:  # a raw socket receives all ICMP packets
             continue
         kind, _, _, ident, number = struct.unpack("!BBHHH", packet[:8])
         if kind == _TYPES[family][1] and number == sequence and (not raw or ident == os.getpid() & 0xFFFF):

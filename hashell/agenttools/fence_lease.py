@@ -1,8 +1,8 @@
-"""`fence_lease`: a fence agent that needs no device. A lost node counts as off once its lease is over.
+"""`fence_lease`: a fence agent without a device, which reports a lost node as off once its lease has expired.
 
-It cuts no power. From then on nobody hears the node at the floating addresses that its filter knows, and that is enough
-where the node ran nothing else that matters. Whatever is not known to be harmless makes it fail, so that the next agent
-of the fencing topology is asked.
+It cuts no power. An expired lease blocks the node's traffic from the virtual IPs in its filter, which is enough if the
+node ran nothing else that matters. Any resource not known to be harmless makes the agent fail, so that the next level
+of the fencing topology is tried.
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ _PAUSE = 0.02
 
 
 def read_options(words: Sequence[str], lines: Sequence[str]) -> dict[str, str]:
-    """From the command line or, without words, from lines of the form key=value."""
+    """Parse the options from the command line or, if that is empty, from key=value lines."""
     found: dict[str, str] = {}
     rest = iter(words)
     for word in rest:
@@ -79,8 +79,7 @@ def read_options(words: Sequence[str], lines: Sequence[str]) -> dict[str, str]:
 
 
 def obstacle(cib: etree._Element, node: int, covered: Collection[str]) -> str:
-    """What this node ran that a lease does not silence, in words; "" when there is nothing. `covered`: the addresses
-    that its filter knows."""
+    """Return why an expired lease is not enough to fence a node, or "". `covered`: the addresses in its filter."""
     state = cib.find(f"status/node_state[@id='{node}']")
     if state is None:
         return "the cluster does not know what it ran"
@@ -104,7 +103,7 @@ def obstacle(cib: etree._Element, node: int, covered: Collection[str]) -> str:
 
 
 def _may_run(resource: etree._Element) -> bool:
-    """Whatever is not known to be stopped may run."""
+    """Return whether a resource may be active, that is, its history does not prove that it stopped."""
     last = resource.find(f"lrm_rsc_op[@id='{resource.get('id')}_last_0']")
     if last is None:
         return len(resource) > 0
@@ -119,7 +118,7 @@ def _is_covered(parameters: Attributes, covered: Collection[str]) -> bool:
 
 
 async def is_silent(settings: NodeSettings, node: int, patience: float) -> bool:
-    """Wait so long for the ring to say it."""
+    """Return whether the membership daemon reports the node's lease as expired within `patience` seconds."""
     end = time.monotonic() + patience
     key = f"runtime.lease.silent.{node}"
     while (await read_map(settings, (key,))).get(key) != 1:
@@ -130,7 +129,7 @@ async def is_silent(settings: NodeSettings, node: int, patience: float) -> bool:
 
 
 async def fence(settings: NodeSettings, name: str, patience: float) -> str:
-    """ "" once the node counts as off, else why it does not."""
+    """Return "" once the node can be considered off, or else the reason why it cannot."""
     nodes = await node_list(settings)
     node = next((number for number, listed in nodes.items() if name in (listed.name, *listed.addresses)), None)
     if node is None:
@@ -149,7 +148,7 @@ async def fence(settings: NodeSettings, name: str, patience: float) -> str:
 
 
 async def act(settings: NodeSettings, options: Mapping[str, str]) -> int:
-    """The exit code of one action. Raises what the cluster's services raise."""
+    """Run one fence action and return its exit code. Errors from the cluster daemons propagate."""
     action = options.get("action", "off")
     name = options.get("plug") or options.get("port") or options.get("nodename") or ""
     if action == "metadata":
@@ -166,14 +165,14 @@ async def act(settings: NodeSettings, options: Mapping[str, str]) -> int:
         if why:
             print(f"fence_lease: {why}", file=sys.stderr)
             return FAILED
-    elif action != "on":  # nothing was switched off
+    elif action != "on":  # `on` has nothing to undo
         print(f"fence_lease: there is no action {action!r}", file=sys.stderr)
         return FAILED
     return OK
 
 
 def main() -> int:
-    """Entry point; the exit code."""
+    """Run the fence agent and return its exit code."""
     words = sys.argv[1:]
     options = read_options(words, [] if words else sys.stdin.read().splitlines())
     try:

@@ -1,4 +1,4 @@
-"""The node that a tool belongs to: told by its settings, else by its controller."""
+"""The identity of the local node, from the settings or else from the controller."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from hashell.stack.wire.ipc.client import IpcError
 
 
 async def own_node(settings: NodeSettings) -> OwnNode:
-    """Raises IpcError and TimeoutError where the controller does not answer."""
+    """Ask the controller for the local node's name, id and quorum state. Raises IpcError or TimeoutError."""
     client = CrmdClient(settings)
     try:
         await client.connect()

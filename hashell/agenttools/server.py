@@ -1,7 +1,7 @@
-"""The tools' server: carries out each call in a fork of itself, which has all imports behind it.
+"""The tool server, which runs each tool call in a fork that has its modules already imported.
 
-Its standard input is the socket that `call.py` connects to. The executor starts it at the first call, and again at the
-next one after it has ended (`hashell.stack.lrmd.toolserver`). What a call had to import, it imports for those after it.
+Its standard input is the socket that `call.py` connects to. The executor starts it on demand
+(`hashell.stack.lrmd.toolserver`). Modules that one call had to import are preloaded for later calls.
 """
 
 from __future__ import annotations
@@ -22,15 +22,15 @@ from typing import NoReturn
 from hashell.agenttools.__main__ import main
 
 _IDLE_SECONDS = 180.0  #: longer than the usual time between two monitors
-_LARGEST = 1 << 17  #: of a list of modules
-_OUTPUT = 1  #: a pipe to the executor, which is only "readable" when that has died
+_LARGEST = 1 << 17  # maximum size of a module list, in bytes
+_OUTPUT = 1  # a pipe to the executor; it becomes readable only when the executor dies
 
 
 def serve(listener: socket.socket) -> None:
-    """Until nobody calls any more, or another release of this program has been installed."""
+    """Serve calls until the server is idle, the executor dies, or another release is installed."""
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)
     learned, learns = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM)
-    learns.setblocking(False)  # who calls need not wait for what only saves time
+    learns.setblocking(False)  # preloading is an optimization and must not delay a call
     release = _release()
     gc.disable()
     while True:
@@ -43,14 +43,14 @@ def serve(listener: socket.socket) -> None:
                     importlib.import_module(name)
             continue
         link, _ = listener.accept()
-        gc.freeze()  # else the fork would copy all pages with objects, for their marks
+        gc.freeze()  # otherwise garbage collection in the child would copy every page with objects
         if os.fork() == 0:
             _answer(link, learns)
         link.close()
 
 
 def _release() -> tuple[int, int] | None:
-    """What tells this file from the same one of another release."""
+    """Return this file's inode and mtime, which change when another release is installed."""
     try:
         found = os.stat(__file__)
     except FileNotFoundError:
@@ -59,7 +59,7 @@ def _release() -> tuple[int, int] | None:
 
 
 def _answer(link: socket.socket, learns: socket.socket) -> NoReturn:
-    """Be the tool that the caller asks for, with its words, folder, environment, input and output."""
+    """Run the requested tool in this child, with the caller's arguments, directory, environment and streams."""
     try:
         gc.enable()
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)
@@ -79,7 +79,7 @@ def _take_over(link: socket.socket) -> list[str]:
     while more := link.recv(_LARGEST):
         data += more
     words, folder, mask, environment = marshal.loads(data)
-    link.send(b"+")  # fails when the caller has given up, and does it itself
+    link.send(b"+")  # fails if the caller has timed out and runs the tool itself
     for number, descriptor in enumerate(descriptors):
         os.dup2(descriptor, number)
         os.close(descriptor)
@@ -87,14 +87,14 @@ def _take_over(link: socket.socket) -> list[str]:
     os.umask(mask)
     os.environb.clear()
     os.environb.update(environment)
-    # Who kills the tool kills the caller: the end of the link is the end of this process, too.
+    # Killing the caller must kill the tool too: closing the socket raises SIGIO, which ends this process.
     fcntl.fcntl(link, fcntl.F_SETOWN, os.getpid())
     fcntl.fcntl(link, fcntl.F_SETFL, fcntl.fcntl(link, fcntl.F_GETFL) | os.O_ASYNC)
     return list(words)
 
 
 def _run(words: list[str]) -> int:
-    """The exit code that Python would end with."""
+    """Run a tool and return the exit code that a separate Python process would have."""
     try:
         code = main(words)
     except SystemExit as end:

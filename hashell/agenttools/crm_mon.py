@@ -31,13 +31,13 @@ from hashell.status.crm_mon.xmlform import report_xml
 
 def _parse(words: list[str]) -> argparse.Namespace:
     options = Options("crm_mon", "Show the status of the cluster.")
-    options.switch("-1", "--one-shot", text="once: so it is without --daemonize, too")
-    options.switch("-d", "--daemonize", text="go on in the background, writing to the file of --output-to")
-    options.value("-i", "--interval", text="time between two looks, such as 5 or 5s", default="5")
-    options.value("-p", "--pid-file", text="file for the process id of the one in the background")
-    options.add_argument("--output-as", choices=("text", "html", "xml", "json"), default="text", help="the form")
+    options.switch("-1", "--one-shot", text="show the status once (the default without --daemonize)")
+    options.switch("-d", "--daemonize", text="run in the background, writing to the --output-to file")
+    options.value("-i", "--interval", text="update interval, such as 5 or 5s", default="5")
+    options.value("-p", "--pid-file", text="PID file for --daemonize")
+    options.add_argument("--output-as", choices=("text", "html", "xml", "json"), default="text", help="output format")
     options.value("--output-to", text="the file to write")
-    add_options(options.add_argument_group("what is shown").add_argument)
+    add_options(options.add_argument_group("display options").add_argument)
     options.switch("-X", "--as-xml", text="XML with the root element of Pacemaker 1")
     names = f"comma-separated sections: all, none, {', '.join(SECTIONS)}"
     options.value("-I", "--include", text=names, dest="sections", action="append", type=lambda word: (True, word))
@@ -60,7 +60,7 @@ def run(settings: NodeSettings, words: list[str]) -> int:
         return ExitCode.OK
     seconds = (milliseconds(given.interval) or 0) / 1000
     if not given.output_to or seconds <= 0:
-        print("crm_mon: --daemonize needs --output-to, and a time for --interval", file=sys.stderr)
+        print("crm_mon: --daemonize needs --output-to and a positive --interval", file=sys.stderr)
         return ExitCode.USAGE
     if os.fork():
         return ExitCode.OK

@@ -16,9 +16,9 @@ async def run(settings: NodeSettings, words: list[str]) -> int:
     """Run `crm_node` and return the exit code. Raises HashellError, IpcError or TimeoutError without a cluster."""
     options = Options("crm_node", "Show this node and the members of its cluster.")
     options.command("-n", "--name", text="the name of this node")
-    options.command("-N", "--name-for-id", operand="ID", text="the name of the node with that number")
-    options.command("-i", "--cluster-id", text="the number of this node")
-    options.command("-l", "--list", text="all nodes with number, name and state")
+    options.command("-N", "--name-for-id", operand="ID", text="the name of the node with this id")
+    options.command("-i", "--cluster-id", text="the id of this node")
+    options.command("-l", "--list", text="all nodes with id, name and state")
     options.command("-p", "--partition", text="the names of the members")
     options.command("-q", "--quorum", text="1 if there is quorum, else 0")
     given = options.parse(words)

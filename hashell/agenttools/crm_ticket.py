@@ -21,16 +21,16 @@ from hashell.stack.wire.cib.client import CibClient, CibError
 
 
 def _parse(words: list[str]) -> argparse.Namespace:
-    options = Options("crm_ticket", "Show and change the state of a ticket between sites.")
+    options = Options("crm_ticket", "Show and change the state of a geo cluster ticket.")
     options.value("-t", "--ticket", text="name of the ticket")
-    options.switch("-q", "--query-xml", text="show its state")
-    options.switch("-g", "--grant", text="grant it to this site")
-    options.switch("-r", "--revoke", text="revoke it from this site")
-    options.add_argument("-S", "--set-attr", metavar="NAME", action="append", default=[], help="set an attribute of it")
-    options.add_argument("-v", "--attr-value", metavar="VALUE", action="append", default=[], help="to that value")
-    options.value("-D", "--delete-attr", text="remove an attribute of it")
-    options.switch("-f", "--force", text="accepted and without meaning")
-    options.switch("--revoke-expired", text="revoke all tickets whose time is over")
+    options.switch("-q", "--query-xml", text="show the ticket's state as XML")
+    options.switch("-g", "--grant", text="grant the ticket to this site")
+    options.switch("-r", "--revoke", text="revoke the ticket from this site")
+    options.add_argument("-S", "--set-attr", metavar="NAME", action="append", default=[], help="set this attribute")
+    options.add_argument("-v", "--attr-value", metavar="VALUE", action="append", default=[], help="value for -S")
+    options.value("-D", "--delete-attr", text="remove this attribute")
+    options.switch("-f", "--force", text="ignored, for compatibility")
+    options.switch("--revoke-expired", text="revoke all expired tickets")
     given = options.parse(words)
     if given.revoke_expired:
         return given

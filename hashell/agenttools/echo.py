@@ -29,7 +29,7 @@ def run(words: list[str]) -> int:
         with ThreadPoolExecutor(max_workers=len(hosts) or 1) as pool:
             found = list(pool.map(lambda host: answers(host, attempts, seconds), hosts))
     except PermissionError:
-        print("ping_hosts: not permitted", file=sys.stderr)
+        print("ping_hosts: not permitted to open an ICMP socket", file=sys.stderr)
         return ExitCode.INSUFFICIENT_PRIV
     print(*(host for host, there in zip(hosts, found) if there), sep="\n")
     return ExitCode.OK

@@ -27,10 +27,10 @@ from hashell.stack.wire.ipc.client import IpcError
 from hashell.status.ring.services import node_list, read_map
 
 METADATA = """<?xml version="1.0"?>
-<resource-agent name="fence_lease" shortdesc="Fence agent for nodes that a lease silences">
-<longdesc>fence_lease cuts no power. It reports a lost node as off when the ring says that the node is silent at its
-floating addresses, and when it ran nothing but such addresses and services that keep no data. Otherwise it fails. Put
-it before a device into the fencing topology.</longdesc>
+<resource-agent name="fence_lease" shortdesc="Fence agent that relies on expired fencing leases">
+<longdesc>fence_lease cuts no power. It reports a lost node as off if the node's fencing lease has expired, which blocks
+its virtual IPs, and if it ran only those IPs and stateless resources. Otherwise it fails. Put it before a real device
+in the fencing topology.</longdesc>
 <vendor-url/>
 <parameters>
 <parameter name="action" unique="0" required="1">
@@ -46,7 +46,7 @@ it before a device into the fencing topology.</longdesc>
 <parameter name="patience" unique="0" required="0">
 <getopt mixed="--patience=[seconds]"/>
 <content type="second" default="2"/>
-<shortdesc lang="en">How long to wait until the node is silent</shortdesc>
+<shortdesc lang="en">How long to wait for the node's lease to expire</shortdesc>
 </parameter>
 </parameters>
 <actions>
@@ -98,7 +98,7 @@ def obstacle(cib: etree._Element, node: int, covered: Collection[str]) -> str:
             if primitive is None or not _is_covered(query.parameters(primitive), covered):
                 return f"{id} is an address that its lease does not cover"
         elif trait is Trait.DATA or (trait is Trait.UNKNOWN and not said):
-            return f"it ran {id}, which may keep data"
+            return f"it ran {id}, which may be stateful"
     return ""
 
 
@@ -133,9 +133,11 @@ async def fence(settings: NodeSettings, name: str, patience: float) -> str:
     nodes = await node_list(settings)
     node = next((number for number, listed in nodes.items() if name in (listed.name, *listed.addresses)), None)
     if node is None:
-        return f"the ring has no node {name}"
+        return f"{name} is not in the node list"
     if not await is_silent(settings, node, patience):
-        return f"{name} is not known to be silent: it is a member of the ring, or had no lease when it was lost"
+        return (
+            f"the lease of {name} is not known to have expired: it is still a member, or had no lease when it was lost"
+        )
     key = f"runtime.lease.addresses.{node}"
     covered = str((await read_map(settings, (key,))).get(key) or "").split()
     cluster = await open_cluster(LiveSource(settings))
@@ -144,7 +146,7 @@ async def fence(settings: NodeSettings, name: str, patience: float) -> str:
     finally:
         await cluster.close()
     why = obstacle(cib, node, covered)
-    return f"{name} is silent, but {why}" if why else ""
+    return f"the lease of {name} has expired, but {why}" if why else ""
 
 
 async def act(settings: NodeSettings, options: Mapping[str, str]) -> int:

@@ -39,7 +39,7 @@ class Options(argparse.ArgumentParser):
         if pacemaker:
             version = f"Pacemaker {PACEMAKER_VERSION}\nCompatible replacement from hashell {VERSION}"
             self.add_argument("-$", "--version", action="version", version=version)
-            self.switch("-V", "--verbose", text="show more, where there is more")
+            self.switch("-V", "--verbose", text="show more detail, if available")
 
     def parse(self, words: Iterable[str]) -> argparse.Namespace:
         """Return the parsed options, or exit."""

@@ -1,1 +1,1 @@
-"""The monitor: a cluster at a glance in a terminal or a browser, with the actions that it needs most."""
+"""The monitor: an interactive cluster status display for terminals and browsers, with common actions."""

@@ -1,4 +1,4 @@
-"""A monitor ends when nobody can see it any more: its page was closed, or its terminal is gone."""
+"""Termination of the monitor when its terminal or browser tab is closed."""
 
 from __future__ import annotations
 
@@ -7,22 +7,22 @@ import select
 import signal
 import threading
 
-#: How long it may take to end, in seconds.
+# Seconds allowed for a graceful exit.
 _PATIENCE = 10.0
 
 
 def end_with(source: int, word: signal.Signals) -> None:
-    """End as soon as the other side closes our input, by a signal that is heard as a wish to end in order.
+    """Send this process the signal `word`, to exit gracefully, when the file descriptor `source` hangs up.
 
-    What a web server or a terminal says by itself is not always heard: while the monitor starts, or waits to write
-    where nobody reads any more. Then it would use up a processor for ever.
+    The web server's or terminal's own notification can be missed during startup or a blocked write. The monitor would
+    then spin on a CPU forever.
     """
     threading.Thread(target=_watch, args=(source, word), name="hashell-seen", daemon=True).start()
 
 
 def _watch(source: int, word: signal.Signals) -> None:
     closed = select.poll()
-    closed.register(source, 0)  # that it was closed is told unasked
+    closed.register(source, 0)  # POLLHUP is reported regardless of the mask
     closed.poll()
     os.kill(os.getpid(), word)
     threading.Event().wait(_PATIENCE)

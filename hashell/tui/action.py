@@ -1,4 +1,4 @@
-"""What the monitor can ask of a cluster, and the change of the configuration that each such action is."""
+"""The cluster actions that the monitor offers, and the CIB edits that implement them."""
 
 from __future__ import annotations
 
@@ -19,19 +19,19 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Action:
-    """One action: `verb` of the command table, what it is about, and its argument (a node, 'on', 'off')."""
+    """A requested cluster action: its verb, its target, and an optional argument (a node, 'on' or 'off')."""
 
     verb: str
     subject: str
     argument: str = ""
-    asked: float | None = field(default=None, compare=False, kw_only=True)  #: when the question was put, epoch seconds
+    asked: float | None = field(default=None, compare=False, kw_only=True)  # time of the prompt, in epoch seconds
 
     def __str__(self) -> str:
         return " ".join(filter(None, (self.verb, self.subject or "cluster", self.argument)))
 
 
 def edit_of(action: Action) -> Callable[[Cib], object] | None:
-    """The change of the configuration that an action is; None when the daemons have to do it."""
+    """Return the CIB edit that implements an action, or None if it needs a request to a daemon."""
     subject, argument = action.subject, action.argument
     table: dict[str, Callable[[Cib], object]] = {
         "move": lambda cib: placement.prefer(cib, subject, argument),
@@ -48,13 +48,13 @@ def edit_of(action: Action) -> Callable[[Cib], object] | None:
 
 
 def check_possible(action: Action, cib: _Element) -> None:
-    """Raises HashellError for what the configuration does not allow, such as to promote what cannot be promoted."""
+    """Raise HashellError if the configuration rules out the action, such as promoting a non-promotable resource."""
     if edit := edit_of(action):
         edit(Cib(deepcopy(cib)))
 
 
 def command_of(action: Action, nodes: Collection[str]) -> str:
-    """The command of the shell that does the same. nodes: the names of those that there are."""
+    """Return the hashell command equivalent to an action. `nodes` are the cluster's node names."""
     verb, subject, argument = action.verb, action.subject, action.argument
     match verb:
         case "ticket":
@@ -71,7 +71,7 @@ def command_of(action: Action, nodes: Collection[str]) -> str:
 
 
 def _maintenance(cib: Cib, subject: str, on: bool) -> None:
-    """A node, a resource, or with '' the whole cluster."""
+    """Set maintenance mode for a node, a resource or, if `subject` is empty, the whole cluster."""
     value = "true" if on else "false"
     if not subject:
         values.set_option(cib, "maintenance-mode", value)
@@ -89,7 +89,7 @@ def _node(cib: Cib, name: str, attribute: str, on: bool) -> None:
 
 
 def without_change(change: Change) -> Callable[[Cib], None]:
-    """The change that takes another one back, and leaves alone what others did since."""
+    """Return a CIB edit that rolls back `change` and preserves later changes."""
 
     def edit(cib: Cib) -> None:
         if not change.is_of(cib.root):

@@ -1,4 +1,4 @@
-"""`hashell monitor`: one cluster or several, live or in the past, in a terminal or a browser."""
+"""The Textual application behind `hashell monitor`: layout and drawing of the main screen."""
 
 from __future__ import annotations
 
@@ -39,20 +39,20 @@ from hashell.tui.themes import THEMES, Colourless, of_the_past, palette, themes_
 from hashell.tui.view import ClusterView
 from hashell.tui.ways import Ways
 
-#: In less width a board shows next to nothing.
+# Minimum useful width of one cluster's board, in cells.
 _BOARD_WIDTH = 60
-#: Lines of a tab that are no rows: its name, the head of the table, and a free one.
+# Lines that a tab needs besides its rows: the tab bar, the column headings and a blank line.
 _AROUND_ROWS = 3
-#: What has its lines before the table and the pane below it.
+# Widgets that are given their height before the table and the detail pane.
 _AROUND = ("#header", "#problems-line", "#elsewhere", "#filter", "#search", "#footer")
-#: Of so many clusters beside those on the screen there is a line each; all have one on the list.
+# Maximum number of summary lines for off-screen clusters. The cluster list shows all of them.
 _ELSEWHERE = 4
 #: Textual's own actions that write a file or signal the process.
 _HOST_ACTIONS = ("screenshot", "suspend_process")
 
 
 class _Harmless(LineFilter):
-    """Takes out what would steer the terminal, and has no width."""
+    """A line filter that removes zero-width terminal control characters."""
 
     def apply(self, segments: list[Segment], background: Color) -> list[Segment]:
         return [Segment(harmless(text), style, control) for text, style, control in segments]
@@ -62,7 +62,7 @@ _HARMLESS = _Harmless()
 
 
 class Monitor(GoingActions):
-    """The monitor over what is watched. `read_only` takes all actions away; `begin` is one that is done at once."""
+    """The monitor application. `read_only` disables all changes; `begin` names an action to run at startup."""
 
     TITLE = "hashell monitor"
     CSS = """
@@ -95,7 +95,7 @@ class Monitor(GoingActions):
     .alone .card { display: none; }
     """
     VERTICAL_BREAKPOINTS = [(0, "-low"), (34, "-high")]
-    ENABLE_COMMAND_PALETTE = False  # ours finds more
+    ENABLE_COMMAND_PALETTE = False  # replaced by the find box, which covers more
     BINDINGS = [
         *(
             Binding(c.key, c.action, c.title, show=bool(c.footer), key_display=c.label if c.footer else None)
@@ -121,11 +121,11 @@ class Monitor(GoingActions):
         self.styles_by_word = {}
         self._shown: dict[str, Text] = {}
         self._begin = begin
-        self._shared = -1  #: the lines that the table and the pane below it have had last
+        self._shared = -1  # height last divided between the table and the detail pane
         self._wanted_theme = theme or THEMES[0].name
 
     def get_line_filters(self) -> Sequence[LineFilter]:
-        """For NO_COLOR Textual paints in greys, the ground too."""
+        """Return the output filters, replacing Textual's NO_COLOR filter because it paints a grey background."""
         plain = Colourless(self.current_theme.dark) if self.no_color else None
         usual = super().get_line_filters()
         return [*(plain if plain and isinstance(one, Monochrome) else one for one in usual), _HARMLESS]
@@ -197,7 +197,7 @@ class Monitor(GoingActions):
     def _restyle(self, theme: Theme) -> None:
         self.styles_by_word = palette(theme)
         if self.is_web and self._driver is not None and not self.no_color:
-            self._driver.write(f"\x1b]11;{theme.panel}\x07")  # the ground of the page around the cells
+            self._driver.write(f"\x1b]11;{theme.panel}\x07")  # sets the background of the surrounding page
         for grid in self.query(Grid):
             grid.restyle(self.styles_by_word)
         self.draw_header()
@@ -206,7 +206,7 @@ class Monitor(GoingActions):
     # -- drawing ------------------------------------------------------------------------------------------------
 
     def draw(self) -> None:
-        """Bring what is on the screen up to date; what is hidden waits until it is looked at."""
+        """Redraw the visible widgets. Hidden ones are updated when they are shown."""
         if not self.is_running or not self.screen_stack:
             return
         self._choose_boards()
@@ -234,11 +234,11 @@ class Monitor(GoingActions):
 
     @property
     def _fit(self) -> int:
-        """How many clusters there is room for side by side."""
+        """The number of clusters that fit side by side."""
         return max(self.size.width // _BOARD_WIDTH, 1)
 
     def _is_seen(self, index: int) -> bool:
-        """Whether a cluster is among those beside the current one."""
+        """Return whether a cluster is on screen together with the current one."""
         return index // self._fit == self.current // self._fit
 
     def _choose_boards(self) -> None:
@@ -249,7 +249,7 @@ class Monitor(GoingActions):
         main.query_one("#boards").set_class(min(self._fit, len(self.views)) == 1, "alone")
 
     def _draw_filter(self) -> None:
-        """Whoever sees a part must know that it is one."""
+        """Show a banner while a filter is active, so that a partial table is not mistaken for a complete one."""
         kinds = [f"with “{self.wanted}”"] if self.wanted else []
         kinds += ["with problems"] if self.only_problems and self.tab == "board" else []
         self.screen_stack[0].query_one("#filter").display = bool(kinds)
@@ -257,17 +257,17 @@ class Monitor(GoingActions):
         self._put("#filter", Text(text, self.styles_by_word.get("mark", Style()) + Style(reverse=True)))
 
     def _laid_out(self, _: Screen[object]) -> None:
-        """After a resize the lines around the table may get their heights later than the table."""
+        """Divide the height again if it has changed: after a resize, other widgets may be laid out after the table."""
         if self._room_left() != self._shared:
             self._share_room()
 
     def _room_left(self) -> int:
-        """The lines between the header and the keys."""
+        """Return the number of lines available between the header and the footer."""
         around = [one for one in map(self.screen_stack[0].query_one, _AROUND) if one.display]
         return self.size.height - sum(one.outer_size.height for one in around)
 
     def _share_room(self) -> None:
-        """Give the table the lines that it needs, and the others to the pane below it, if that is worth it."""
+        """Give the table the height it needs, and the rest to the detail pane if that is enough to show it."""
         if not self.is_running or not self.screen_stack:
             return
         main = self.screen_stack[0]
@@ -305,7 +305,7 @@ class Monitor(GoingActions):
         beside.ask(question, self.view.events())
 
     def _next_step(self, troubled: bool) -> list[str]:
-        """What somebody does who has a draft, or whose cluster runs nothing yet."""
+        """Return a hint on what to do next if there is an uncommitted draft or the cluster has no services."""
         if count := self.view.drafted:
             what = "1 change is" if count == 1 else f"{count} changes are"
             return ["", f"{what} not committed: ^S reviews and commits, 0 goes on drawing."]
@@ -350,7 +350,7 @@ class Monitor(GoingActions):
         self._put("#elsewhere", Text("\n").join(hidden))
 
     def _put(self, selector: str, text: Text) -> None:
-        """Show a text that may be the same as before; the screen is laid out anew only for another number of lines."""
+        """Update a widget if its text has changed. Recompute the layout only if the number of lines differs."""
         before = self._shown.get(selector)
         if text != before or before.spans != text.spans or before.style != text.style:
             self._shown[selector] = text
@@ -361,7 +361,7 @@ class Monitor(GoingActions):
 
     def _problems(self, now: float, width: int) -> Text:
         if self.view.shown.cib is None:
-            return Text()  # nobody knows of any
+            return Text()  # no data yet
         height = self.size.height
         most = 2 if height < 20 else 4 if height < 40 else 8
         stale = self.view.trouble and self.view.is_present
@@ -384,12 +384,12 @@ class Monitor(GoingActions):
         self.draw()
 
     def on_grid_chosen(self) -> None:
-        if len(self.screen_stack) == 1:  # tables of other views are theirs
+        if len(self.screen_stack) == 1:  # other screens handle their own tables
             self.action_story()
 
     def on_descendant_focus(self) -> None:
         if not self.screen_stack:
-            return  # the monitor is ending
+            return  # the monitor is exiting
         focused = self.focused
         if isinstance(focused, Grid) and (focused.id or "").startswith("board-"):
             index = int((focused.id or "").removeprefix("board-"))
@@ -398,7 +398,7 @@ class Monitor(GoingActions):
                 self.draw_header()
 
     def on_app_blur(self, event: events.AppBlur) -> None:
-        """In a browser Textual begins with a blur of its own, which may come after the page has got the keys."""
+        """Ignore blur events in a browser: Textual sends one at startup, possibly after the page has gained focus."""
         if self.is_web:
             event.prevent_default()
 
@@ -415,7 +415,7 @@ class Monitor(GoingActions):
         self.notify(f"theme {self.theme}")
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        """While a question is open only its own keys count; other views know some of these besides their own."""
+        """Return whether a key action is enabled. Dialogs disable all board keys; other screens keep global ones."""
         if self.restricted and action in _HOST_ACTIONS:
             return False
         known = next((c for c in COMMANDS if c.action.partition("(")[0] == action), None)

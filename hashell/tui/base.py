@@ -1,4 +1,4 @@
-"""What the parts of the monitor share: the clusters, the widgets, what is under the cursor."""
+"""State shared by the monitor's key handlers: the clusters, the widgets and the cursor position."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from hashell.tui.view import ClusterView
 
 
 class MonitorBase(TypeAhead):
-    """State and small questions; drawing is in `app`, actions are in `clusteractions` and `viewactions`."""
+    """Base class of the monitor, with its state and cursor queries. Subclasses add key actions and drawing."""
 
     views: list[ClusterView]
     feeds: list[Feed]
     current: int = 0
     read_only: bool = False
     restricted: bool = False  #: only the commands of `allowlist`; no configuration editing, and no files
-    busy: str = ""  #: what is being computed
+    busy: str = ""  # description of the work in progress, for the header
     styles_by_word: dict[str, Style]
 
     @property
@@ -33,7 +33,7 @@ class MonitorBase(TypeAhead):
 
     @property
     def can_change(self) -> bool:
-        """Whether what is shown is the present of a cluster that may be changed here."""
+        """Whether changes are allowed: the view is writable and shows the cluster's current state."""
         return not self.read_only and self.view.watched.operator is not None and self.view.is_present
 
     @property
@@ -42,11 +42,11 @@ class MonitorBase(TypeAhead):
         return self.can_change and not self.restricted
 
     def called(self, command: str) -> str:
-        """What stands for a command of the shell in what is shown: a key, where keys change something."""
+        """Format a suggested hashell command: as the equivalent key if changes are allowed, otherwise quoted."""
         return key_for(command, is_listed=self.tab == "problems") if self.can_change else f"`{command}`"
 
     def _handle_exception(self, error: Exception) -> None:
-        """Textual takes away the parts of a view before it ends its work, which may look for one just then."""
+        """Ignore a worker's failed widget lookup on a closing screen: Textual removes widgets before workers."""
         missed = error.error if isinstance(error, WorkerFailed) and isinstance(error.error, NoMatches) else None
         if missed is None or not any(one.error is missed and not one.node.is_running for one in self.workers):
             super()._handle_exception(error)
@@ -65,14 +65,14 @@ class MonitorBase(TypeAhead):
         return str(self.query_one(TabbedContent).active)
 
     def grid(self) -> Grid:
-        """The table of the open tab."""
+        """Return the table of the active tab."""
         return self.board_grid() if self.tab == "board" else self.query_one(f"#{self.tab}-grid", Grid)
 
     def under_cursor(self) -> Row | None:
         return self.grid().row
 
     def resource_here(self) -> ResourceView | None:
-        """The resource under the cursor."""
+        """Return the resource under the cursor, if any."""
         row = self.under_cursor()
         if row is None or row.kind not in ("resource", "failure"):
             return None
@@ -82,7 +82,7 @@ class MonitorBase(TypeAhead):
         return exact or next((r for r in views if r.id.partition(":")[0] == base), None)
 
     def node_here(self) -> NodeView | None:
-        """The node that the cursor's row or column is about."""
+        """Return the node of the cursor's row or column, if any."""
         row = self.under_cursor()
         name = ""
         if self.tab == "board":
@@ -92,7 +92,7 @@ class MonitorBase(TypeAhead):
         return next((n for n in self.view.shown.board.nodes if n.name == name), None)
 
     def top_of(self, view: ResourceView) -> ResourceView:
-        """The group, clone or bundle that a resource is in, or itself: what can be moved."""
+        """Return the movable unit of a resource: its top-level group, clone or bundle, or the resource itself."""
         views = self.view.shown.board.resources
         if view.depth == 0 or view not in views:
             return view
@@ -108,9 +108,9 @@ class MonitorBase(TypeAhead):
         timeout: float | None = None,
         markup: bool = True,
     ) -> None:
-        """Advice is given in the keys of the monitor where they may be used.
+        """Show a notification, replacing suggested commands with their keys if changes are allowed.
 
-        A message is never taken for markup, whoever shows it: agents and names may have brackets.
+        Markup is always disabled, because agent output and names may contain brackets.
         """
         said = in_keys(message) if self.can_change else message
         super().notify(said, title=title, severity=severity, timeout=timeout, markup=False)

@@ -1,4 +1,4 @@
-"""The pane in the room that a table leaves: the story of what is under its cursor, and what happened to that."""
+"""The pane below the table, which shows details and recent events for the selected row."""
 
 from __future__ import annotations
 
@@ -23,41 +23,42 @@ from hashell.tui.grid import Row
 from hashell.tui.prose import prose
 from hashell.tui.telling import fencing_of
 
-#: Fewer lines are not worth a pane.
+# Minimum height at which the pane is shown.
 LEAST = 5
-#: From this width on events stand beside the story.
+# Minimum width at which events are shown next to the details.
 _WIDE = 120
-#: A story that is older than the table says so after so many seconds.
+# Seconds after which details that lag behind the table are marked as outdated.
 _PATIENCE = 0.7
 _OLD = "(a moment ago; looking again …)"
-#: The cursor has to rest so long, in seconds, before a story is computed; then this many times what that took.
+# Seconds that the cursor must rest before details are computed, and the pause afterwards as a multiple of the CPU time
+# used.
 _CALM, _REST = 0.2, 2.0
 
 
 @dataclass(frozen=True, eq=False)
 class Question:
-    """What is under the cursor: a row, and the node of its column. `names`: what the row is about, parts included."""
+    """A request for details on the selected row and node column. `names` holds the row's subject and its children."""
 
     shot: Snapshot
     row: Row
     node: str = ""
     names: Collection[str] = ()
     tab: str = "board"
-    instead: Sequence[str] = ()  #: what is told where the cursor is on nothing in particular
-    records: Records | None = None  #: what is kept of the past
+    instead: Sequence[str] = ()  # fallback text for a row without details
+    records: Records | None = None  # saved scheduler inputs and logs
 
     @property
     def whole(self) -> bool:
-        """Whether the row itself is told, as it may be longer than the screen is wide."""
+        """Whether the pane repeats the row's text, which may be wider than the screen."""
         return self.tab != "board"
 
     def is_like(self, other: Question | None) -> bool:
-        """Whether the answer would be the same: results of monitors that went well change nothing."""
+        """Return whether `other` would produce the same details. Successful monitor results make no difference."""
         return other is not None and self._depends_on() == other._depends_on()
 
     def _depends_on(self) -> tuple[object, ...]:
         board = self.shot.board
-        # The story of a node tells what runs there, and where that went when it was fenced.
+        # A node's details list its resources, and where they moved after it was fenced.
         about = [view for view in board.resources if view.id in self.names or self.row.kind == "node"]
         return (
             self.row,
@@ -72,11 +73,11 @@ class Question:
 
     @property
     def is_of_all(self) -> bool:
-        """Whether there is no story to be looked up."""
+        """Whether the selection covers all nodes, so that there are no details to compute."""
         return self.row.kind == "node" and not (self.node or self.row.subject) and not self.whole
 
     def answer(self) -> list[str]:
-        """The row as a whole, and the story. It may take a while."""
+        """Return the lines for the pane: the row's full text and its details. This may be slow."""
         lines = ["  ".join(text for text, _ in self.row.cells if text)] if self.whole else []
         try:
             story = self._story()
@@ -90,7 +91,8 @@ class Question:
         row, shot = self.row, self.shot
         if shot.cib is None:
             return None
-        # A large log takes seconds and hundreds of megabytes, anew for each line that it gains: that waits for Enter.
+        # Parsing a large log takes seconds and hundreds of megabytes each time it grows, so logs are read only on
+        # Enter.
         decisions = self.records and self.records.without_logs()
         if self.tab == "fencing" and (event := fencing_of(shot, row)) is not None:
             return fencing_story(event, decisions)
@@ -103,7 +105,7 @@ class Question:
 
 
 def _decisive(shot: Snapshot) -> tuple[object, ...]:
-    """What decides and is not on the board: the configuration, and attributes such as fail counts."""
+    """Return a fingerprint of scheduler inputs missing from the board: CIB version and transient node attributes."""
     if shot.cib is None:
         return ()
     pairs = shot.cib.iterfind("status/node_state/transient_attributes/instance_attributes/nvpair")
@@ -111,7 +113,7 @@ def _decisive(shot: Snapshot) -> tuple[object, ...]:
 
 
 class Lines(Widget):
-    """As many lines as there is room for; where there are more, the last one says so."""
+    """A text widget that truncates to its height and reports the number of omitted lines."""
 
     def __init__(self, id: str) -> None:
         super().__init__(id=id)
@@ -124,7 +126,7 @@ class Lines(Widget):
             self.refresh()
 
     def age(self) -> None:
-        """What is told here may be so no more."""
+        """Mark the displayed text as possibly outdated."""
         self._old = bool(self._lines)
         self.refresh()
 
@@ -135,7 +137,7 @@ class Lines(Widget):
 
 
 def fitting(shown: list[Text], room: int) -> list[Text]:
-    """As many lines as there is room for, without a heading that has nothing below it."""
+    """Truncate `shown` to `room` lines, without leaving a heading at the end."""
     if len(shown) <= room:
         return shown
     kept = shown[: max(room - 1, 0)]
@@ -145,7 +147,7 @@ def fitting(shown: list[Text], room: int) -> list[Text]:
 
 
 class Beside(Horizontal):
-    """Tells what it is asked; while the cursor moves it waits, and one story is computed at a time."""
+    """The detail pane. It waits for the cursor to rest, and computes the details of one row at a time."""
 
     DEFAULT_CSS = """
     Beside { display: none; height: 1fr; border-top: solid $panel; padding: 0 1; }
@@ -157,7 +159,7 @@ class Beside(Horizontal):
         super().__init__(id="beside")
         self._asked: Question | None = None
         self._new = asyncio.Event()
-        self._since: Timer | None = None  #: runs while a newer story is being looked up
+        self._since: Timer | None = None  # runs while newer details are being computed
 
     def compose(self) -> ComposeResult:
         yield Lines("beside-story")
@@ -167,12 +169,12 @@ class Beside(Horizontal):
         self.run_worker(self._tell(), group="beside")
 
     def give_room(self, lines: int) -> None:
-        """Be there where so many lines are left, unless that is too little."""
+        """Show the pane if at least its minimum height is available, and hide it otherwise."""
         self.display = lines >= LEAST
         self.query_one("#beside-events").display = self.app.size.width >= _WIDE
 
     def ask(self, question: Question | None, events: Sequence[Event]) -> None:
-        """Show the events at once, and the story when it is known. None: the table is empty."""
+        """Show the events immediately and the details once computed. `question` is None for an empty table."""
         if not self.display:
             return
         if question is None:
@@ -210,12 +212,12 @@ class Beside(Horizontal):
         if self._since is not None:
             self._since.stop()
             self._since = None
-        for story in self.query("#beside-story").results(Lines):  # the monitor may be ending
+        for story in self.query("#beside-story").results(Lines):  # the monitor may be exiting
             story.tell(lines)
 
 
 def event_lines(subject: str, names: Collection[str], events: Sequence[Event]) -> list[str]:
-    """What happened to it and its parts, newest first, and below that what else happened. '' for nothing special."""
+    """Format the events of `subject` (if any) and its children, then all other events, each newest first."""
     about = [event for event in events if subject and event.subject.partition(":")[0] in names]
     others = [event for event in events if event not in about]
     told = [(f"What happened to {subject}", about)] if about else []

@@ -1,4 +1,4 @@
-"""The board as rows: nodes across, resources down; groups, clones and bundles folded to one row each."""
+"""Rows of the status board: a column per node and a row per resource. Groups, clones and bundles can be folded."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from hashell.status.board.problems import problems_of
 from hashell.status.board.views import Board, NodeView, ResourceView
 from hashell.tui.grid import Cell, Row
 
-#: The node at the other end of one has a column of its own.
+# The remote node behind such a connection resource already has its own column.
 _CONNECTION = "ocf:pacemaker:remote"
-#: As many connections have rows of their own; of more, those that are not as they should be. A filter finds the others.
+# With more remote connections than this, only unhealthy ones get a row. A filter still finds the others.
 _CONNECTIONS_SHOWN = 5
 #: A board with more rows than this starts folded.
 FOLD_FROM = 60
@@ -42,7 +42,7 @@ _WELL = ("Started", "Promoted", "Unpromoted")
 
 @dataclass
 class Folds:
-    """What is folded: everything or nothing, and what was changed by hand since. None: by the size of the board."""
+    """Fold state of the board: a default (`everything`; None decides by board size) and the rows toggled since."""
 
     everything: bool | None = None
     changed: set[str] = field(default_factory=set)
@@ -59,7 +59,7 @@ class Folds:
 
 
 class RowCache:
-    """Rows of looks before: views that did not change keep theirs."""
+    """A cache that reuses the rows of unchanged resources between snapshots."""
 
     def __init__(self) -> None:
         self._rows: dict[str, tuple[tuple[int, ...], bool, tuple[str, ...], Row, object]] = {}
@@ -72,7 +72,7 @@ class RowCache:
         if known is not None and known[:3] == (mark, folded, names):
             return known[3]
         row = _row(board, view, parts, folded)
-        self._rows[view.key] = (mark, folded, names, row, (view, parts))  # the views are kept, or ids could return
+        self._rows[view.key] = (mark, folded, names, row, (view, parts))  # holding the views prevents id() reuse
         return row
 
 
@@ -83,7 +83,7 @@ def board_columns(board: Board) -> tuple[str, ...]:
 def board_rows(
     board: Board, folds: Folds, *, only_problems: bool = False, text: str = "", cache: RowCache | None = None
 ) -> list[Row]:
-    """The row of node states, then the resources that are wanted; connections to nodes come last."""
+    """Return the node state row, then the rows of resources that match the filters, with remote connections last."""
     kept = RowCache() if cache is None else cache
     names = tuple(node.name for node in board.nodes)
     rows = [_node_row(board), *_kind_row(board)]
@@ -107,7 +107,7 @@ def board_rows(
 
 
 def _quiet_connections(resources: list[ResourceView]) -> set[str]:
-    """Connections to remote nodes of which the row of node states tells enough, where there are many of them."""
+    """Return the ids of healthy remote connections to hide when there are many. The node row shows their state."""
     connections = [view for view in resources if view.depth == 0 and view.agent == _CONNECTION]
     if len(connections) <= _CONNECTIONS_SHOWN:
         return set()
@@ -115,13 +115,13 @@ def _quiet_connections(resources: list[ResourceView]) -> set[str]:
 
 
 def _told(board: Board) -> set[str]:
-    """The resources that problems are about, whatever state they are in."""
+    """Return the resources that a reported problem refers to, regardless of their state."""
     subjects = {problem.subject for problem in problems_of(board)}
     return {base_name(name) for name in (*subjects, *(held.resource for held in board.held if held.id in subjects))}
 
 
 def _wanted(view: ResourceView, parts: tuple[ResourceView, ...], told: set[str] | None, text: str) -> bool:
-    """told: the resources with a problem, where only these are wanted."""
+    """Return whether a resource matches the filters. `told` holds the problem resources if only those are shown."""
     if told is not None and not any(each.problem or base_name(each.id) in told for each in (view, *parts)):
         return False
     if not text:
@@ -140,7 +140,7 @@ def _node_row(board: Board) -> Row:
 
 
 def _kind_row(board: Board) -> Iterator[Row]:
-    """What the nodes are, where some are no members of the ring."""
+    """Yield a row of node types, unless all nodes are full cluster members."""
     if any(node.kind != "member" for node in board.nodes):
         cells: list[Cell] = [("(kinds)", "head"), *((node.kind, "dim") for node in board.nodes)]
         yield Row("(kinds)", (*cells, ("", ""), ("", ""), ("", "")), "node")
@@ -154,7 +154,7 @@ def _node_text(node: NodeView) -> str:
 def _row(board: Board, view: ResourceView, parts: tuple[ResourceView, ...], folded: bool) -> Row:
     fold = ("▸ " if folded else "▾ ") if parts else "  "
     name = "  " * view.depth + fold + view.id
-    # The name stays when the columns do not fit: so it tells of trouble on a node that is not on the screen.
+    # The name column never scrolls away, so its colour reveals problems on off-screen nodes.
     cells: list[Cell] = [(name, "bad" if view.problem else "head" if parts else "")]
     leaves = [part for part in parts if part.kind == "primitive"]
     for node in board.nodes:

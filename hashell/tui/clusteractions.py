@@ -1,4 +1,4 @@
-"""The monitor's actions that change a cluster: each asks first, most can be taken back with z."""
+"""Key actions that change a cluster. Each asks for confirmation, and most can be undone with z."""
 
 from __future__ import annotations
 
@@ -32,22 +32,22 @@ from hashell.tui.typeahead import OPENING
 from hashell.tui.view import ClusterView
 from hashell.tui.wayback import TOO_LATE, FromElsewhere, StillThere, WayBack
 
-#: The command of the shell that opens an editor.
+# The hashell command that opens an external editor.
 _EDITOR = "configure edit"
 _NOBODY_SAYS = "nobody says whether that was in time: look whether the change is still there"
-#: What says more than so many lines gets a page.
+# Longer command output is shown on a page instead of in a notification.
 _TOAST_LINES = 4
 
 
 class ClusterActions(MonitorBase):
-    """Actions by key; none of them does anything in a read-only view or in the past."""
+    """Key handlers that change the cluster. They are disabled in read-only views and on past states."""
 
     def __init__(self) -> None:
         super().__init__()
-        self._left: list[str] = []  #: what was under way when somebody left
+        self._left: list[str] = []  # changes in progress when the user quit
 
     def may_change(self) -> bool:
-        """Whether changes are possible here; says why not."""
+        """Return whether changes are allowed; if not, show the reason."""
         if self.read_only or self.view.watched.operator is None:
             self.warn("this view is read-only")
         elif not self.view.is_present:
@@ -57,7 +57,7 @@ class ClusterActions(MonitorBase):
         return False
 
     def ask(self, action: Action) -> None:
-        """Confirm an action and have it carried out."""
+        """Ask the user to confirm an action, then run it."""
         question, effect = question_of(action)
         if (cib := self.view.live.cib) is not None:
             try:
@@ -73,7 +73,7 @@ class ClusterActions(MonitorBase):
         self.push_screen(Confirm(question, effect, self.foreseen(planned_action(action))), answered)
 
     def foreseen(self, planned: Planned) -> Foresee | None:
-        """What works out what a change would do to the cluster as it is shown."""
+        """Return a stream of previews of a change's effects, or None if no CIB is available."""
         return None if self.view.shown.cib is None else _foretellings(planned, self.view)
 
     async def _carry_out(self, action: Action, question: str) -> None:
@@ -97,9 +97,9 @@ class ClusterActions(MonitorBase):
     async def _followed(
         self, what: str, work: Callable[[Tell], Awaitable[bool]], planned: Planned | None = None
     ) -> bool | None:
-        """Do something that takes its time, and say in the header how far it is; None when it failed, which is told.
+        """Run `work` with progress in the header and return its result. On failure, show the error and return None.
 
-        planned: what it changes. Where that may lock the user out, the way back is prepared before.
+        If the `planned` change may disconnect the user, automatic rollback is set up first.
         """
         back: WayBack | None = None
         state = what
@@ -125,12 +125,12 @@ class ClusterActions(MonitorBase):
         finally:
             if back is not None:
                 back.is_done = True
-            if self.busy.startswith(what):  # and not what was begun after it
+            if self.busy.startswith(what):  # leave the progress text of a later action alone
                 self.busy = ""
             self.draw_header()
 
     async def ask_about_way_back(self, source: LiveSource) -> None:
-        """Whoever lost his way in by a change, and has found another one, can keep the change."""
+        """Offer to confirm each change that awaits automatic rollback, for a user who has reconnected."""
         for change in await waiting(source.settings):
 
             async def confirm(change: Waiting) -> None:
@@ -141,16 +141,17 @@ class ClusterActions(MonitorBase):
                 if yes:
                     self.run_worker(confirm(change), group="change")
 
-            self.push_screen(FromElsewhere(source.settings, change), answered)  # it comes while somebody may be typing
+            # appears unprompted, so the user may be typing
+            self.push_screen(FromElsewhere(source.settings, change), answered)
 
     async def action_quit(self) -> None:
-        """Leave, and say what was under way: the cluster goes on with it."""
+        """Exit and print the changes still in progress, which the cluster continues."""
         changes = self.workers.cancel_group(self, "change")
         await asyncio.gather(*(change.wait() for change in changes), return_exceptions=True)
         self.exit(message="\n".join(f"Left under way: {state}" for state in self._left))
 
     def ask_and_run(self, command: str) -> None:
-        """A command of the shell: one that only tells something is not asked about."""
+        """Run a hashell command, asking for confirmation unless it is read-only."""
         self.run_worker(self._ask_and_run(command, self.view), group=OPENING)
 
     async def _ask_and_run(self, command: str, view: ClusterView) -> None:
@@ -202,7 +203,7 @@ class ClusterActions(MonitorBase):
                 self.notify(said or f"done: {shown}", timeout=10)
 
     def _lend_terminal(self, command: str) -> None:
-        """What opens an editor has the terminal for itself, and asks there what there is to ask."""
+        """Suspend the monitor and give the terminal to a command that opens an editor and does its own prompting."""
         source = self.view.watched.source
         assert source is not None
         words, environment = invocation(source, command)
@@ -214,7 +215,7 @@ class ClusterActions(MonitorBase):
             self.warn(f"an editor needs a terminal: hashell {command}")
         else:
             self.view.note(command, began, failed=failed)
-            if failed:  # what it said is behind the board by now
+            if failed:  # the board has already covered its output
                 self.warn("the editing has failed: the same command in a shell tells why. Key e needs no editor")
         self.feeds[self.current].look_again()
 
@@ -293,7 +294,7 @@ class ClusterActions(MonitorBase):
             self._plain("stop")
 
     def action_promote(self) -> None:
-        """Where another node has the primary, that is moved to the one under the cursor: a target-role names none."""
+        """Promote the resource. If another node has the primary, move it instead: target-role cannot name a node."""
         if (whole := self._resource()) is None:
             return
         node, board = self.node_here(), self.view.shown.board
@@ -313,7 +314,7 @@ class ClusterActions(MonitorBase):
         self._plain("refresh")
 
     def _on_ticket(self, verb: str) -> bool:
-        """Ask to do something to the ticket under the cursor; False where there is none."""
+        """Ask to apply `verb` to the selected ticket. Return False if no ticket is selected."""
         row = self.under_cursor()
         if row is None or row.kind != "ticket":
             return False
@@ -346,7 +347,7 @@ class ClusterActions(MonitorBase):
         if not self.may_change():
             return
         node, resource, board = self.node_here(), self.resource_here(), self.view.shown.board
-        if board.maintenance:  # of which nothing can be taken out by itself
+        if board.maintenance:  # nothing can leave cluster-wide maintenance individually
             self._ask_maintenance("", on=False)
         elif resource is not None and node is None:
             left = [n.name for n in board.nodes if n.state == "maintenance" and n.name in resource.nodes]
@@ -379,7 +380,7 @@ class ClusterActions(MonitorBase):
         foresee = self.foreseen(planned_action(action, self.view.live.ring))
         self.push_screen(TypeName(question, effect, node.name, foresee), answered)
 
-    # -- back ---------------------------------------------------------------------------------------------------
+    # -- undo ---------------------------------------------------------------------------------------------------
 
     def action_undo(self) -> None:
         if not self.may_change():
@@ -420,7 +421,7 @@ class ClusterActions(MonitorBase):
 
 
 async def _foretellings(planned: Planned, view: ClusterView) -> Foresee:
-    """The sentences about a change, anew for each state of the cluster."""
+    """Yield a description of the change's effects, and a new one whenever the CIB changes."""
     known: object = None
     while True:
         cib, began = view.shown.cib, time.monotonic()

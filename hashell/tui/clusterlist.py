@@ -1,4 +1,4 @@
-"""All clusters that are watched, a line each: state, problems, DC, quorum. Enter opens one."""
+"""The screen that lists all monitored clusters with their state, DC, quorum and problems."""
 
 from __future__ import annotations
 
@@ -26,17 +26,17 @@ COMMANDS = (
     Command("escape", "leave", "Back", "back to the board", "Look", "Esc", footer=1),
 )
 _COLUMNS = ("Cluster", "State", "DC", "Quorum", "Nodes", "Resources", "What is wrong")
-#: Seconds between two looks at what the feeds have brought.
+# Seconds between redraws.
 _PAUSE = 0.5
 
 
 def is_silent(view: ClusterView) -> bool:
-    """Whether nothing new is heard of a cluster."""
+    """Return whether the cluster is currently unreachable."""
     return bool(view.trouble)
 
 
 def urgency(view: ClusterView) -> int:
-    """Who is to be looked at first: 0 is a silent cluster, 1 one where something is down, and 3 a well one."""
+    """Return a cluster's sort rank: 0 unreachable, 1 something is down, 2 other problems, 3 healthy."""
     problems = view.problems()
     return 0 if is_silent(view) else 1 if any(problem.down for problem in problems) else 2 if problems else 3
 
@@ -46,7 +46,7 @@ def needs_somebody(view: ClusterView) -> bool:
 
 
 def state_of(view: ClusterView, age: float) -> Cell:
-    """In a few words, the worst first."""
+    """Return the table cell that summarizes a cluster's most serious condition."""
     if is_silent(view):
         if view.live.cib is not None:
             return f"STALE {age:.0f} s", "loud"
@@ -56,7 +56,7 @@ def state_of(view: ClusterView, age: float) -> Cell:
 
 
 def names_of(views: Sequence[ClusterView]) -> list[str]:
-    """What each calls itself, and where several have one name also by what they are looked at."""
+    """Return the cluster names, adding the data source to those that are not unique."""
     names = [view.live.board.cluster_name or view.watched.name for view in views]
     return [
         f"{name} ({view.watched.name})" if names.count(name) > 1 else name
@@ -71,7 +71,7 @@ def _quorum(board: Board) -> Cell:
 
 
 def cluster_row(number: int, name: str, view: ClusterView, age: float) -> Row:
-    """What is known of a cluster; of one that was never seen only what keeps it."""
+    """Return a cluster's row. For a cluster that was never reached, it holds only the connection error."""
     board, state = view.live.board, state_of(view, age)
     if view.live.cib is None:
         said = "" if view.trouble == "connecting" else view.trouble
@@ -94,7 +94,7 @@ def cluster_row(number: int, name: str, view: ClusterView, age: float) -> Row:
 
 
 class ClusterList(Screen[int | None]):
-    """Ends with the number of the cluster that is to be opened, or None."""
+    """The cluster list screen. Its result is the index of the cluster to open, or None."""
 
     DEFAULT_CSS = """
     ClusterList > #clusters-header, ClusterList > #clusters-keys { height: 1; padding: 0 1; background: $panel; }
@@ -125,7 +125,7 @@ class ClusterList(Screen[int | None]):
         self.set_interval(_PAUSE, self.draw)
 
     def draw(self) -> None:
-        """Only what has changed is drawn."""
+        """Update the table and the summary line above it."""
         known = zip(names_of(self._views), self._views, self._feeds, strict=True)
         rows = [cluster_row(number, name, view, feed.age) for number, (name, view, feed) in enumerate(known)]
         self.query_one(Grid).show(rows)

@@ -1,4 +1,4 @@
-"""What an action of the monitor would do to the services, worked out on a copy of the CIB while a question is open."""
+"""Previews of an action's effects on resources, simulated on a copy of the CIB for the confirmation dialog."""
 
 from __future__ import annotations
 
@@ -37,19 +37,19 @@ from hashell.tui.wayin import Leaves, cut_by
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-#: The changes of the resource itself that an action already says. To promote does not say where.
+# Effects implied by the action itself, which the preview omits. Promote is absent because it names no node.
 _SAID = {"stop": ("Stop",), "move": ("Move", "Migrate"), "demote": ("Demote",)}
-#: What these are for is that something changes. When nothing would, that has a reason.
+# Actions that are expected to change something. If nothing would change, the preview explains why.
 _WISHES = ("start", "stop", "move", "promote", "demote")
 
-Silent = Collection[int]  #: ids of lost nodes that are known to be silent
+Silent = Collection[int]  # ids of lost nodes whose traffic is known to be blocked
 
 
 @dataclass(frozen=True)
 class Planned:
-    """A change that is asked about: what `tells` its consequences in sentences, and the CIB that it `leaves`.
+    """A change awaiting confirmation. `tells` describes its effects, and `leaves` computes the resulting CIB.
 
-    returns: whether a change of the configuration is all that it does, so that the cluster can take it back by itself.
+    `returns` is true if it only edits the configuration, so that it can be rolled back automatically.
     """
 
     tells: Callable[[_Element, Silent], list[str]]
@@ -58,25 +58,25 @@ class Planned:
 
 
 def planned_action(action: Action, ring: RingView | None = None) -> Planned:
-    """What a key does. The constraint of a move goes by itself, and there is nothing left to take back."""
+    """Return the planned change for a key action. A move has no rollback, because its constraint is temporary."""
     returns = edit_of(action) is not None and action.verb != "move"
     return Planned(partial(forecast, action, ring=ring), partial(after_action, action, ring=ring), returns)
 
 
 def planned_command(command: str, meant: Meaning, ring: RingView | None = None) -> Planned:
-    """What a command of the shell does. `ring` counts the votes."""
+    """Return the planned change for a hashell command. `ring` supplies the quorum votes."""
     returns = meant.edits or meant.name == "resource ban"
     tells = partial(forecast_command, command, meant, ring=ring)
     return Planned(tells, partial(after_command, command, meant, ring=ring), returns)
 
 
 def planned_undo(change: Change) -> Planned:
-    """What it does to take a change back."""
+    """Return the planned change for rolling back `change`."""
     return Planned(partial(forecast_undo, change), lambda cib: _edited(cib, without_change(change)), True)
 
 
 def forecast(action: Action, cib: _Element, silent: Silent = (), ring: RingView | None = None) -> list[str]:
-    """Short sentences, never none. Raises HashellError when it cannot be told."""
+    """Describe an action's effects in at least one short sentence. Raises HashellError if the simulation fails."""
     subject = "" if action.verb in ("standby", "fence", "ticket") else action.subject
     wanted = after_action(action, cib, ring)
     said = effects(cib, wanted, subject, _SAID.get(action.verb, ()), silent)
@@ -93,19 +93,19 @@ def forecast(action: Action, cib: _Element, silent: Silent = (), ring: RingView 
 
 
 def _if_repaired(said: list[str]) -> list[str]:
-    """What follows when failures are forgotten. Nobody knows whether the cause is gone."""
+    """Qualify the predicted effects of a cleanup: they hold only if the cause of the failure is gone."""
     return [f"if the cause is gone: {'; '.join(said)}"] if said else []
 
 
 def _staying(cib: _Element, node: str) -> list[str]:
-    """What the cluster leaves alone, as after a stop that failed, does not leave a node."""
+    """Return a note on unmanaged resources, such as after a failed stop, that stay on a node in standby."""
     views = build_board(cib).resources
     stays = [view.id for view in views if view.kind == "primitive" and node in view.nodes and not view.managed]
     return [f"{listed(stays)} will not leave it"] if stays else []
 
 
 def after_action(action: Action, cib: _Element, ring: RingView | None = None) -> _Element:
-    """The CIB as an action would leave it."""
+    """Return a copy of the CIB as it would be after the action."""
     match action.verb:
         case "fence":
             return _without_nodes(cib, [action.subject], ring, killed=True)
@@ -119,7 +119,7 @@ def after_action(action: Action, cib: _Element, ring: RingView | None = None) ->
 
 
 async def foretold(planned: Planned, cib: _Element, source: Source | None) -> list[str]:
-    """The sentences about a change, the user's own way in among them. Raises HashellError."""
+    """Describe a change's effects, including any loss of the user's own connection. Raises HashellError."""
     said = await asyncio.to_thread(planned.tells, cib, await silent_now(source, cib))
     cut = await cut_by(planned.leaves, cib, source)
     if cut is None:
@@ -129,7 +129,7 @@ async def foretold(planned: Planned, cib: _Element, source: Source | None) -> li
 
 
 def forecast_undo(change: Change, cib: _Element, silent: Silent = ()) -> list[str]:
-    """The same for a change that is taken back. What had failed without it may fail again: no start is promised."""
+    """Describe the effects of a rollback, assuming that resources which failed before the change fail again."""
     wanted = _edited(cib, without_change(change))
     failed = [failure.partition(":")[0] for failure in change.failed]
     for name in failed:
@@ -141,7 +141,7 @@ def forecast_undo(change: Change, cib: _Element, silent: Silent = ()) -> list[st
 def forecast_command(
     command: str, meant: Meaning, cib: _Element, silent: Silent = (), ring: RingView | None = None
 ) -> list[str]:
-    """The same for a command of the shell. Only one that changes the CIB alone is tried. Raises HashellError."""
+    """Describe the effects of a hashell command. Only CIB-only commands get a dry run. Raises HashellError."""
     match meant.name, meant.arguments:
         case "cluster stop", ("--all",):
             return ["all nodes stop, and every service with them"]
@@ -168,7 +168,7 @@ def forecast_command(
 
 
 def after_command(command: str, meant: Meaning, cib: _Element, ring: RingView | None = None) -> _Element | None:
-    """The CIB as a command would leave it; None for one that may do more than change it. Raises HashellError."""
+    """Return the CIB after a command, or None if it may have effects outside the CIB. Raises HashellError."""
     match meant.name, meant.arguments:
         case "node clearstate", (node,):
             return as_if_down(cib, [node])
@@ -186,9 +186,9 @@ def _has_options(words: Sequence[str]) -> bool:
 
 
 def _without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *, killed: bool) -> _Element:
-    """The CIB when nodes are off. What runs on those that work leaves them as for a standby; quorum may be lost.
+    """Return a CIB that simulates the nodes being off: members are put in standby, and quorum may be lost.
 
-    killed: nothing moves away from them before, as a virtual machine otherwise might.
+    With `killed`, resources such as virtual machines cannot live-migrate away first.
     """
     members = _members(cib)
     working = tuple(name for name in names if name in members)
@@ -197,7 +197,7 @@ def _without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *
     wanted = as_if_down(cib, away) if away else deepcopy(cib)
     for name in working:
         wanted = _edited(wanted, edit_of(Action("standby", name, "on")))
-        if killed:  # once it is off, its maintenance holds nothing back
+        if killed:  # maintenance mode no longer holds resources on a dead node
             wanted = _edited(wanted, partial(end_node_attribute, name=name, attribute="maintenance"))
     if killed:
         wanted = _edited(wanted, partial(_hold, names=working))
@@ -207,7 +207,7 @@ def _without_nodes(cib: _Element, names: Sequence[str], ring: RingView | None, *
 
 
 def _bared_without(cib: _Element, names: Sequence[str]) -> list[str]:
-    """In standby a node still fences; one that is off does not."""
+    """Return warnings for nodes that become unfenceable. Simulated standby misses this: standby nodes still fence."""
     return [warning.message for warning in bared_by_stop(cib, [name for name in names if name in _members(cib)])]
 
 
@@ -216,7 +216,7 @@ def _members(cib: _Element) -> set[str]:
 
 
 def _hold(cib: Cib, names: Collection[str]) -> None:
-    """Let nothing of what runs on these nodes migrate."""
+    """Disable live migration for all resources running on these nodes."""
     states = [state for state in cib.root.iterfind("status/node_state") if state.get("uname") in names]
     if cib.configuration.find(".//nvpair[@name='allow-migrate']") is not None:
         for name in {base_name(each.get("id", "")): None for state in states for each in running(state)}:

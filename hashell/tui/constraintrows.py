@@ -1,6 +1,6 @@
-"""The constraints as a tree of sentences: each resource, what it hangs on, and below that what this hangs on.
+"""Rows of the Graph tab: a dependency tree for each resource, with constraints written as sentences.
 
-A group says as much as constraints do, and comes before them.
+Groups imply constraints, so they are listed too, before the others.
 """
 
 from __future__ import annotations
@@ -12,13 +12,13 @@ from lxml import etree
 from hashell.grammar.sentences.links import Link, Note, links_in, sentences_in
 from hashell.tui.grid import Row
 
-#: Deeper than this nobody follows a tree.
+# Deeper trees are unreadable.
 _DEEPEST = 40
 _STYLES = {"with": "ok", "apart": "bad", "after": "mark", "needs": "warn"}
 
 
 def constraint_rows(cib: etree._Element | None) -> list[Row]:
-    """Trees drawn with lines; a resource that was drawn before is only named."""
+    """Return the rows of the dependency trees. Each resource is expanded only once."""
     configuration = cib.find("configuration") if cib is not None else None
     if configuration is None:
         return []
@@ -40,7 +40,7 @@ def constraint_rows(cib: etree._Element | None) -> list[Row]:
 
 
 class _Tree:
-    """`below` is what each resource hangs on, or what is said of it alone."""
+    """Builder for the tree rows. `below` maps each resource to its dependencies and its own constraints."""
 
     def __init__(self, sentences: Mapping[str, str]) -> None:
         self.rows: list[Row] = []

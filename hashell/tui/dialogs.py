@@ -1,4 +1,4 @@
-"""Questions the monitor asks before it changes anything."""
+"""The monitor's confirmation and selection dialogs."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from textual.widgets.option_list import Option
 from hashell.tui.keyline import KeyLine
 from hashell.tui.typeahead import Asking
 
-#: How a question looks; {name} is its class.
+# CSS template for dialogs; {name} is the class name.
 BOX = """
 {name} {{ align: center middle; }}
 {name} > Vertical {{
@@ -33,13 +33,13 @@ BOX = """
 {name} Input {{ width: 44; }}
 """
 
-#: What will happen, in sentences, and again whenever the cluster has changed.
+# Yields a change's predicted effects, and again whenever the cluster changes.
 Foresee = AsyncIterator[list[str]]
 _CHANGED = "The cluster has changed meanwhile. Now:\n"
 
 
 class Question(Asking, ModalScreen[bool]):
-    """A question before a change. What will happen is filled in when it is worked out, and need not be waited for."""
+    """Base class of confirmation dialogs. The user can answer before the predicted effects have been filled in."""
 
     def __init__(self, question: str, effect: str, foresee: Foresee | None) -> None:
         super().__init__()
@@ -62,12 +62,12 @@ class Question(Asking, ModalScreen[bool]):
         async for sentences in foresee:
             news = news if known in (None, sentences) else _CHANGED
             known = sentences
-            for label in self.query("#foreseen").results(Label):  # it may be answered by now
+            for label in self.query("#foreseen").results(Label):  # the dialog may have closed
                 label.update(news + "\n".join(f"• {sentence}" for sentence in sentences))
 
 
 class Confirm(Question):
-    """Asks one yes/no question; `effect` says in a line how long it lasts."""
+    """A yes/no dialog. `effect` is a one-line note, such as how long the change lasts."""
 
     DEFAULT_CSS = BOX.format(name="Confirm")
     AUTO_FOCUS = "#no"
@@ -91,7 +91,7 @@ class Confirm(Question):
 
 
 class TypeName(Question):
-    """Confirms what cannot be taken back: the name has to be typed."""
+    """A confirmation dialog for irreversible actions, in which the user must type the target's name."""
 
     DEFAULT_CSS = BOX.format(name="TypeName")
     BINDINGS = [Binding("escape", "cancel", "Cancel")]
@@ -117,7 +117,7 @@ class TypeName(Question):
 
 
 class Choose(ModalScreen[str]):
-    """Asks for one of several names; '' when cancelled. What is typed goes to the first that has it."""
+    """A selection dialog in which typing jumps to the first match. Its result is '' if cancelled."""
 
     DEFAULT_CSS = BOX.format(name="Choose")
     BINDINGS = [Binding("escape", "cancel", "Cancel")]

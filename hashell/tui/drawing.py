@@ -1,4 +1,4 @@
-"""The way from the board to the configuration view, and the drafts that wait there."""
+"""Key actions that open the configuration editor, and the lifecycle of its drafts."""
 
 from __future__ import annotations
 
@@ -25,25 +25,25 @@ _NO_FENCING = "NO FENCING"
 
 
 class DrawingActions(ViewActions):
-    """Actions by key that open the configuration. Each cluster has one draft, which stays until it is committed."""
+    """Key handlers that open the configuration editor. Each cluster has one draft, kept until it is committed."""
 
     def __init__(self) -> None:
         super().__init__()
         self._desks: dict[ClusterView, Desk] = {}
-        self._looked: set[ClusterView] = set()  #: where it is known whether a draft waits since the last time
+        self._looked: set[ClusterView] = set()  # clusters already checked for a saved draft
 
     def on_mount(self) -> None:
-        with suppress(NotImplementedError, RuntimeError, ValueError):  # where nobody can hear of signals
+        with suppress(NotImplementedError, RuntimeError, ValueError):  # signal handlers may be unavailable
             asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, self._end_alone)
 
     def _end_alone(self) -> None:
-        """The terminal is gone, such as with an ssh session: end in order, so that no draft is lost."""
+        """Save all drafts and exit after a terminal hangup, such as a dropped SSH session."""
         for desk in self._desks.values():
             desk.close()
         self.exit()
 
     def look_for_draft(self, view: ClusterView) -> None:
-        """Say from the start that there is a draft of the last time."""
+        """Check once for a draft saved by an earlier session, so that the header can show it."""
         cib, source = view.live.cib, view.watched.source
         if view in self._looked or cib is None or source is None or self.read_only or self.restricted:
             return
@@ -71,7 +71,7 @@ class DrawingActions(ViewActions):
             self._open("edit")
 
     def do_proposed(self, command: str) -> None:
-        """What is to be edited gets its form: a host may have no editor, and a browser has no terminal for one."""
+        """Run a suggested command. `configure edit` opens a form, because no editor or terminal may be available."""
         match command.split():
             case ["configure", "edit", name]:
                 self._open("edit", name.partition(":")[0])
@@ -83,28 +83,28 @@ class DrawingActions(ViewActions):
             self._open("add")
 
     def action_review(self) -> None:
-        """What the draft would do, from where it is committed."""
+        """Open the review screen, which previews and commits the draft."""
         if self._may_configure():
             self._open("review")
 
     def action_fencing(self) -> None:
-        """The page that says what fences each node."""
+        """Open the page that lists each node's fence devices."""
         self._open("fencing")
 
     @on(events.Click, "#header")
     def _follow_mark(self, event: events.Click) -> None:
-        """NO FENCING in the header leads to where that is mended."""
+        """Open the fencing page when NO FENCING is clicked in the header."""
         lines = self.query_one("#header", Static).render_line(event.y).text if event.y >= 0 else ""
         start = lines.find(_NO_FENCING)
         if 0 <= start <= event.x < start + len(_NO_FENCING):
             self.action_fencing()
 
     def desk_of(self, view: ClusterView) -> Desk | None:
-        """Where the draft of a cluster lies, if anybody has begun one."""
+        """Return the worker that holds a cluster's draft, or None if the editor has not been opened."""
         return self._desks.get(view)
 
     def _open(self, begin: str, about: str = "") -> None:
-        """about: the id of what gets the cursor, else it is what the board's cursor is on."""
+        """Open the editor on the object `about` (default: the board's selection) and run the action `begin`."""
         view, source = self.view, self.view.watched.source
         shown, wanted = view.shown.cib, (about,) if about else self._names_here()
         if self.can_configure and source is not None:
@@ -121,13 +121,13 @@ class DrawingActions(ViewActions):
             self.warn("nothing is known yet")
 
     def _names_here(self) -> tuple[str, ...]:
-        """What the cursor may mean: the resource or constraint of the row, or the node of the column."""
+        """Return the ids under the cursor: the row's resource or constraint, and the column's node."""
         row, node = self.under_cursor(), self.node_here()
         about = row.subject.partition(":")[0] if row is not None else ""
         return tuple(filter(None, (about, node.name if node is not None else "")))
 
     async def action_quit(self) -> None:
-        """Leave; a draft that was not committed waits for the next time."""
+        """Exit. If a draft is uncommitted, ask first and save it for the next session."""
         leave = super().action_quit
         count = sum(view.drafted for view in self._desks)
         if not count:
@@ -143,7 +143,7 @@ class DrawingActions(ViewActions):
         self.push_screen(Confirm("Leave without a commit?", effect), answered)
 
     async def _keep_drafts(self, leave: Callable[[], Awaitable[None]]) -> None:
-        """Leave, unless a draft would be lost by that."""
+        """Save all drafts and exit. Stay open if one cannot be saved."""
         try:
             for desk in self._desks.values():
                 await desk.keep()
@@ -158,7 +158,7 @@ class DrawingActions(ViewActions):
 
 
 def _connection(view: ClusterView, usual: Source) -> Connection:
-    """To the cluster of a view. While that is looked at through ssh, the usual way says why it is closed."""
+    """Return a connection to the view's cluster. During an SSH fallback it uses `usual`, to report its error."""
 
     def place() -> Source:
         return view.watched.source or usual

@@ -1,4 +1,4 @@
-"""Where the monitor's data comes from: follows a cluster, survives its loss, and never uses more than its share."""
+"""The loop that delivers cluster snapshots to the monitor, reconnects after failures and limits its CPU use."""
 
 from __future__ import annotations
 
@@ -16,19 +16,19 @@ from hashell.status.board.starting import GRACE
 #: Notifications closer together than this are drawn as one, in seconds.
 COALESCE_SECONDS = 0.25
 RETRY_SECONDS = 1.0
-#: How often the source is asked whether it is there, and how long it may take to say so, in seconds.
+# Interval and timeout of the liveness check, in seconds.
 PULSE_SECONDS = 0.5
 PATIENCE_SECONDS = 1.0
-#: After so many seconds of silence the connection is given up, and another one opened.
+# Reconnect after this many seconds without a reply.
 SILENCE_SECONDS = 5.0
-#: How long somebody waits at most for a look that shows what he has done.
+# Longest wait for a snapshot that reflects the user's action.
 CATCH_UP_SECONDS = 5.0
-#: After reading a look that took t seconds of computing the feed rests for this many times t.
+# Pause after each snapshot, as a multiple of the CPU time it took.
 REST = 2.0
 
 
 class ShotSource(Protocol):
-    """What the feed follows: one connection to a cluster or a file."""
+    """A source of snapshots: one connection to a cluster or a file."""
 
     async def snapshot(self) -> Snapshot: ...
 
@@ -38,13 +38,13 @@ class ShotSource(Protocol):
         """Return when the source answers."""
 
     async def wait_lost(self) -> str:
-        """Return, with the reason, when the connection is gone."""
+        """Wait until the connection is lost, and return the reason."""
 
     async def close(self) -> None: ...
 
 
 async def first_end(*parts: Coroutine[None, None, str]) -> str:
-    """Run all parts until one ends, with that one's reason; the others are cancelled. Raises what it raises."""
+    """Run coroutines until the first finishes, cancel the rest, and return its result or raise its exception."""
     tasks = [asyncio.ensure_future(part) for part in parts]
     try:
         done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
@@ -56,9 +56,9 @@ async def first_end(*parts: Coroutine[None, None, str]) -> str:
 
 
 def _true_for(shot: Snapshot) -> float | None:
-    """After how many seconds a look is to be taken again although nothing has changed; None for never.
+    """Return the seconds after which a snapshot expires even without a CIB change, or None for never.
 
-    What does not start in time is a problem then, and what was fenced is news for some minutes.
+    An overdue start becomes a problem, and a fencing event is reported only for a few minutes.
     """
     ends = [event.when + LATELY - shot.when for event in shot.board.fenced]
     ends = [left for left in ends if left > 0]
@@ -68,10 +68,10 @@ def _true_for(shot: Snapshot) -> float | None:
 
 
 class Feed:
-    """Keeps the newest look and says when it changed, when it went stale and why.
+    """A reconnecting reader that reports each new cluster snapshot and each change of connection state.
 
-    `connect` opens a source and may raise HashellError; it is tried again until the feed is cancelled. `on_state` is
-    given what is wrong, or '' when all is well again. `better` returns with another source when that is to take over.
+    `connect` opens a source and may raise HashellError; it is retried until the feed is cancelled. `on_state` receives
+    the error, or '' on recovery. `better` returns once there is a preferable source to switch to.
     """
 
     def __init__(
@@ -86,7 +86,7 @@ class Feed:
         self._on_state = on_state
         self._better = better
         self._next: ShotSource | None = None
-        self._asked = self._told = 0  #: looks that somebody waits for
+        self._asked = self._told = 0  # catch_up requests made and served
         self._came = asyncio.Event()
         self._changed = asyncio.Event()
         self._last_good = 0.0
@@ -95,15 +95,15 @@ class Feed:
 
     @property
     def age(self) -> float:
-        """Seconds since the source was last known to be as shown."""
+        """Seconds since the displayed data was last known to be current."""
         return time.monotonic() - self._last_good if self._last_good else 0.0
 
     def look_again(self) -> None:
-        """Read the source as if it had changed."""
+        """Request a new snapshot."""
         self._changed.set()
 
     async def catch_up(self) -> None:
-        """Return when a look is shown that began after this call, or none came for a while."""
+        """Wait until a snapshot taken after this call is shown, for at most CATCH_UP_SECONDS."""
         self._asked += 1
         wanted = self._asked
         self._changed.set()
@@ -114,7 +114,7 @@ class Feed:
                     await self._came.wait()
 
     async def run(self) -> None:
-        """Follow the cluster until cancelled."""
+        """Deliver snapshots until cancelled, reconnecting as needed."""
         while True:
             source, self._next = self._next, None
             if source is None:
@@ -135,7 +135,7 @@ class Feed:
                 await asyncio.sleep(RETRY_SECONDS)
 
     async def _follow(self, source: ShotSource) -> str:
-        """Until the source is lost, with the reason, or another one takes over."""
+        """Read from a source until it is lost or replaced, and return the reason for a loss."""
         self._frozen = False
         self._changed.clear()
         source.on_change(self._changed.set)

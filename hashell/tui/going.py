@@ -1,4 +1,4 @@
-"""Actions that are the same in every view: the box that finds all, history, the list of clusters, the command log."""
+"""Key actions available on every screen: the find box, history, cluster list and command log."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from hashell.tui.studio.screen import Studio
 
 
 class GoingActions(DrawingActions):
-    """Actions by key that lead from one view to another."""
+    """Key handlers that switch between screens."""
 
     def action_history(self) -> None:
         self.push_screen(PastView(self.view, self.styles_by_word))
@@ -38,7 +38,7 @@ class GoingActions(DrawingActions):
         self.run_worker(self._tell_log(), group="log", exclusive=True)
 
     async def _tell_log(self) -> None:
-        """What was done to the cluster, and to its draft."""
+        """Show this session's changes to the cluster and its draft as shell commands."""
         view, drafted = self.view, tuple[Done, ...]()
         if (desk := self.desk_of(view)) is not None:
             drafted = await desk.do(lambda draft: draft.done)
@@ -51,7 +51,7 @@ class GoingActions(DrawingActions):
             lines += ["", "# The draft is not committed yet: the cluster knows nothing of its last commands."]
         self.push_screen(Page("What was done, as commands of the shell", lines or ["nothing yet"]))
 
-    # -- the box ------------------------------------------------------------------------------------------------
+    # -- find box -----------------------------------------------------------------------------------------------
 
     def action_find(self) -> None:
         studio, view = self._studio(), self.view
@@ -76,7 +76,7 @@ class GoingActions(DrawingActions):
         return self.screen if isinstance(self.screen, Studio) else None
 
     def _found(self, value: str | None) -> None:
-        """Go to what was chosen in the box, or do it."""
+        """Go to the object, or run the action, that was selected in the find box."""
         what, _, about = (value or "").partition(" ")
         studio = self._studio()
         match what:
@@ -100,12 +100,12 @@ class GoingActions(DrawingActions):
                 self.ask_and_run(about)
 
     def go_home(self) -> None:
-        """Back to the board, from whichever view."""
+        """Close all screens above the board."""
         while len(self.screen_stack) > 1:
             self.screen.dismiss(None)
 
     def go_to(self, name: str) -> None:
-        """Move the board's cursor to a node or a service, or that of the graph to a rule."""
+        """Select a node or resource on the board, or a constraint on the Graph tab."""
         board = self.view.shown.board
         if name in (node.name for node in board.nodes):
             self.action_tab("board")

@@ -1,4 +1,4 @@
-"""A table that draws only what is seen: thousands of rows, updated as a whole many times, cost one screen each time."""
+"""A table widget that renders only visible rows, so that frequent updates of thousands of rows stay cheap."""
 
 from __future__ import annotations
 
@@ -14,17 +14,17 @@ from textual.strip import Strip
 
 from hashell.lightclass import dataclass
 
-#: Widest column, in cells; the last one may be as wide as it likes.
+# Maximum column width in cells, except for the last column.
 _WIDEST = 70
-#: What the first column, which stays, may take of a screen that has no room for all of them, and of any screen.
+# If the table is too wide, the pinned column gets 1/_SHARE of the screen or _NAMES cells, whichever is more.
 _SHARE, _NAMES = 3, 24
 
-Cell = tuple[str, str]  #: text and a word of the palette
+Cell = tuple[str, str]  # text and palette style name
 
 
 @dataclass(frozen=True)
 class Row:
-    """One row. `kind`, `subject` and `node` say what it is about; `columns` what its single cells are about."""
+    """A table row. `kind`, `subject` and `node` identify the cluster object that it describes."""
 
     key: str
     cells: tuple[Cell, ...]
@@ -35,7 +35,7 @@ class Row:
 
 
 class Grid(ScrollView, can_focus=True):
-    """Rows below a head that stays; the first column stays, too. The cursor keeps to the row's key, not its number."""
+    """A scrollable table with a pinned header and first column. The cursor follows a row's key across updates."""
 
     DEFAULT_CSS = "Grid { height: 1fr; }"
     BINDINGS = [
@@ -50,10 +50,10 @@ class Grid(ScrollView, can_focus=True):
     ]
 
     class Chosen(Message):
-        """A row was clicked twice."""
+        """Posted when a row is double-clicked."""
 
     class Moved(Message):
-        """The cursor is elsewhere."""
+        """Posted when the cursor moves."""
 
     def __init__(self, grid_id: str, columns: tuple[str, ...], *, cells: bool = False, empty: str = "nothing") -> None:
         super().__init__(id=grid_id)
@@ -61,7 +61,7 @@ class Grid(ScrollView, can_focus=True):
         self.rows: list[Row] = []
         self.cursor = 0
         self.column = 0
-        self._cells = cells  #: whether the cursor is in one cell
+        self._cells = cells  # whether the cursor selects a cell instead of a row
         self._widths: list[int] = [cell_len(name) for name in columns]
         self._styles: dict[str, Style] = {}
         self._known_styles: dict[str, Style] = {}
@@ -72,7 +72,7 @@ class Grid(ScrollView, can_focus=True):
     # -- data ---------------------------------------------------------------------------------------------------
 
     def show(self, rows: list[Row], columns: tuple[str, ...] | None = None, hides: str = "") -> None:
-        """Show these rows in place of the ones before. hides: what keeps others out, said where no row is left."""
+        """Replace the rows. `hides` describes the active filter, and is shown if no row matches."""
         if hides != self._hides:
             self._hides = hides
             self.refresh()
@@ -104,7 +104,7 @@ class Grid(ScrollView, can_focus=True):
         self.refresh()
 
     def _loses_widest(self, rows: list[Row]) -> bool:
-        """Whether a column may be wider than what is in it, if these rows take the place of the present ones."""
+        """Return whether replacing the rows removes a column's widest cell, so that widths must be measured again."""
         stays = set(map(id, rows))
         gone = [row for row in self.rows if id(row) not in stays]
         return any(cell_len(text) >= width for row in gone for (text, _), width in zip(row.cells, self._widths))
@@ -115,11 +115,11 @@ class Grid(ScrollView, can_focus=True):
 
     @property
     def column_name(self) -> str:
-        """The head of the column of the cursor; '' when the cursor is a whole row."""
+        """The heading of the selected column, or '' if the cursor selects whole rows."""
         return self.columns[self.column] if self._cells and self.column < len(self.columns) else ""
 
     def go_to(self, key: str, column: str = "") -> bool:
-        """Move the cursor to a row by its key; whether it is there."""
+        """Move the cursor to the row with this key, and return whether it exists."""
         found = next((i for i, row in enumerate(self.rows) if row.key == key), None)
         if found is None:
             return False
@@ -140,12 +140,12 @@ class Grid(ScrollView, can_focus=True):
 
     @property
     def _pinned(self) -> int:
-        """The room of the first column, with the blanks around it."""
+        """The width of the pinned first column, including padding."""
         return self._first + 3 if self._widths else 0
 
     @property
     def _first(self) -> int:
-        """The width of the first column. Where the others are about single cells, one long name leaves them room."""
+        """The width of the first column, capped in cell mode so that a long name does not crowd out the others."""
         width, room = self._widths[0], self.size.width
         is_whole = sum(self._widths) + 2 * len(self._widths) <= room
         return width if is_whole or not self._cells else min(width, max(room // _SHARE, _NAMES))
@@ -164,7 +164,7 @@ class Grid(ScrollView, can_focus=True):
         return Strip.blank(width, self._style(""))
 
     def _marked(self, head: Strip) -> Strip:
-        """The head with what there is beyond the edges at its end."""
+        """Return the header line with the counts of off-screen rows and columns at its right end."""
         if not (hidden := self.hidden()):
             return head
         width = self.scrollable_content_region.width
@@ -173,7 +173,7 @@ class Grid(ScrollView, can_focus=True):
         return Strip.join([head.crop(0, max(width - mark.cell_length, 0)), mark, head.crop(width)])
 
     def hidden(self) -> str:
-        """How many columns and rows are not on the screen as a whole: `◂ 2  5 ▸  ▴ 1  7 ▾`."""
+        """Return the counts of columns and rows that are not fully visible, as `◂ 2  5 ▸  ▴ 1  7 ▾`."""
         seen = self.scrollable_content_region
         room = seen.width - self._pinned
         left, edge = int(self.scroll_offset.x), 0
@@ -192,7 +192,7 @@ class Grid(ScrollView, can_focus=True):
         self._known_styles.clear()
 
     def _style(self, word: str) -> Style:
-        """A word of the palette on the widget's own ground; worked out once, because every cell asks."""
+        """Return a palette style combined with the widget's background. Cached, because every cell needs it."""
         found = self._known_styles.get(word)
         if found is None:
             found = self._known_styles[word] = self.rich_style + self._styles.get(word, Style())
@@ -208,7 +208,7 @@ class Grid(ScrollView, can_focus=True):
                 style = self._style("columns")
             if base is not None:
                 marked = not self._cells or index in (0, self.column)
-                # What is bad stays as it is: only what is bad may be red under the cursor.
+                # Error cells keep their colour, so red under the cursor always means an error.
                 keeps = Style(reverse=True) if word in ("bad", "loud") else base
                 style += keeps if marked else self._styles.get("row", Style())
             gap = "  " if index < len(self._widths) - 1 else ""
@@ -227,7 +227,7 @@ class Grid(ScrollView, can_focus=True):
     # -- moving -------------------------------------------------------------------------------------------------
 
     def _follow(self) -> None:
-        """Scroll so that the cursor is seen, and draw."""
+        """Scroll the cursor into view and redraw."""
         room = max(self.size.height - 1, 1)
         top = int(self.scroll_offset.y)
         if self.cursor < top:
@@ -301,7 +301,7 @@ class Grid(ScrollView, can_focus=True):
 
 
 def _shortened(text: str, size: int) -> str:
-    """A name without its middle where it is too long: names that are alike differ at their ends."""
+    """Shorten a name to `size` cells by eliding its middle, because similar names differ at their ends."""
     if cell_len(text) <= size:
         return text
     tail = size // 2
@@ -309,7 +309,7 @@ def _shortened(text: str, size: int) -> str:
 
 
 def _cut(strip: Strip, start: int, end: int) -> Strip:
-    """A part of a line; a word that goes on beyond its end ends with `…`."""
+    """Crop a line, ending it with `…` if a word is cut off."""
     around = strip.crop(end - 1, end + 1)
     if end <= start or around.cell_length < 2 or " " in around.text:
         return strip.crop(start, end)

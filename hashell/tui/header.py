@@ -1,7 +1,7 @@
-"""What stands on top of the monitor: which cluster, how it is, how old that is, and its problems.
+"""The monitor's header (cluster name, state, data age and problems) and its footer of keys.
 
-Each line is made to fit. What is urgent (old data, a past or a prospect in place of the present, maintenance, no
-fencing) is never left out: where it does not fit into a line it takes another one.
+Each line is fitted to the screen. Urgent items (stale data, a past or simulated state, maintenance, no fencing) are
+never dropped; they wrap onto another line.
 """
 
 from __future__ import annotations
@@ -23,18 +23,18 @@ from hashell.tui.themes import of_the_past
 from hashell.tui.view import ClusterView
 
 _GAP = "   "
-#: In less room nothing can be said.
+# Minimum useful text width, in cells.
 _LEAST = 8
-#: On a screen of so many lines the keys may take two.
+# From this screen height on, the footer may use two lines.
 _TWO_LINES = 24
 
 
 @dataclass(frozen=True)
 class Piece:
-    """A few words. `rank`: what matters least goes first where there is no room, and rank 0 never."""
+    """One item in a header line. If space is short, the highest `rank` is dropped first; rank 0 is never dropped."""
 
     text: str
-    word: str = ""  #: of the palette
+    word: str = ""  # palette style name
     rank: int = 0
 
 
@@ -47,7 +47,7 @@ def header_text(
     busy: str = "",
     width: int = 200,
 ) -> Text:
-    """Cluster, DC, quorum and votes, nodes, resources; below it the age of the data and the marks."""
+    """Render the header: cluster name, DC, quorum, node and resource counts, then data age and warnings."""
     past = of_the_past(styles) if view.trouble and view.is_present else styles
     urgent, rest = _marks(view, age, now)
     if view.drafted:
@@ -66,16 +66,16 @@ def header_text(
 
 
 def draft_words(view: ClusterView) -> str:
-    """That there is a draft, as the header of each view says it; '' without one."""
+    """Return the header label for an uncommitted draft, or '' if there is none."""
     return f"DRAFT {view.drafted} changed" if view.drafted else ""
 
 
 def heading_text(
     view: ClusterView, pieces: Sequence[Piece], width: int, styles: Mapping[str, Style], *, draft: bool = True
 ) -> Text:
-    """What stands on top of a view other than the board: its own words, what is urgent of the cluster, and the draft.
+    """Render the header of a secondary screen: its own `pieces`, urgent cluster warnings and the draft label.
 
-    What is urgent comes before the first of the pieces that has rank 0.
+    The warnings are inserted before the first piece of rank 0.
     """
     cib = view.live.cib
     urgent = marks_of(view.live.board) if cib is not None else []
@@ -97,7 +97,7 @@ def _state(view: ClusterView) -> list[Piece]:
         return [Piece(name, "head"), Piece("nothing is known of it yet", "warn")]
     votes = shot.ring.votes if shot.ring is not None else None
     counted = f" ({votes.total}/{votes.expected} votes)" if votes is not None else ""
-    # Until there is a DC, the CIB says what was so when it was written last.
+    # Until a DC is elected, have-quorum is left over from when the CIB was last written.
     quorate = board.have_quorum and (bool(board.dc) or votes is None or votes.total >= votes.quorum)
     online, nodes = sum(node.state == "online" for node in board.nodes), len(board.nodes)
     runs, resources = board.served()
@@ -119,7 +119,7 @@ def _state(view: ClusterView) -> list[Piece]:
 
 
 def marks_of(board: Board) -> list[Piece]:
-    """What holds for a whole cluster and must be known to whoever looks at it."""
+    """Return the cluster-wide warnings that must always be visible, such as maintenance mode or no fencing."""
     if board.partial:
         return [Piece("YOU SEE A PART ONLY", "warn")]
     maintained = sum(r.maintenance for r in board.resources if r.kind == "primitive")
@@ -137,7 +137,7 @@ def marks_of(board: Board) -> list[Piece]:
 
 
 def _marks(view: ClusterView, age: float, now: float) -> tuple[list[Piece], list[Piece]]:
-    """What is urgent, and what else there is to say."""
+    """Return the urgent and the optional items for the header's second line."""
     marks = marks_of(view.shown.board) if view.shown.cib is not None else []
     if view.other is not None:
         count = len(view.watched.replay.inputs) if view.watched.replay else 0
@@ -153,7 +153,7 @@ def _marks(view: ClusterView, age: float, now: float) -> tuple[list[Piece], list
 
 
 def _fitted(pieces: Sequence[Piece], width: int, styles: dict[str, Style]) -> Text:
-    """One line, without what matters least where the width is not enough for all."""
+    """Render the items on one line, dropping the least important ones that do not fit."""
     line = Text(_GAP).join(Text(p.text, styles.get(p.word, Style())) for p in _kept(pieces, width))
     line.truncate(max(width, 0), overflow="ellipsis")
     return line
@@ -170,7 +170,7 @@ def _kept(pieces: Sequence[Piece], width: int) -> list[Piece]:
 
 
 def _wrapped(pieces: Iterable[Piece], width: int, styles: dict[str, Style]) -> list[Text]:
-    """As many lines as it takes to have all of them."""
+    """Render all items, wrapping onto as many lines as needed."""
     lines: list[Text] = []
     short = (piece for long in pieces for piece in _in_parts(long, width))
     for piece in short:
@@ -185,7 +185,7 @@ def _wrapped(pieces: Iterable[Piece], width: int, styles: dict[str, Style]) -> l
 
 
 def _in_parts(piece: Piece, width: int) -> list[Piece]:
-    """A text that is longer than a line, such as one that ends with what helps, as several."""
+    """Split an item that is wider than a line, so that a remedy at its end is not cut off."""
     if cell_len(piece.text) <= width:
         return [piece]
     return [Piece(part, piece.word) for part in textwrap.wrap(piece.text, max(width, _LEAST))]
@@ -201,10 +201,10 @@ def problems_text(
     coming: Mapping[str, Sequence[str]] | None = None,
     without: str = "no problems",
 ) -> Text:
-    """The worst problems and notices, whole, on at most so many lines, and how many there are besides.
+    """Render the most serious problems and notices in at most `most` lines, with a count of those omitted.
 
-    called: how a command is called here. coming: what the cluster does by itself, in words, and to what.
-    without: what is said where there are none.
+    `called` formats suggested commands. If there are no findings, show `without` followed by `coming`, which maps
+    pending cluster actions to their resources.
     """
     if not findings:
         line = Text(without, style=styles.get("ok", Style()), no_wrap=True)
@@ -229,7 +229,7 @@ def problems_text(
 
 
 def card_text(view: ClusterView, age: float, current: bool, styles: dict[str, Style], width: int) -> Text:
-    """One of several clusters in a line: whatever is urgent before its name and DC."""
+    """Render a one-line cluster summary. If space is short, the DC and the name are dropped before any warning."""
     board = view.live.board
     count, notices = len(view.problems()), len(view.notices())
     silence = f"STALE {age:.0f} s" if view.live.cib is not None else "NO DATA"
@@ -243,9 +243,9 @@ def card_text(view: ClusterView, age: float, current: bool, styles: dict[str, St
 def footer_text(
     styles: dict[str, Style], commands: Sequence[Command] = COMMANDS, of: str = "app", size: tuple[int, int] = (200, 1)
 ) -> Text:
-    """The keys one needs most, each a thing to click on, as many as there is room for.
+    """Render as many of the most important keys as fit, each clickable.
 
-    of: who has the actions, `app` or `screen`. size: of the screen that they are below, in cells.
+    `of` is the action namespace, `app` or `screen`. `size` is the screen size in cells.
     """
     shown = [command for command in commands if command.footer]
     most = 2 if size[1] >= _TWO_LINES else 1

@@ -1,4 +1,4 @@
-"""The title of a view that hides the board, which keeps up with what is urgent of the cluster."""
+"""The title bar of screens that cover the board, which keeps urgent cluster warnings visible."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from hashell.tui.header import Piece, heading_text
 from hashell.tui.themes import palette
 from hashell.tui.view import ClusterView
 
-#: How often it is looked how the cluster is, in seconds.
+# Seconds between redraws.
 _LOOK_SECONDS = 0.5
 
 
 class Heading(Static):
-    """draft: whether it is said that there is one."""
+    """A title bar with live cluster warnings. With `draft`, it also indicates an uncommitted draft."""
 
     DEFAULT_CSS = "Heading { height: auto; padding: 0 1; background: $panel; }"
 

@@ -1,4 +1,4 @@
-"""The line that says what keys do here. Each can be clicked on, which is the same as to press it."""
+"""The line of key hints at the bottom of a screen. Clicking a hint presses its key."""
 
 from __future__ import annotations
 
@@ -11,21 +11,21 @@ from textual.widgets import Static
 
 from hashell.tui.themes import palette
 
-#: Two blanks or more end what is said of a key.
+# Hints are separated by two or more spaces.
 _GAP = re.compile(r"\s{2,}")
-#: How keys are written that are no single letters, and what Textual calls them.
+# Labels of special keys, and their Textual names.
 _KEYS = {"Enter": "enter", "Esc": "escape", "Tab": "tab", "Space": "space", "F10": "f10", "*": "asterisk"}
 
 
 def _key_of(label: str) -> str:
-    """What Textual calls a key; '' for what is none, or several."""
+    """Return Textual's name for a key label, or '' if the label is not a single key."""
     if label.startswith("^") and len(label) == 2:
         return f"ctrl+{label[1].lower()}"
     return _KEYS.get(label, label if len(label) == 1 and label.isascii() and label.isalnum() else "")
 
 
 def key_text(said: str, styles: dict[str, Style]) -> Text:
-    """`Enter Take it  Esc Leave` with its keys marked, and made things to click on."""
+    """Render hints such as `Enter Select  Esc Cancel` with the keys in bold and clickable."""
     text = Text(no_wrap=True, overflow="ellipsis")
     for piece in _GAP.split(said.strip()):
         label, _, does = piece.partition(" ")
@@ -40,7 +40,7 @@ def key_text(said: str, styles: dict[str, Style]) -> Text:
 
 
 class KeyLine(Static):
-    """Keys with what they do, two blanks between them."""
+    """A line of clickable key hints, given as one string with two spaces between hints."""
 
     DEFAULT_CSS = """
     KeyLine { height: 1; padding: 0 1; background: $panel; link-style: none; link-style-hover: bold; }

@@ -1,4 +1,4 @@
-"""The one table of what the monitor can do: keys, help, palette and documentation come from it."""
+"""The monitor's command table, from which key bindings, help, the find box and documentation are generated."""
 
 from __future__ import annotations
 
@@ -7,23 +7,23 @@ from collections.abc import Mapping, Sequence
 from hashell.lightclass import dataclass, replace
 from hashell.model.advice import advised
 
-#: Actions that begin a change of the configuration.
+# Actions that edit the configuration.
 _OF_DRAFTS = ("edit", "add", "review")
 
 
 @dataclass(frozen=True)
 class Command:
-    """`action` is the method action_NAME of the monitor, with arguments as Textual writes them."""
+    """A key binding with its help. `action` names the method action_NAME, with arguments in Textual's syntax."""
 
     key: str  #: as Textual names it
     action: str
     title: str
     help: str
     group: str
-    shown: str = ""  #: how the key is written, when not as it is
-    changes: bool = False  #: changes the cluster: not in read-only views and not in the past
-    footer: int = 0  #: whether it stands in the line at the bottom; what has a higher number leaves it first
-    everywhere: bool = False  #: the same in the views that are opened from the board
+    shown: str = ""  # display label, if different from `key`
+    changes: bool = False  # changes the cluster, so it is disabled in read-only views and on past states
+    footer: int = 0  # footer priority: 0 is not shown, and higher numbers are dropped first
+    everywhere: bool = False  # also active on screens opened from the board
 
     @property
     def label(self) -> str:
@@ -130,12 +130,12 @@ COMMANDS: tuple[Command, ...] = (
 )
 
 
-#: What some keys do on the tab of the tickets.
+# Key titles that differ on the Tickets tab.
 _OF_TICKETS = {"start": "Grant", "stop": "Revoke", "standby": "Standby"}
 
 
 def keys_of(tab: str, able: bool, can_configure: bool = True) -> list[Command]:
-    """The keys of a tab, as the line at the bottom names them. able: whether something may be changed."""
+    """Return the commands for a tab's footer. `able` is whether changes are allowed."""
     known = [command for command in COMMANDS if able or not (command.changes or command.action in _OF_DRAFTS)]
     known = [command for command in known if can_configure or command.action not in _OF_DRAFTS]
     if tab != "tickets":
@@ -148,7 +148,7 @@ def keys_of(tab: str, able: bool, can_configure: bool = True) -> list[Command]:
     ]
 
 
-#: How commands of the shell begin, and the action that does the same; {} is what it is done to.
+# Shell command prefixes and their equivalent actions; {} stands for the target.
 _ACTIONS = {
     "why {}": "story",
     "history resource {}": "story",
@@ -171,7 +171,7 @@ _ACTIONS = {
 
 
 def ways_of(actions: Mapping[str, str], commands: Sequence[Command]) -> dict[str, str]:
-    """Such a table with the key of each action in its place: `key c on {}`."""
+    """Map each command prefix in `actions` to a hint for its key, such as `key c on {}`."""
     labels = {command.action: command.label for command in commands}
     return {
         begins: f"key {labels[action]}" + (" on {}" if "{}" in begins else "") for begins, action in actions.items()
@@ -179,7 +179,7 @@ def ways_of(actions: Mapping[str, str], commands: Sequence[Command]) -> dict[str
 
 
 def done_by(command: str, ways: Mapping[str, str]) -> str:
-    """How one does here what a command of the shell does; '' where there is no way."""
+    """Return the key hint equivalent to a hashell command, or '' if there is none."""
     words = command.removeprefix("hashell ").split()
     for begins, way in ways.items():
         pairs = list(zip(begins.split(), words))
@@ -188,7 +188,7 @@ def done_by(command: str, ways: Mapping[str, str]) -> str:
     return ""
 
 
-#: The field's words that are on the board, for whoever meets them there for the first time.
+# The help page's glossary of terms used on the board.
 WORDS = (
     "Words",
     "  DC       the node that decides for the whole cluster",
@@ -202,15 +202,15 @@ WORDS = (
 )
 
 _WAYS = ways_of(_ACTIONS, COMMANDS)
-#: The key of the list of problems.
+# The key that opens the Problems tab.
 _PROBLEMS = next(command.key for command in COMMANDS if command.action == "tab('problems')")
 
 
 def key_for(command: str, *, is_listed: bool = False) -> str:
-    """How one does in the monitor what a command of the shell does, wherever the cursor is.
+    """Return instructions for running a hashell command from the monitor, independent of the cursor position.
 
-    That is a key, and on what; or the list of problems, where the story of each offers what helps. is_listed: that
-    list is what one looks at.
+    They name a key and its target, or refer to the Problems tab, whose details offer the command. `is_listed` means
+    that this tab is already open.
     """
     if way := done_by(command, _WAYS):
         return way
@@ -220,18 +220,18 @@ def key_for(command: str, *, is_listed: bool = False) -> str:
 
 
 def with_key(command: str) -> str:
-    """A command that a story offers, behind the key that does the same, where there is one."""
+    """Return a suggested command, preceded by its equivalent key if there is one."""
     way = done_by(command, _WAYS)
     return f"{way}  ({command})" if way else command
 
 
 def in_keys(text: str) -> str:
-    """A text that advises commands of the shell, with the keys that do the same where there are some."""
+    """Replace the hashell commands suggested in `text` with their equivalent keys, where they exist."""
     return advised(text, lambda command: done_by(command, _WAYS) or f"`{command}`")
 
 
 def help_lines(commands: Sequence[Command] = COMMANDS) -> list[str]:
-    """The help page, grouped."""
+    """Return the lines of the help page, by command group."""
     lines: list[str] = []
     for group in dict.fromkeys(command.group for command in commands):
         tabs = [c for c in commands if c.group == group and c.action.startswith("tab(")]

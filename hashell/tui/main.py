@@ -1,4 +1,4 @@
-"""`hashell monitor`: its options, and the clusters it looks at."""
+"""The entry point and command-line options of `hashell monitor`."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ def build_parser() -> argparse.ArgumentParser:
 
 
 def _options(argv: list[str]) -> argparse.Namespace:
-    """Raises SystemExit when they cannot be understood, which has been told then."""
+    """Parse the command line. On a usage error, print it and raise SystemExit."""
     parser = build_parser()
     options, others = parser.parse_known_args(argv)
     if others and (path := Path(others[0])).exists():
@@ -99,7 +99,7 @@ def _options(argv: list[str]) -> argparse.Namespace:
 
 
 def _source(options: argparse.Namespace) -> Source:
-    """What to look at. Raises HashellError."""
+    """Return the cluster or file selected by the options. Raises HashellError."""
     if options.new is None:
         return FileSource(Path(options.file)) if options.file else find_source(node=options.node)
     path = Path(options.new)
@@ -108,7 +108,7 @@ def _source(options: argparse.Namespace) -> Source:
 
 @contextlib.contextmanager
 def _saying(text: str) -> Iterator[None]:
-    """Show a line while the monitor gets ready: on a busy machine that takes its time."""
+    """Show a temporary status line during startup, which can be slow on a busy host."""
     print(text, end="\r" if text else "", flush=True)
     try:
         yield
@@ -118,7 +118,7 @@ def _saying(text: str) -> Iterator[None]:
 
 @contextlib.contextmanager
 def keeps_going(terminal: int) -> Iterator[None]:
-    """^S is a key here. To a terminal it means to stand still, which it would do if that came before the monitor."""
+    """Disable terminal flow control. The monitor binds ^S, which would freeze the output if pressed during startup."""
     before = termios.tcgetattr(terminal)
     termios.tcsetattr(terminal, termios.TCSANOW, [before[0] & ~termios.IXON, *before[1:]])
     try:

@@ -1,4 +1,4 @@
-"""`hashell monitor --once`: one look, printed as crm_mon prints it."""
+"""`hashell monitor --once`: prints the cluster status in crm_mon's format and exits."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ if TYPE_CHECKING:
 
 
 def print_once(source: Source, options: argparse.Namespace, request: str) -> int:
-    """Print the status of a cluster or file, or what was last known of it. Returns the exit code.
+    """Print the current or last known status of a cluster or file, and return the exit code.
 
-    Raises HashellError when there is none to be had.
+    Raises HashellError if neither is available.
     """
     form = options.output_as
     display = display_of(options, form)

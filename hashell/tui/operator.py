@@ -1,4 +1,4 @@
-"""Carries out what was confirmed in the monitor, each change over a connection of its own."""
+"""Execution of the changes confirmed in the monitor, each over its own cluster connection."""
 
 from __future__ import annotations
 
@@ -33,30 +33,30 @@ Element = etree._Element
 
 
 class Operator(Protocol):
-    """The changes the monitor can ask for; each raises HashellError with the reason when it is refused."""
+    """The interface through which the monitor changes a cluster. Methods raise HashellError if a change is refused."""
 
     async def carry_out(self, action: Action, tell: Tell) -> bool:
-        """Return when it is done: whether it can be taken back. tell: is given what the cluster is doing meanwhile."""
+        """Run an action to completion and return whether it can be undone. `tell` receives progress messages."""
 
     def last(self, cib: Element) -> Change | None:
-        """The newest change of this user, made here or in the shell, of which that CIB still has something."""
+        """Return this user's latest change, from the monitor or the shell, that still has an effect in `cib`."""
 
     def undone(self, cib: Element) -> list[float]:
-        """When the changes were made that this user has taken back since, in epoch seconds."""
+        """Return the original times, in epoch seconds, of the changes that this user has rolled back."""
 
     async def take_back(self, change: Change, tell: Tell) -> None:
-        """Put back what a change made different, as it was before, and leave alone what others did since."""
+        """Roll back a change, preserving later changes by others."""
 
     async def run(self, command: str, tell: Tell | None) -> str:
-        """What a command of the shell says, when the cluster has done what it wants. tell: None if it wants nothing."""
+        """Run a hashell command and return its output. Unless `tell` is None, wait for the cluster to settle."""
 
 
 def _nobody(_doing: str) -> None:
-    """For those who do not follow it."""
+    """Discard a progress message."""
 
 
 class ClusterOperator:
-    """Changes a live cluster or a CIB file."""
+    """Applies changes to a live cluster or a CIB file."""
 
     def __init__(self, source: Source) -> None:
         self._source = source
@@ -81,7 +81,7 @@ class ClusterOperator:
             await cluster.close()
 
     async def _follow(self, cluster: Cluster, action: Action, tell: Tell) -> None:
-        """Until the cluster has done it. Of a node that was fenced, another one tells that."""
+        """Wait for an action to complete. If it fenced the connected node, wait through another node."""
         if action.verb in ("standby", "maintenance"):
             end = end_transient if action.argument == "off" else end_objection
             await end(cluster, action.subject, action.verb)
@@ -125,12 +125,12 @@ class ClusterOperator:
         if tell is None or not isinstance(self._source, LiveSource):
             return await run_command(self._source, command)
         async with contextlib.AsyncExitStack() as stack:
-            with contextlib.suppress(HashellError):  # it may be there to start this node
+            with contextlib.suppress(HashellError):  # this node may be down, and the command may start it
                 before = await open_cluster(self._source)
                 stack.push_async_callback(before.close)
                 await stack.enter_async_context(without_losses(before, told(command), words_of(command)))
             said = await run_command(self._source, command)
-            with contextlib.suppress(HashellError):  # it may have stopped this very node
+            with contextlib.suppress(HashellError):  # the command may have stopped this node
                 cluster = await open_cluster(self._source)
                 try:
                     await at_rest(cluster, tell)
@@ -140,7 +140,7 @@ class ClusterOperator:
 
 
 async def _move(cluster: Cluster, action: Action, edit: Callable[[Cib], object], tell: Tell) -> bool:
-    """Move what runs. Whether there is something to take back: a constraint that has to stay."""
+    """Move a running resource. Return whether a constraint remains that can be undone."""
     move = Move(cluster, action.subject, edit, action.argument)
     try:
         await move.begin()

@@ -1,4 +1,4 @@
-"""Pages of text over the monitor: lines to read, and the keys."""
+"""Modal pages for scrollable text and for the key help."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from textual.widgets import Label
 from hashell.tui.keyline import KeyLine
 from hashell.tui.prose import Prose
 
-#: How a page looks; {name} is its class.
+# CSS template for pages; {name} is the class name.
 PAGE_CSS = """
 {name} {{ align: center middle; }}
 {name} > Vertical {{
@@ -26,12 +26,12 @@ PAGE_CSS = """
 {name} VerticalScroll {{ height: auto; max-height: 100%; }}
 {name} OptionList {{ height: auto; max-height: 8; padding: 0; }}
 """
-#: The room that a column of the help needs, in cells.
+# Width of a help column, in cells.
 _COLUMN = 58
 
 
 class Page(ModalScreen[bool]):
-    """Lines to read; ends with True when Enter was pressed."""
+    """A modal page of scrollable text. Its result is True if it was closed with Enter."""
 
     DEFAULT_CSS = PAGE_CSS.format(name="Page")
     BINDINGS = [Binding("escape,q", "close(False)", "Close"), Binding("enter", "close(True)", "Go on")]
@@ -53,7 +53,7 @@ class Page(ModalScreen[bool]):
 
 
 class Help(ModalScreen[None]):
-    """The keys, by group; side by side where there is room."""
+    """The help page, which lists keys by group, in several columns if they fit."""
 
     DEFAULT_CSS = (
         PAGE_CSS.format(name="Help")
@@ -67,7 +67,7 @@ class Help(ModalScreen[None]):
     BINDINGS = [Binding("escape,q,question_mark,enter", "close", "Close")]
 
     def __init__(self, title: str, lines: Sequence[str], note: str = "") -> None:
-        """lines: groups with an empty line between them."""
+        """Create the page from `lines`, in which blank lines separate the groups."""
         super().__init__()
         self._title, self._lines, self._note = title, lines, note
 
@@ -87,7 +87,7 @@ class Help(ModalScreen[None]):
 
 
 def _columns(lines: Sequence[str], most: int) -> list[list[str]]:
-    """The groups in so many columns, each about as long as the others."""
+    """Distribute groups of lines over at most `most` columns of similar length."""
     groups = [list(group) for filled, group in groupby(lines, key=bool) if filled]
     columns: list[list[str]] = [[]]
     for group in groups:

@@ -1,4 +1,4 @@
-"""Texts to read, at any width: lines that are too long go on below their beginning, and headings stand out."""
+"""Word-wrapped text with hanging indents and bold headings."""
 
 from __future__ import annotations
 
@@ -10,21 +10,21 @@ from rich.style import Style
 from rich.text import Text
 from textual.widgets import Static
 
-#: A short word before what is said of it, which goes on below itself.
+# A short term followed by its definition. Continuation lines align with the definition.
 _TERM = re.compile(r" {2}\S{1,8} {2,}(?=\S)")
-#: In less room no line is broken.
+# Lines are never wrapped narrower than this.
 _LEAST = 20
 
 
 def wrapped(line: str, width: int) -> list[str]:
-    """One line as several, those after the first indented a little more."""
+    """Wrap a line to `width` with a hanging indent."""
     column = _TERM.match(line)
     indent = " " * (column.end() if column else len(line) - len(line.lstrip()) + 2)
     return textwrap.wrap(line, max(width, _LEAST), subsequent_indent=indent) or [""]
 
 
 def prose(lines: Sequence[str], width: int) -> list[Text]:
-    """The lines as they are shown. A heading is what stands above something that is indented."""
+    """Wrap and style lines for display. An unindented line above an indented one becomes a bold heading."""
     shown = []
     for number, line in enumerate(lines):
         below = lines[number + 1] if number + 1 < len(lines) else ""
@@ -34,14 +34,14 @@ def prose(lines: Sequence[str], width: int) -> list[Text]:
 
 
 class Prose(Static):
-    """Lines of text, broken anew when there is another width."""
+    """A text widget that rewraps when it is resized."""
 
     def __init__(self, lines: Iterable[str], *, id: str | None = None) -> None:
         super().__init__(id=id)
         self._lines = [part for line in lines for part in line.split("\n")]
 
     def tell(self, lines: Iterable[str]) -> None:
-        """Have others in their place."""
+        """Replace the text."""
         self._lines = [part for line in lines for part in line.split("\n")]
         self.on_resize()
 

@@ -1,4 +1,4 @@
-"""What is asked before an action, in the words of a key or of a typed command. Pure."""
+"""The text of confirmation prompts for key actions and typed commands (pure)."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from hashell.model.meaning import Meaning
 from hashell.tui.action import Action
 from hashell.tui.keys import COMMANDS
 
-#: How what is named in the sentences is called on the board, where one presses keys.
+# Key labels by action, for the placeholders in the prompts.
 KEYS = {command.action: command.label for command in COMMANDS}
 
 _ASKED: Mapping[str, tuple[str, str]] = {
@@ -46,7 +46,7 @@ _ASKED: Mapping[str, tuple[str, str]] = {
 
 
 def question_of(action: Action, called: Mapping[str, str] = KEYS) -> tuple[str, str]:
-    """The question, and in a line how long it lasts. called: how one does clear, start, standby and undo here."""
+    """Return an action's prompt and a one-line note on its effect. `called` maps actions to keys or typed commands."""
     known = _ASKED.get(f"{action.verb} {action.argument}") or _ASKED[action.verb]
     words = {**called, "it": action.subject or "the whole cluster", "to": action.argument}
     question, effect = (text.format(**words) for text in known)
@@ -54,7 +54,7 @@ def question_of(action: Action, called: Mapping[str, str] = KEYS) -> tuple[str, 
 
 
 def effect_of(meant: Meaning) -> str:
-    """What to beware of in a typed command: that is not less than for the key that does the same."""
+    """Return the warning for a typed command, which must be no weaker than that of the equivalent key."""
     match meant.name, meant.arguments:
         case "site ticket", (verb, ticket) if f"ticket {verb}" in _ASKED:
             return question_of(Action("ticket", ticket, verb))[1]
@@ -62,12 +62,12 @@ def effect_of(meant: Meaning) -> str:
 
 
 def called(change: Change) -> str:
-    """What was asked for, by a key or in the shell; of a draft what it changed."""
+    """Return a label for a change: the command or key action, or for a committed draft a summary of its edits."""
     return change.words() if change.command == OF_DRAFT else change.command.removeprefix("monitor: ")
 
 
 def known_of(change: Change, person: str) -> Iterator[str]:
-    """What one has to know of a change before it is taken back. person: who asks."""
+    """Yield the facts to show before a rollback, including a warning if `person` did not make the change."""
     if stranger := change.stranger(person):
         yield f"This is not yours: {stranger} made it."
     what = "" if change.words() == called(change) else f": {change.words()}"

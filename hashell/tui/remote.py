@@ -1,7 +1,7 @@
-"""A cluster on another machine, looked at through ssh: `ssh:[USER@]HOST`.
+"""Read-only monitoring of a cluster over SSH (`ssh:[USER@]HOST`).
 
-The other machine writes frames: by `hashell monitor --stream` where hashell is installed, otherwise by a loop around
-Pacemaker's own tools. Nothing is changed there.
+The remote host sends frames from `hashell monitor --stream` or, without hashell, from a shell loop around Pacemaker's
+tools.
 """
 
 from __future__ import annotations
@@ -25,8 +25,8 @@ from hashell.status.live.reader import Reader
 from hashell.status.ring.view import RingView
 
 PREFIX = "ssh:"
-#: Half a second between signs of life: a monitor that hears none for a second says so. Meanwhile the DC is asked if it
-#: is there; that begins with a frame `asked` and ends with one that has the exit code.
+# Sends a heartbeat every half second, because the monitor reports a gap of one second. It also pings the DC in the
+# background: an `asked` frame marks the start, and an `answer` frame carries the exit code.
 _LOOP = """\
 if command -v hashell >/dev/null 2>&1; then exec hashell monitor --stream; fi
 command -v cibadmin >/dev/null || { echo "neither hashell nor Pacemaker's tools are in the PATH there" >&2; exit 5; }
@@ -42,12 +42,12 @@ while cibadmin --query && printf '\\000'; do
 done
 """.replace("SECONDS", f"{ANSWER_SECONDS:.0f}")
 _READ_BYTES = 1 << 16
-#: What took so much less than the time for an answer, in seconds, failed for another reason.
+# A ping that fails at least this many seconds before its deadline has not timed out.
 _EARLY = 0.5
 
 
 class RemoteShots:
-    """A connection: one ssh process."""
+    """A snapshot source that reads frames from one ssh process."""
 
     def __init__(self, host: str, process: asyncio.subprocess.Process) -> None:
         self._host, self._process = host, process
@@ -56,7 +56,7 @@ class RemoteShots:
         self._fencing: tuple[FencingEvent, ...] = ()
         self._silent: Silent | None = None
         self._ring: RingView | None = None
-        self._asked = 0.0, ""  #: when the DC was asked last, in epoch seconds, and who that was
+        self._asked = 0.0, ""  # the last ping: epoch seconds and the DC's name
         self._came = asyncio.Event()
         self._pulse = asyncio.Event()
         self._callback: Callable[[], None] = lambda: None
@@ -64,7 +64,7 @@ class RemoteShots:
         self._complaint = asyncio.ensure_future(self._last_words())
 
     async def first(self) -> None:
-        """Wait for the first CIB. Raises HashellError with what ssh or the other machine said instead."""
+        """Wait for the first CIB. Raises HashellError with ssh's error output if the stream ends first."""
         while self._cib is None:
             if not await self._more():
                 raise HashellError(Refused(what=f"looking at {self._host}", reason=await self._reason()))
@@ -93,7 +93,7 @@ class RemoteShots:
         self._complaint.cancel()
 
     async def _more(self) -> bool:
-        """Take what came; False at the end."""
+        """Read and process the next chunk of frames. Return False at the end of the stream."""
         assert self._process.stdout is not None
         data = await self._process.stdout.read(_READ_BYTES)
         if data:
@@ -118,17 +118,17 @@ class RemoteShots:
                 self._silent = known if is_late and dc and dc == self._dc() else None
             case _:
                 self._fencing = fencing_of(frame)
-                if frame.tag == "fence_history":  # of hashell, which asks the DC itself
+                if frame.tag == "fence_history":  # sent by hashell, which pings the DC itself
                     self._silent, self._ring = silent_in(frame), ring_in(frame)
 
     def _dc(self) -> str:
-        """The name of the DC according to the CIB, or ""."""
+        """Return the name of the DC according to the CIB, or ""."""
         id = self._cib.get("dc-uuid") if self._cib is not None else None
         nodes = self._cib.iterfind("configuration/nodes/node") if self._cib is not None else ()
         return next((node.get("uname", "") for node in nodes if node.get("id") == id), "")
 
     async def _last_words(self) -> str:
-        """The last line that was said on the error channel."""
+        """Read ssh's stderr to the end and return its last non-empty line."""
         assert self._process.stderr is not None
         last = ""
         async for line in self._process.stderr:
@@ -142,7 +142,7 @@ class RemoteShots:
 
 
 async def connect_by_ssh(host: str) -> RemoteShots:
-    """Raises HashellError when the host cannot be reached without a password or has no cluster that runs."""
+    """Open a snapshot stream. Raises HashellError if passwordless login fails or the host runs no cluster."""
     try:
         process = await asyncio.create_subprocess_exec(
             "ssh",

@@ -1,4 +1,4 @@
-"""Follows an action until the cluster has done it, and says what kept it from that."""
+"""Waiting for the cluster to complete an action, and diagnosing why it did not."""
 
 from __future__ import annotations
 
@@ -23,15 +23,15 @@ if TYPE_CHECKING:
 
     from hashell.client.cluster import Cluster
 
-#: How long an action may take, and how often one looks how far it is, in seconds.
+# Timeout and polling interval for an action, in seconds.
 SECONDS = 300.0
 LOOK_SECONDS = 0.5
 
-Tell = Callable[[str], None]  #: takes what the cluster is doing right now; "" for nothing that it knows of
+Tell = Callable[[str], None]  # receives the cluster's current activity, or "" if none is known
 
 
 async def at_rest(cluster: Cluster, tell: Tell, done: Callable[[_Element], bool] = lambda cib: False) -> bool:
-    """Wait until the cluster has nothing left to do, or `done` holds of its CIB; False when that takes too long."""
+    """Wait until the cluster is idle or `done(cib)` is true. Return False on timeout."""
     idle = asyncio.ensure_future(cluster.wait_idle(SECONDS))
     try:
         pause = LOOK_SECONDS
@@ -50,7 +50,7 @@ async def at_rest(cluster: Cluster, tell: Tell, done: Callable[[_Element], bool]
 
 
 async def settle(cluster: Cluster, action: Action, tell: Tell) -> None:
-    """Return when an action is done, or the cluster is at rest. Raises HashellError, with the cause, if it failed."""
+    """Wait until an action completes or the cluster is idle. Raises HashellError with the cause if it failed."""
     awaited = await asyncio.to_thread(_to_come, await cluster.newest())
 
     def is_over(cib: _Element) -> bool:
@@ -68,17 +68,17 @@ async def settle(cluster: Cluster, action: Action, tell: Tell) -> None:
 
 
 def _to_come(cib: _Element) -> dict[str, dict[str, bool]]:
-    """Where those will be that the cluster is about to stop, move or start, as `Board.places` tells it."""
+    """Return the predicted placement, as in `Board.places`, of each resource about to stop, move or start."""
     try:
         before, after = build_board(cib), build_board(afterwards(cib))
     except HashellError:
-        return {}  # nobody can say: then the action itself counts
+        return {}  # without a prediction, wait only for the action itself
     names = [view.id for view in after.resources if not view.depth]
     return {name: after.places(name) for name in names if after.places(name) != before.places(name)}
 
 
 def is_done(action: Action, board: Board) -> bool:
-    """Whether a board shows what was wished for. Of some actions only the cluster's rest tells that they are done."""
+    """Return whether the board shows the action's result. False for actions that must wait for an idle cluster."""
     places = board.places(action.subject)
     match action.verb:
         case "stop":
@@ -99,7 +99,7 @@ def _is_demoting(board: Board, nodes: Collection[str]) -> bool:
 
 
 def shortfall(action: Action, cib: _Element) -> str:
-    """What an action has not achieved, and why, in a cluster at rest; "" when it has achieved it."""
+    """Return how and why an action failed, given the CIB of an idle cluster, or "" if it succeeded."""
     board = build_board(cib)
     places = board.places(action.subject)
     match action.verb:
@@ -130,14 +130,14 @@ def shortfall(action: Action, cib: _Element) -> str:
 
 
 def _rests(board: Board, subject: str) -> bool:
-    """Whether a node, a resource, or with '' the whole cluster is in maintenance."""
+    """Return whether a node, a resource or, if `subject` is empty, the whole cluster is in maintenance."""
     nodes = [node.state == "maintenance" for node in board.nodes if node.name == subject]
     resources = [view.maintenance for view in board.resources if view.id == subject]
     return any(nodes or resources) if subject else board.maintenance
 
 
 def _failed_parts(board: Board, names: set[str]) -> list[str]:
-    """What of a resource is down because it failed."""
+    """Return the primitives among `names` that are stopped and have a recorded failure."""
     failures = {base_name(failure.resource) for failure in board.failures}
     down = {base_name(r.id) for r in board.resources if r.kind == "primitive" and not r.nodes}
     return sorted(names & down & failures)

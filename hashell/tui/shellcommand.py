@@ -1,4 +1,4 @@
-"""Runs a command of the shell for the monitor: on the cluster, or on a copy of its CIB to see what it would do."""
+"""Execution of hashell commands in a child process, against the cluster or as a dry run on a copy of the CIB."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ from hashell.model.xmltext import parse
 from hashell.stack.interpreter import python_command
 from hashell.tui.settling import SECONDS
 
-#: How long a command may take to put things back when it is broken off.
+# Seconds that an interrupted command gets to clean up.
 _LAST_SECONDS = 10.0
 
 
 def invocation(source: Source, command: str, *options: str) -> tuple[list[str], dict[str, str]]:
-    """The words and the environment of a process that runs a command of the shell. Raises HashellError."""
+    """Return the argv and environment that run a hashell command against `source`. Raises HashellError."""
     environment = dict(os.environ)
     if isinstance(source, FileSource):
         environment["CIB_file"] = str(source.path)
@@ -48,20 +48,20 @@ def words_of(command: str) -> list[str]:
 
 
 async def meaning_of(command: str) -> Meaning:
-    """What the shell makes of a command, which is not run. Raises HashellError."""
+    """Resolve and classify a hashell command without running it. Raises HashellError."""
     said = await _said([*python_command("hashell.cli"), "_means", *words_of(command)], dict(os.environ), command)
     known = json.loads(said.splitlines()[-1])
     return Meaning(**{**known, "arguments": tuple(known["arguments"])})
 
 
 async def run_command(source: Source, command: str) -> str:
-    """What a command says, all questions answered with yes. Raises HashellError with its complaint."""
+    """Run a command with -y and return its output. Raises HashellError with that output if it fails."""
     return await _said(*invocation(source, command, "-y"), command)
 
 
 async def rehearse(command: str, cib: etree._Element) -> etree._Element:
-    """The CIB as a command would leave it. Raises HashellError, also for one that may do more than change it."""
-    with tempfile.TemporaryDirectory(prefix="hashell-") as folder:  # for its owner only
+    """Run a command on a copy of the CIB and return the copy. Raises HashellError if it fails or is not CIB-only."""
+    with tempfile.TemporaryDirectory(prefix="hashell-") as folder:  # mode 0700
         path = Path(folder) / "cib.xml"
         path.write_bytes(etree.tostring(cib))
         environment = {**os.environ, "CIB_file": str(path), "XDG_STATE_HOME": folder}
@@ -80,7 +80,7 @@ async def _said(words: list[str], environment: dict[str, str], command: str) -> 
     try:
         output, _ = await asyncio.wait_for(process.communicate(), SECONDS + 30)
     except BaseException as error:
-        process.terminate()  # it may have something to put back: a restart lets run what it has stopped
+        process.terminate()  # allow cleanup: an interrupted restart re-enables the resources it stopped
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(process.communicate(), _LAST_SECONDS)
         if process.returncode is None:

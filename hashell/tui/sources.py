@@ -1,4 +1,4 @@
-"""What the monitor can look at: a live cluster, here or elsewhere, a CIB file, a folder of saved policy inputs."""
+"""The targets that can be monitored: a local or remote cluster, a CIB file, or saved scheduler inputs."""
 
 from __future__ import annotations
 
@@ -42,16 +42,16 @@ from hashell.tui.remote import PREFIX, connect_by_ssh
 if TYPE_CHECKING:
     from lxml import etree
 
-#: The fencer and the ring are asked at most this often, in seconds.
+# Minimum interval between fencer and membership queries, in seconds.
 SIDE_SECONDS = 2.0
-#: So often the ring is asked unbidden, in seconds: the loss of a voter, a link or a lease changes nothing in the CIB.
+# Membership polling interval, in seconds. Losing a voter, a link or a lease does not change the CIB.
 RING_SECONDS = 3.0
-#: How long a look waits for the fencer, in seconds.
+# Seconds that a snapshot waits for the fencer.
 FENCER_PATIENCE = 1.0
 
 
 class ClusterShots:
-    """A connected live cluster."""
+    """A snapshot source for a live cluster."""
 
     def __init__(self, cluster: Cluster, source: LiveSource) -> None:
         self._cluster, self._source = cluster, source
@@ -105,7 +105,7 @@ class ClusterShots:
         await self._cluster.close()
 
     def _look_later(self) -> None:
-        """What the fencer and the ring have to say by then may come without any change of the CIB."""
+        """Schedule another snapshot, because fencing and membership state can change without a CIB update."""
         if self._later is None:
             self._later = asyncio.get_running_loop().call_later(SIDE_SECONDS + 0.1, self._look_now)
 
@@ -121,7 +121,7 @@ class ClusterShots:
         shot = await asyncio.to_thread(self._read, await self._cluster.cib())
         offline = {node.name for node in shot.board.nodes if node.state == "offline"}
         if offline - self._offline and not asked:
-            await self._ask()  # else an earlier fencing would be taken for the one that has just ended
+            await self._ask()  # otherwise an earlier fencing event would be mistaken for this one
             shot = await asyncio.to_thread(self._read, await self._cluster.cib())
         self._offline = offline
         if _is_fencing(shot.board):
@@ -129,7 +129,7 @@ class ClusterShots:
         return shot
 
     async def _ask(self) -> None:
-        """The fencer and the ring. One that is frozen must not hold up what others know: what it said last stays."""
+        """Query the fencing history and membership. If the fencer hangs, keep its last answer and continue."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(FENCER_PATIENCE):
                 events = await self._cluster.fencing_history()
@@ -148,12 +148,12 @@ def _in_short(ring: RingView | None, lease: LeaseView | None) -> object:
 
 
 def _is_fencing(board: Board) -> bool:
-    """Whether a fencing may end at any time: one that fails changes nothing in the CIB."""
+    """Return whether fencing is pending. It must be polled, because a failed attempt does not change the CIB."""
     return any(node.state == "UNCLEAN" for node in board.nodes) or any(e.state == "pending" for e in board.fencing)
 
 
 class FileShots:
-    """A CIB file. It does not tell when it changes: its time of change is looked at instead."""
+    """A snapshot source for a CIB file, which polls the modification time."""
 
     def __init__(self, cluster: Cluster, path: Path, poll_seconds: float = 1.0) -> None:
         self._cluster, self._path, self._poll_seconds = cluster, path, poll_seconds
@@ -183,12 +183,12 @@ class FileShots:
 
 
 def _time_of(path: Path) -> int:
-    """When a file was changed; 0 for a drawing that was not saved yet. Raises OSError."""
+    """Return a file's mtime in nanoseconds, or 0 for an unsaved offline configuration. Raises OSError."""
     return path.stat().st_mtime_ns if path.exists() or not is_drawing(path) else 0
 
 
 class ReplayShots:
-    """The newest saved input of a folder, which never changes by itself."""
+    """A static snapshot source: the newest scheduler input in a directory."""
 
     def __init__(self, replay: Replay) -> None:
         self._replay = replay
@@ -216,10 +216,10 @@ def _no_others(_members: Sequence[str]) -> Sequence[Watched]:
 
 @dataclass(frozen=True)
 class Watched:
-    """One cluster that is shown: how to connect, who carries out changes (nobody for the past), what it kept.
+    """A monitored cluster: how to connect, the executor for changes (None if read-only), and its saved inputs.
 
-    others: given the names of its members, the same cluster by way of its other nodes. hosts: these names as ssh takes
-    them, where its past has to be fetched from there.
+    Given the member names, `others` returns the same cluster through its other nodes, and `hosts` returns the SSH
+    destinations from which to fetch its history.
     """
 
     name: str
@@ -246,7 +246,7 @@ def watched_source(source: Source) -> Watched:
 
 
 def _neighbours(settings: NodeSettings) -> list[Watched]:
-    """The other nodes of an embedded node's cluster, and of this machine's those that can be reached over ssh."""
+    """Return fallback targets: the other nodes of an embedded cluster, or this host's peers over SSH."""
     if settings.embedded:
         nodes = embedded_nodes(settings.state_dir.parent.parent)
         return [watched_source(LiveSource(node)) for node in nodes if node.name != settings.name]
@@ -258,7 +258,7 @@ def _neighbours(settings: NodeSettings) -> list[Watched]:
 
 
 def watched_folder(folder: Path) -> Watched:
-    """Raises HashellError when there are no inputs in it."""
+    """Return the target for a directory of scheduler inputs. Raises HashellError if it has none."""
     replay = replay_in(folder)
 
     async def connect() -> ShotSource:
@@ -268,7 +268,7 @@ def watched_folder(folder: Path) -> Watched:
 
 
 def watched_host(host: str) -> Watched:
-    """Raises HashellError for what is no host."""
+    """Return the target for an SSH host. Raises HashellError if the host name is invalid."""
     if not host or host.startswith("-"):
         raise HashellError(Refused(what=f"{PREFIX}{host}", reason=f"a host is missing: {PREFIX}[USER@]HOST"))
 
@@ -286,7 +286,7 @@ def watched_host(host: str) -> Watched:
 
 
 def watched_word(word: str) -> Watched:
-    """A word of --cluster: ssh:HOST, a folder of inputs, a CIB file, or the name of a node. Raises HashellError."""
+    """Resolve a --cluster value: ssh:HOST, a directory of inputs, a CIB file or a node name. Raises HashellError."""
     if word.startswith(PREFIX):
         return watched_host(word.removeprefix(PREFIX))
     path = Path(word)

@@ -1,4 +1,4 @@
-"""Opens what the options name and runs the monitor over it."""
+"""Construction of the monitor from its command-line options."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from hashell.tui.ways import reach
 
 
 def watched_by(options: argparse.Namespace, source: Source) -> list[Watched]:
-    """What the options name, else the source. Raises HashellError when something of it cannot be opened."""
+    """Return the targets named by the options, or else `source`. Raises HashellError if one cannot be opened."""
     if options.cluster:
         return [watched_word(word) for word in options.cluster]
     return [watched_folder(Path(options.inputs)) if options.inputs else watched_source(source)]
 
 
 def _reachable(options: argparse.Namespace, source: Source) -> list[Watched]:
-    """A single cluster has to answer, by one of its nodes; others are waited for, as is one that is lost later."""
+    """Return the targets. A single local cluster must be reachable now, through any node; others are retried later."""
     watched = watched_by(options, source)
     if len(watched) == 1 and watched[0].source is not None:
         asyncio.run(reach(watched[0]))
@@ -30,14 +30,14 @@ def _reachable(options: argparse.Namespace, source: Source) -> list[Watched]:
 
 
 def build(options: argparse.Namespace, source: Source) -> Monitor:
-    """The monitor. Raises HashellError when there is nothing to look at."""
+    """Create the monitor application. Raises HashellError if its target is unavailable."""
     begin = "configuration" if options.new is not None else ""
     watched, restricted = _reachable(options, source), options.in_browser and not options.allow_shell
     return Monitor(watched, read_only=options.read_only, restricted=restricted, theme=options.theme, begin=begin)
 
 
 def prepared(options: argparse.Namespace, source: Source) -> Callable[[], int]:
-    """What runs the monitor and returns its exit code. Raises HashellError when there is nothing to look at."""
+    """Return a function that runs the monitor and returns its exit code. Raises HashellError if it cannot connect."""
     if not options.plain:
         monitor = build(options, source)
         return lambda: monitor.run() or 0

@@ -1,4 +1,4 @@
-"""The story of one thing on a screen of its own, with the commands that would help. It goes on while it is read."""
+"""The details page for one cluster object, with suggested commands. It updates while it is open."""
 
 from __future__ import annotations
 
@@ -20,16 +20,16 @@ from hashell.tui.keyline import KeyLine
 from hashell.tui.pages import PAGE_CSS
 from hashell.tui.prose import Prose
 
-#: After a story that took so long to compute, this many times that passes before the next one, and so many seconds.
+# Pause between updates: a multiple of the CPU time used, and a minimum in seconds.
 _REST, _LEAST = 4.0, 0.5
-#: So many things to do by hand are named above the commands; the text has all of them.
+# Maximum number of manual steps repeated above the commands. The text lists all of them.
 _STEPS = 2
 
 
 class StoryView(ModalScreen[str]):
-    """Shows a story; ends with the command that was chosen, or ''.
+    """The details page. Its result is the selected command, or ''.
 
-    anew: gives the work of telling it again, as the cluster is then; None where nothing changes any more.
+    `anew` returns a function that recomputes the details from the current state. It is None for a static state.
     """
 
     DEFAULT_CSS = PAGE_CSS.format(name="StoryView")
@@ -64,7 +64,7 @@ class StoryView(ModalScreen[str]):
             self.run_worker(self._follow(self._anew), group="story")
 
     def look_again(self) -> None:
-        """The cluster has changed."""
+        """Request an update because the cluster has changed."""
         self._changed.set()
 
     async def _follow(self, anew: Callable[[], Callable[[], Story]]) -> None:
@@ -72,7 +72,7 @@ class StoryView(ModalScreen[str]):
             await self._changed.wait()
             self._changed.clear()
             began = time.process_time()
-            with contextlib.suppress(HashellError):  # what was told last stays
+            with contextlib.suppress(HashellError):  # keep showing the previous details
                 story = await asyncio.to_thread(anew())
                 if story != self.story:
                     self.story = story
@@ -81,7 +81,7 @@ class StoryView(ModalScreen[str]):
             await asyncio.sleep(max((time.process_time() - began) * _REST, _LEAST))
 
     def _offer(self) -> None:
-        """List the commands that would help now; the cursor stays on its own, or is on none."""
+        """Update the suggested commands. The cursor stays on its command, or is cleared if that is gone."""
         commands, options = self.story.commands, self.query_one(OptionList)
         shown = [str(option.prompt) for option in options.options]
         if commands != shown:

@@ -1,4 +1,4 @@
-"""`hashell monitor --stream`: every change of a cluster as a frame on the standard output, for a monitor elsewhere."""
+"""`hashell monitor --stream`: writes each cluster change to stdout as a frame, for a remote monitor."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from hashell.tui.sources import watched_source
 
 
 def stream(source: Source) -> int:
-    """Write frames until the cluster is lost (1, with the reason) or nobody reads any more (0)."""
+    """Write frames until the cluster connection is lost (print the reason, return 1) or stdout is closed (return 0)."""
     try:
         reason = asyncio.run(_stream(source))
     except BrokenPipeError:
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # nothing is left to be flushed at exit
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # avoids another error when flushing at exit
         return 0
     print(f"error: {reason or 'the connection to the cluster was lost'}", file=sys.stderr)
     return 1
@@ -47,7 +47,7 @@ async def _looks(shots: ShotSource) -> str:
         if shot.cib is not None:
             _write(cib_frame(shot.cib))
         hang = [(node, since) for node, daemon, since in shot.board.silent if daemon == CONTROLLER]
-        last = hang[-1] if hang else None  # those before it are in the CIB
+        last = hang[-1] if hang else None  # earlier ones are recorded in the CIB
         frame = fencing_frame(shot.board.fencing, last, shot.ring)
         if frame != fencing:
             fencing = frame
@@ -56,7 +56,7 @@ async def _looks(shots: ShotSource) -> str:
 
 
 async def _pulse(shots: ShotSource) -> str:
-    """Signs of life, as long as the cluster itself gives some."""
+    """Write heartbeat frames for as long as the cluster responds."""
     while True:
         await shots.alive()
         _write(SIGN_OF_LIFE)

@@ -17,12 +17,12 @@ from hashell.tui.grid import Row
 
 _BARS = "▁▂▃▄▅▆▇█"
 _FENCING = {"success": "ok", "failed": "bad", "pending": "warn"}
-#: From this share of its timeout on a duration is a warning, and a danger.
+# Fractions of the timeout from which a duration is shown as a warning and as an error.
 _NEAR, _NEXT = 0.5, 0.8
 
 
 def problem_rows(problems: Iterable[Problem], now: float, called: Callable[[str], str]) -> list[Row]:
-    """called: how a command of the shell is called here."""
+    """Return the rows of the Problems tab. `called` formats suggested commands."""
     return [
         Row(
             f"{i}/{p.kind}/{p.subject}",
@@ -37,7 +37,7 @@ def problem_rows(problems: Iterable[Problem], now: float, called: Callable[[str]
 
 
 def event_rows(events: Iterable[Event]) -> list[Row]:
-    """Newest first."""
+    """Return the rows of the Events tab, newest first."""
     rows = []
     for e in events:
         cells = ((stamp(e.when), "dim"), (e.kind, "mark"), (e.text, "bad" if e.bad else ""))
@@ -46,7 +46,7 @@ def event_rows(events: Iterable[Event]) -> list[Row]:
 
 
 def fencing_rows(board: Board) -> list[Row]:
-    """What is pending, then the newest first."""
+    """Return the rows of the Fencing tab: pending actions, then the rest, newest first."""
     events = sorted(board.fencing, key=lambda event: (event.state == "pending", event.moment), reverse=True)
     return [
         Row(
@@ -70,7 +70,7 @@ def fencing_rows(board: Board) -> list[Row]:
 
 
 def _without_reason(event: FencingEvent) -> str:
-    """The fencer is not told why. That stands in the saved decision, which only the story reads."""
+    """Return a placeholder reason for a fencing event. Only the details read the real one from the saved input."""
     if event.by_hand:
         return "confirmed by hand"
     return "the cluster decided it: Enter tells more" if event.by_cluster else "somebody asked for it"
@@ -148,7 +148,7 @@ def ring_rows(ring: RingView | None) -> list[Row]:
 
 
 def operation_rows(log: OperationLog) -> list[Row]:
-    """Durations per agent, those nearest their timeout first."""
+    """Return a row of durations per agent and operation, those closest to their timeout first."""
     return [_agent_row(times) for times in log.by_agent()]
 
 
@@ -176,7 +176,7 @@ def _agent_row(times: AgentTimes) -> Row:
 
 
 def _spark(values: list[int], most: int = 16) -> str:
-    """The newest durations as little bars."""
+    """Return a sparkline of the latest durations."""
     shown = values[-most:]
     top = max(shown) or 1
     return "".join(_BARS[min(value * len(_BARS) // (top + 1), len(_BARS) - 1)] for value in shown)

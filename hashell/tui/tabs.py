@@ -1,4 +1,4 @@
-"""What each tab beside the board has: its columns, what is said of an empty one, and its rows."""
+"""The columns, rows and empty-table text of each tab other than the board."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ COLUMNS: dict[str, tuple[tuple[str, ...], str]] = {
 
 
 def rows_of(tab: str, view: ClusterView, now: float, called: Callable[[str], str]) -> list[Row]:
-    """called: how a command of the shell is called here."""
+    """Return the rows of a tab. `called` formats suggested commands."""
     shot = view.shown
     match tab:
         case "problems":

@@ -1,4 +1,4 @@
-"""Which story belongs to a row of the monitor."""
+"""Selection of the detailed explanation that belongs to a table row."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ from hashell.tui.grid import Row
 
 
 def is_of_all(row: Row, node: str) -> bool:
-    """Whether a row is about the nodes as a whole."""
+    """Return whether the selection covers all nodes instead of a single one."""
     return row.kind == "node" and not (node or row.subject)
 
 
 def is_to_blame(change: Change, name: str, board: Board) -> bool:
-    """Whether a resource has failed since that change of it."""
+    """Return whether `change` touched the resource and the resource has failed since."""
     failed = any(base_name(f.resource) == base_name(name) and f.when >= int(change.when) for f in board.failures)
     return failed and base_name(name) in re.split(r"[ ,]+", change.words())
 
@@ -43,9 +43,9 @@ def told(
     problems: Sequence[str] = (),
     called: Callable[[str], str] = str,
 ) -> Story:
-    """The story of what a row is about; node: that of the column under the cursor. May read logs and take long.
+    """Return the details for a row and the selected column's `node`. This may read logs and be slow.
 
-    problems: all that there are, in words. called: how a command of the shell is called here.
+    `problems` are the texts of all current problems. `called` formats suggested commands.
     """
     logs = replay.log_lines if replay is not None else no_logs
     records = replay.records if replay is not None else None
@@ -73,7 +73,7 @@ def told(
 
 
 def fencing_of(shot: Snapshot, row: Row) -> FencingEvent | None:
-    """What a row of the fencing tab stands for."""
+    """Return the fencing event behind a row of the Fencing tab."""
     same = [event for event in shot.board.fencing if event.target == row.subject and event.when == int(row.when)]
     return same[0] if same else None
 

@@ -1,4 +1,4 @@
-"""Colours by meaning, for each theme of the monitor."""
+"""The monitor's colour themes and semantic styles."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from textual.theme import Theme
 
 from hashell.lightclass import dataclass, replace
 
-#: Okabe and Ito's colours, which people of all kinds of colour vision tell apart.
+# The Okabe-Ito palette, which is distinguishable with colour blindness.
 SAFE = Theme(
     name="safe",
     primary="#0072B2",
@@ -71,30 +71,30 @@ MONO = Theme(
     dark=True,
 )
 THEMES = (NIGHT, DAY, SAFE, MONO)
-#: Where a terminal has sixteen colours: the nearest one to a soft yellow or green would be grey.
+# Overrides for 16-colour terminals, where soft yellow and green would be mapped to grey.
 _OF_SIXTEEN: dict[str, dict[str, Any]] = {
     NIGHT.name: {"accent": "#ffff55", "warning": "#ffff55"},
     DAY.name: {"success": "#00aa00"},
     SAFE.name: {"accent": "#ffff55", "warning": "#ffff55", "error": "#ff5555"},
 }
-#: How far from black, or in a light theme from white, a ground marks something, and a grey is no longer faint.
+# Distance from black (white in a light theme) above which a background is a highlight, and grey text is not dim.
 _MARKS, _CLEAR = 0.25, 0.68
-#: By how much the red, green and blue of a grey differ at most.
+# Maximum spread of the RGB components for a colour to count as grey.
 _GREY = 32
 
 
 def themes_for(colours: str | None) -> tuple[Theme, ...]:
-    """The themes on a terminal; colours: how many it has, as Rich calls them."""
+    """Return the themes adapted to a terminal. `colours` is Rich's name for its colour system."""
     if colours != "standard":
         return THEMES
     return tuple(replace(theme, **_OF_SIXTEEN.get(theme.name, {})) for theme in THEMES)
 
 
 def palette(theme: Theme) -> dict[str, Style]:
-    """Styles by meaning: ok, warn, bad, dim, head, mark. Bad things are bold, so that they stand out without colour.
+    """Return a theme's semantic styles, such as ok, warn and bad. Errors are bold, to stand out without colour.
 
-    `row` is the line of the cursor, `columns` the head of a table. `cursor` and `cursor-away` (while the keys go
-    elsewhere) are reversed, so that they are seen without colour, too.
+    `row` is the cursor's line and `columns` the table header. `cursor` and `cursor-away` (unfocused) use reverse video,
+    so they too are visible without colour.
     """
     return {
         "cursor": Style(color=theme.primary, bgcolor="#ffffff", bold=True, reverse=True),
@@ -113,13 +113,13 @@ def palette(theme: Theme) -> dict[str, Style]:
 
 
 def of_the_past(styles: dict[str, Style]) -> dict[str, Style]:
-    """The palette for what is not known to be so any more: nothing is green."""
+    """Return the palette for stale data, in which nothing is green."""
     return {**styles, "ok": styles.get("dim", Style())}
 
 
 @dataclass(frozen=True)
 class Colourless(LineFilter):
-    """For NO_COLOR: the terminal's own two colours. What a ground has marked is reversed, what was grey is faint."""
+    """The NO_COLOR filter. It uses the terminal's default colours, reverse video for highlights, and dim for grey."""
 
     dark: bool
     enabled = True

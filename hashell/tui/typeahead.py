@@ -1,7 +1,7 @@
-"""Keys are dealt with one after the other, however fast somebody types.
+"""Type-ahead buffering, so that each key is handled only after the previous one has taken effect.
 
-Textual gives a key to what has the focus when it arrives. While the one before it is still being worked on, that is the
-wrong place: a password would go into the field above, and the first letters of a name would be commands.
+Textual sends a key to the widget that has focus when it arrives. If the previous key is still moving the focus, a
+password could land in the field above, or the first letters of a name could run as commands.
 """
 
 from __future__ import annotations
@@ -17,28 +17,28 @@ from textual.message_pump import MessagePump
 from textual.screen import Screen
 from textual.widgets import Input, TextArea
 
-#: The group of work that a key has begun and that leads to another place for the keys after it.
+# Worker group for tasks that move the focus. Buffered keys wait for these workers.
 OPENING = "opening"
-#: How long one key may hold up the next, in seconds: an agent that does not answer must not lock the keyboard.
+# Seconds that one key may delay the next, so that a hung agent cannot lock the keyboard.
 PATIENCE_SECONDS = 10.0
-#: Messages that may follow from each other before a key has had its effect.
+# Maximum length of the message chain that one key triggers.
 _STEPS = 4
-#: How long it takes to notice what nobody has waited for.
+# Time allowed for noticing an unexpected error before a key press dismisses it.
 READING_SECONDS = 3.0
 _TEXTS = (Input, TextArea)
 
 
 class Asking:
-    """A view whose keys change a cluster. What was typed before it was there does not answer what it asks.
+    """A mixin for screens that confirm cluster changes. Keys typed before the screen appeared are discarded.
 
-    Only Esc does where a key has led there: it can but mean that this was a slip.
+    Esc is kept if a key opened the screen, because it can only mean that this key was a mistake.
     """
 
-    is_asked_for = True  #: by a key
+    is_asked_for = True  # whether the screen is opened by a key press
 
 
 class TypeAhead(App[int]):
-    """What is typed ahead waits until the place where it belongs is there."""
+    """An application that buffers input until the widget that should receive it has focus."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -47,14 +47,14 @@ class TypeAhead(App[int]):
         self.is_dealing = False
 
     def tell_failure(self, text: str) -> None:
-        """That something has failed which took its time: a key that is pressed just then says nothing of reading it."""
+        """Show the error of a slow operation, and briefly protect it from being dismissed by an unrelated key press."""
         self._unread_until = time.monotonic() + READING_SECONDS
         self.notify(text, severity="error", timeout=20)
 
     async def on_event(self, event: events.Event) -> None:
         is_typed = isinstance(event, (events.Key, events.Paste))
         if is_typed and not self.screen_stack:
-            return  # it was on its way when the monitor ended
+            return  # the monitor exited while the key was in flight
         if not is_typed or event.is_forwarded:
             await super().on_event(event)
         elif self.is_dealing:
@@ -62,7 +62,7 @@ class TypeAhead(App[int]):
         else:
             place, before = self._place(), self.screen
             if time.monotonic() >= self._unread_until:
-                self.clear_notifications()  # whoever goes on has read them, and wants to see what is below
+                self.clear_notifications()  # further typing implies that the user has read them
             self.is_dealing = True
             await super().on_event(event)
             self.run_worker(self._deal(event, place, before), group="typed")
@@ -71,14 +71,14 @@ class TypeAhead(App[int]):
         return self.focused or self.screen
 
     async def _deal(self, event: events.Event, place: MessagePump, before: Screen[Any]) -> None:
-        """See the last key through, and then those that were typed meanwhile. before: the view that got it."""
+        """Wait for a key to take effect, then dispatch the buffered ones. `before` is the screen that received it."""
         try:
             while True:
                 try:
                     async with asyncio.timeout(PATIENCE_SECONDS):
                         await (_turn(place) if _is_text(event, place) else self._settled(place))
                 except TimeoutError:
-                    self._typed.clear()  # the place where it belongs is not there
+                    self._typed.clear()  # their intended widget never appeared
                 if isinstance(self.screen, Asking) and self.screen is not before:
                     self._drop_answers(self.screen)
                 if not self._typed:
@@ -89,18 +89,18 @@ class TypeAhead(App[int]):
             self.is_dealing = False
 
     def _drop_answers(self, question: Asking) -> None:
-        """What was typed before a question was there, but for the Esc that calls it off, and what follows that."""
+        """Discard keys typed before a confirmation appeared, up to the first Esc that may cancel it."""
         while self._typed and not (question.is_asked_for and _is_escape(self._typed[0])):
             self._typed.popleft()
 
     async def _settled(self, place: MessagePump) -> None:
-        """Return when a key has had its effect: what it meant is done, and the focus is where it belongs."""
+        """Wait until a key's messages and workers have finished and the focus has moved."""
         for _ in range(_STEPS):
             here: MessagePump | None = place
             while here is not None:
                 await _turn(here)
                 here = here._parent
-        await _turn(self._place())  # a view that has just come may begin with work of its own
+        await _turn(self._place())  # a new screen may start its own workers
         for worker in [worker for worker in self.workers if worker.group == OPENING]:
             while not worker.is_finished:
                 await asyncio.sleep(0.01)
@@ -108,7 +108,7 @@ class TypeAhead(App[int]):
 
 
 def _is_text(event: events.Event, place: MessagePump) -> bool:
-    """Whether this is a letter of a text, which leads nowhere else. A blank may open a list."""
+    """Return whether a key is plain text input, which cannot move the focus. Space is not: it may open a list."""
     return isinstance(event, events.Key) and event.is_printable and event.key != "space" and isinstance(place, _TEXTS)
 
 
@@ -117,7 +117,7 @@ def _is_escape(event: events.Event) -> bool:
 
 
 async def _turn(pump: MessagePump) -> None:
-    """Wait until a pump has dealt with what it has got so far, or is gone."""
+    """Wait until a message pump has processed its current queue or has stopped."""
     reached = asyncio.Event()
     if pump.is_running and pump.call_later(reached.set):
         while not reached.is_set() and pump.is_running:

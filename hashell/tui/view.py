@@ -1,4 +1,4 @@
-"""What one watched cluster shows: its newest look, the past it is seen in, its events and operations."""
+"""The display state of one monitored cluster: snapshots, problems, events and operation history."""
 
 from __future__ import annotations
 
@@ -20,19 +20,19 @@ from hashell.tui.sources import Watched
 
 
 class ClusterView:
-    """The state behind the widgets. `shown` is what is on the screen: the present, a saved input or a prospect."""
+    """The model behind the widgets. `shown` is the live snapshot, a saved scheduler input or a simulation result."""
 
     def __init__(self, watched: Watched) -> None:
         self.watched = watched
         self.live = Snapshot()
         self.other: Snapshot | None = None
-        self.position: int | None = None  #: of the saved input that is shown
+        self.position: int | None = None  # index of the saved input being shown
         self.trouble = "connecting"
-        self.drafted = 0  #: how many objects its draft changes, be it one that waits since the last time
+        self.drafted = 0  # number of objects changed in the draft, including one saved by an earlier session
         self.folds = Folds()
         self.row_cache = RowCache()
         self.operations = OperationLog()
-        self.done: list[Done] = []  #: what was asked of it here, besides what its draft did
+        self.done: list[Done] = []  # commands run in this session, excluding draft edits
         self._chronicle = Chronicle()
         self._problems = problems_of(self.live.board)
         self._notices: list[Problem] = []
@@ -43,7 +43,7 @@ class ClusterView:
 
     @property
     def is_followed(self) -> bool:
-        """Whether this is a running cluster."""
+        """Whether the source is a running cluster."""
         return isinstance(self.watched.source, LiveSource)
 
     @property
@@ -51,17 +51,17 @@ class ClusterView:
         return self.other is None
 
     def note(self, command: str, began: float, *, failed: bool = False) -> None:
-        """Remember a command of the shell that does what was just done. began: epoch seconds."""
+        """Log the hashell command equivalent to a finished action. `began` is in epoch seconds."""
         self.done.append(Done(began, told(command), "which failed" if failed else "", time.time()))
 
     def script(self, drafted: Iterable[Done] = ()) -> list[str]:
-        """What was done here, as commands for any shell. drafted: what its draft did. Raises HashellError."""
+        """Return this session's actions and the draft's edits (`drafted`) as shell commands. Raises HashellError."""
         operator, cib = self.watched.operator, self.live.cib
         undone = operator.undone(cib) if operator is not None and cib is not None else ()
         return list(script_of((*self.done, *drafted), undone))
 
     def came(self, shot: Snapshot) -> None:
-        """A newer look at the present."""
+        """Store a new live snapshot, and update the events, problems and notices from it."""
         self.live = shot
         if shot.cib is None:
             return
@@ -73,7 +73,7 @@ class ClusterView:
         self._notices = signed(dated(notices_of(shot.board), events, self._notices, now), shot.board)
 
     def events(self) -> list[Event]:
-        """Of the present those that were seen; of another time what its CIB knows."""
+        """Return the observed events or, for a past or simulated state, those recorded in its CIB."""
         if self.other is not None and self.other.cib is not None:
             return events_of(self.other.cib, self.other.board)
         return list(self._chronicle)
@@ -86,22 +86,22 @@ class ClusterView:
         return log
 
     def problems(self) -> list[Problem]:
-        """Those of the present with the time since when this monitor knows them."""
+        """Return the problems of the displayed state, with the times at which they were first seen."""
         return self._problems if self.other is None else dated(problems_of(self.other.board), self.events())
 
     def notices(self) -> list[Problem]:
-        """What was done on purpose and matters: what is down, unwatched or without a spare is no problem then."""
+        """Return the notices: intentional conditions, such as a resource being stopped or unmonitored."""
         return self._notices if self.other is None else dated(notices_of(self.other.board), self.events())
 
     @property
     def without_problems(self) -> str:
-        """What is said where none is known."""
+        """The placeholder text for an empty problem list."""
         return "no problems when it last answered" if self.trouble and self.is_present else "no problems"
 
     def findings(self) -> list[Problem]:
-        """All that is to be told."""
+        """Return the problems and notices in one list."""
         return in_one_list(self.problems(), self.notices())
 
     def show(self, shot: Snapshot | None, position: int | None = None) -> None:
-        """Show something else than the present; None is the present."""
+        """Display a past or simulated snapshot, or the live state if `shot` is None."""
         self.other, self.position = shot, position

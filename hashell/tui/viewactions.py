@@ -1,4 +1,4 @@
-"""The monitor's actions that only look: stories, what-if, time travel, search, folds, tabs."""
+"""Read-only key actions: details, what-if simulation, past states, filters, folding and tabs."""
 
 from __future__ import annotations
 
@@ -28,19 +28,19 @@ if TYPE_CHECKING:
     from lxml import etree
 
 T = TypeVar("T")
-#: The groups of work that ends in something to look at.
+# Worker groups that compute something to display. Esc cancels them.
 _READING = ("story", "what-if", "travel")
 
 
 def _is_told(problem: Problem, row: Row, said: str) -> bool:
-    """Whether a row is about a problem, whose words may have changed since: what happens again is counted."""
+    """Return whether a row shows this problem, even if a repeat count has changed its text since."""
     return said == row.cells[-1][0] or (
         bool(row.subject) and (problem.kind, problem.subject) == (row.kind, row.subject)
     )
 
 
 class ViewActions(ClusterActions):
-    """Actions by key that leave the cluster alone."""
+    """Key handlers that do not change the cluster."""
 
     only_problems: bool = False
     wanted: str = ""
@@ -54,7 +54,7 @@ class ViewActions(ClusterActions):
         self.grid().focus()
         self.draw()
 
-    # -- stories ------------------------------------------------------------------------------------------------
+    # -- details ------------------------------------------------------------------------------------------------
 
     def action_story(self) -> None:
         row = self.under_cursor()
@@ -79,11 +79,11 @@ class ViewActions(ClusterActions):
         self.push_screen(StoryView(story, self.can_change, work if view.is_present else None), chosen)
 
     def do_proposed(self, command: str) -> None:
-        """What a story says would help."""
+        """Run a command suggested on the details page."""
         self.ask_and_run(command)
 
     def _story_of(self, view: ClusterView, row: Row, node: str, tab: str) -> Callable[[], Story]:
-        """The work of telling the story of a row as things are now; node: that of the column under the cursor."""
+        """Return a function that computes a row's details from the current state. `node` is the selected column."""
         shot, replay = view.shown, view.watched.replay
         operator = view.watched.operator if view.is_present else None
         of_all = tab == "board" and is_of_all(row, node)
@@ -92,7 +92,7 @@ class ViewActions(ClusterActions):
             problem.remedy
             for problem in view.findings()
             if of_all or (tab == "problems" and _is_told(problem, row, problem.worded(self.called)))
-            if problem.remedy != f"why {row.subject}"  # this is being told
+            if problem.remedy != f"why {row.subject}"  # the page already shows this
         ]
         called = with_key if self.can_change else str
 
@@ -107,12 +107,12 @@ class ViewActions(ClusterActions):
         return tell
 
     def _whereabouts(self) -> tuple[object, ...]:
-        """Where the user is. What he asked for elsewhere must not open here, and take the keys that he types."""
+        """Return the current screen and cursor position, so that a late result does not steal the focus elsewhere."""
         row = self.under_cursor()
         return self.screen, self.current, self.tab, row.key if row is not None else ""
 
     async def _computed(self, work: Callable[[], T], what: str) -> T | None:
-        """Run something long beside the drawing; None, and a word to the user, when it fails."""
+        """Run slow work in a thread and return its result. On failure, show the error and return None."""
         self.busy = what
         self.draw_header()
         try:
@@ -215,7 +215,7 @@ class ViewActions(ClusterActions):
         self.view.show(None)
         self.draw()
 
-    # -- what is shown ------------------------------------------------------------------------------------------
+    # -- folds and filters --------------------------------------------------------------------------------------
 
     def action_fold(self) -> None:
         row = self.under_cursor()
@@ -252,7 +252,7 @@ class ViewActions(ClusterActions):
         box.focus()
 
     def action_clear_search(self) -> None:
-        """What is being read or computed is given up first."""
+        """Cancel any running computation; if there is none, clear the filters."""
         if [worker for group in _READING for worker in self.workers.cancel_group(self, group)]:
             return
         box = self.query_one("#search", Input)

@@ -1,4 +1,4 @@
-"""The way back of whoever may lock himself out by a change, and the question whether he is still there."""
+"""Commit-confirm: a change that may disconnect the user is rolled back unless it is confirmed in time."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ from hashell.tui.keyline import KeyLine
 from hashell.tui.typeahead import Asking
 from hashell.tui.wayin import Cut, cut_by
 
-#: How long somebody who may have locked himself out has to say that he is still there, in seconds.
+# Seconds that the user has to confirm the change.
 KEEP_SECONDS = 60.0
-#: So long before the end a change can be kept that is not done yet, in seconds.
+# Within this many seconds of the deadline, even an unfinished change can be confirmed.
 _AT_LAST_SECONDS = 20.0
 _LOOK_SECONDS = 0.5
 TOO_LATE = "too late: the change is being taken back"
@@ -35,14 +35,14 @@ _NOT_BACK = "Nobody confirmed it, and it could not be taken back. Look at what t
 
 
 class WayBack:
-    """A change is taken back unless `keep` comes in time. cut: in words what the user may have lost.
+    """A rollback that runs unless `keep` is called in time. `cut` describes the connection at risk.
 
-    A word that comes before the change has done its work proves nothing: the way in may be there still.
+    A confirmation before the change has taken effect proves nothing, because the connection may still break.
     """
 
     def __init__(self, guard: Guard, cut: str) -> None:
         self.cut = cut
-        self.is_done = False  #: whether the change has done its work
+        self.is_done = False  # whether the change has taken effect
         self._guard = guard
         self._until = time.monotonic() + KEEP_SECONDS
         self._stays = False
@@ -50,12 +50,12 @@ class WayBack:
 
     @classmethod
     async def prepare(cls, source: LiveSource, cut: Cut) -> WayBack:
-        """Have a change taken back unless it is kept. Raises HashellError."""
+        """Arm the automatic rollback of a change. Raises HashellError."""
         return cls(await asyncio.to_thread(Guard.arm, source, cut.before, cut.after, KEEP_SECONDS), cut.words)
 
     @classmethod
     async def of(cls, planned: Planned, cib: etree._Element | None, source: Source | None) -> WayBack | None:
-        """The same, prepared for a change that cuts the user's way in, where it can be taken back. None: no need."""
+        """Arm a rollback if the change is reversible and would disconnect the user; otherwise return None."""
         cut = await cut_by(planned.leaves, cib, source) if planned.returns else None
         return await cls.prepare(source, cut) if cut is not None and isinstance(source, LiveSource) else None
 
@@ -68,7 +68,7 @@ class WayBack:
         return self._until - time.monotonic()
 
     def keys(self) -> str:
-        """What the user can do now."""
+        """Return the key hints and countdown for the current phase."""
         if self._left <= 0:
             return "the change is being taken back …"
         if not self.can_be_kept:
@@ -76,20 +76,20 @@ class WayBack:
         return f"Still there?  Enter Keep the change (back in {self._left:.0f} s)"
 
     def ended(self) -> str:
-        """How it ended; '' as long as it is not over."""
+        """Return a message with the outcome, or '' while the rollback is still pending."""
         if not self._guard.is_over():
             return ""
         return _KEPT if self._guard.was_kept() else _NOT_BACK if self._guard.has_failed() else _BACK
 
     async def keep(self) -> bool:
-        """Have the change stay: whether that was in time."""
+        """Confirm the change, and return whether the confirmation arrived in time."""
         async with self._asking:
             self._stays = self._stays or await asyncio.to_thread(self._guard.keep)
         return self._stays
 
 
 class StillThere(Asking, ModalScreen[None]):
-    """Asks whoever changes by which he came, until he keeps the change or it is taken back."""
+    """The countdown dialog that stays open until the user confirms a change or it is rolled back."""
 
     DEFAULT_CSS = BOX.format(name="StillThere")
     BINDINGS = [Binding("enter", "keep", "Keep"), Binding("escape", "leave", "Close")]
@@ -134,7 +134,7 @@ class StillThere(Asking, ModalScreen[None]):
 
 
 class FromElsewhere(TypeName):
-    """Asks whoever comes back by another node whether a change stays, as long as that can be said."""
+    """The dialog in which a user who reconnected through another node can confirm a change before its deadline."""
 
     DEFAULT_CSS = BOX.format(name="FromElsewhere")
     is_asked_for = False
@@ -157,7 +157,7 @@ class FromElsewhere(TypeName):
 
 
 async def _closed(question: StillThere | FromElsewhere) -> None:
-    """Close a question by itself, as soon as nothing lies above it."""
+    """Dismiss a dialog as soon as it is the topmost screen."""
     while not question.is_current:
         await asyncio.sleep(_LOOK_SECONDS)
     question.dismiss()

@@ -1,4 +1,4 @@
-"""The way by which somebody works on a cluster, and whether a change would cut it."""
+"""Detection of changes that would cut the user's own connection to the cluster."""
 
 from __future__ import annotations
 
@@ -22,16 +22,16 @@ from hashell.status.ring.lease import silent_now
 from hashell.status.simulation.forecast import Forecast, forecast_of
 
 Element = etree._Element
-#: What the agents of floating addresses call them.
+# Parameters in which virtual IP agents take their address.
 _ADDRESSES = ("ip", "ipv6addr")
 _PRIMITIVES = "configuration/resources//primitive"
-#: The CIB as a change would leave a given one; None where that cannot be told. May raise HashellError.
+# Maps a CIB to the CIB after a change, or to None if that cannot be predicted. May raise HashellError.
 Leaves = Callable[[Element], Element | None]
 
 
 @dataclass(frozen=True)
 class Cut:
-    """A change that would cut the user's way in: `words` says how. What is taken back is from `after` to `before`."""
+    """A change that would disconnect the user, as described in `words`. A rollback goes from `after` to `before`."""
 
     words: str
     before: Element
@@ -39,7 +39,7 @@ class Cut:
 
     @classmethod
     def of(cls, words: str, before: Element, after: Element, address: str) -> Cut:
-        """The cut by a change. An address that was changed earlier comes back only if that is taken back instead."""
+        """Describe a disconnecting change. If an earlier edit replaced the user's address, roll that back instead."""
         way, earlier = _address(address), deepcopy(after)
         old, new = CibQuery(before), CibQuery(earlier)
         changed = {each.get("id"): _exchanged(each, old.parameters(each), way) for each in before.iterfind(_PRIMITIVES)}
@@ -52,24 +52,24 @@ class Cut:
 
 
 def address_of() -> str:
-    """The address of this machine to which the user is connected over ssh; '' for one who sits at it."""
+    """Return the local address of the user's SSH connection, or '' for a console session."""
     return next(iter(connection()[2:]), "")
 
 
 def fenced_here(forecast: Forecast, source: LiveSource) -> str:
-    """The node through which the user works, if it would be fenced: no way back can be prepared there, else ''."""
+    """Return the user's node if it would be fenced, else ''. Such a node cannot run an automatic rollback."""
     here = source.settings.name or this_machine()
     return here if here in forecast.fenced else ""
 
 
 def what_is_cut(forecast: Forecast, before: Element, source: LiveSource, address: str) -> str:
-    """In words what of the user's way in would be gone, perhaps for a moment only; '' for nothing."""
+    """Describe how the forecast would interrupt the user's connection, even briefly, or return ''."""
     kept = what_keeps(before, source, address)
     return next((words for name, words in kept.items() if name in forecast.disturbed), "")
 
 
 def what_keeps(cib: Element, source: LiveSource, address: str) -> dict[str, str]:
-    """The resources that keep the user's way in, each with words for that. Most users need none."""
+    """Return the resources on which the user's connection depends, each with an explanation. Usually empty."""
     here, way = source.settings.name or this_machine(), _address(address)
     configuration = cib.find("configuration")
     if configuration is None:
@@ -90,7 +90,7 @@ def what_keeps(cib: Element, source: LiveSource, address: str) -> dict[str, str]
 
 
 async def cut_by(leaves: Leaves, cib: Element | None, source: Source | None) -> Cut | None:
-    """How a change would cut the user's way in. None where it does not, or nobody can tell."""
+    """Return how a change would disconnect the user, or None if it would not or cannot be predicted."""
     if cib is None or not isinstance(source, LiveSource) or not what_keeps(cib, source, address_of()):
         return None
     before, silent, place = cib, await silent_now(source, cib), source
@@ -105,14 +105,14 @@ async def cut_by(leaves: Leaves, cib: Element | None, source: Source | None) -> 
 
     try:
         return await asyncio.to_thread(look)
-    except HashellError:  # whoever asks for the change is told what is wrong with it
+    except HashellError:  # the error is reported when the change itself is attempted
         return None
 
 
 def _exchanged(primitive: Element, values: Attributes, way: IPv4Address | IPv6Address | None) -> str:
-    """The parameter with another address for a resource that was started with this one, and still runs with it.
+    """Return the address parameter that was changed after the resource started with address `way`, or "".
 
-    Of what it was started with, the CIB has only a digest, which proves a guess. "" for none.
+    The CIB holds only a digest of the start parameters, so the old value is verified by recomputing the digest.
     """
     history = f"status/node_state/lrm/lrm_resources/lrm_resource[@id={literal(primitive.get('id', ''))}]/lrm_rsc_op"
     for parameter in _ADDRESSES:
@@ -125,7 +125,7 @@ def _exchanged(primitive: Element, values: Attributes, way: IPv4Address | IPv6Ad
 
 
 def _address(text: str) -> IPv4Address | IPv6Address | None:
-    """An address in whatever way it is written."""
+    """Parse an IP address, ignoring a prefix length and unwrapping IPv4-mapped addresses. Return None if invalid."""
     try:
         address = ip_address(text.partition("/")[0].strip())
     except ValueError:

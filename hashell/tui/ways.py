@@ -1,4 +1,4 @@
-"""The ways to one cluster: by the node that is meant, and by another one for as long as that is away."""
+"""Connection failover: the monitor uses another node while the preferred one is unavailable."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ from hashell.tui.feed import ShotSource
 from hashell.tui.sources import Watched
 from hashell.tui.view import ClusterView
 
-#: Seconds that each way has for itself, before the next one is tried as well.
+# Seconds before the next endpoint is tried in parallel.
 HEAD_START = 1.5
-#: Seconds between two looks at whether the usual way is open again.
+# Seconds between checks whether the preferred endpoint is back.
 RETURN_SECONDS = 3.0
-#: Seconds between two rounds over the other ways: each may be a login on another machine.
+# Seconds between rounds over the fallback endpoints, each of which may cost an SSH login.
 ROUND_SECONDS = 15.0
 
 
 class Ways:
-    """Opens the cluster of a view, and tells the view by which way it is looked at."""
+    """Connects a view to its cluster, and records in the view which endpoint is in use."""
 
     def __init__(self, view: ClusterView) -> None:
         self._view = view
@@ -33,9 +33,9 @@ class Ways:
         self._next_round = 0.0
 
     async def open(self) -> ShotSource:
-        """The usual way, or another one when that does not lead to the cluster. Raises HashellError."""
+        """Connect through the preferred endpoint or, failing that, another node. Raises HashellError."""
         failure: HashellError | None = None
-        if self._view.live.cib is None:  # whoever is meant has the say, however new it is to its cluster
+        if self._view.live.cib is None:  # at startup, accept the preferred node even if it has only just joined
             try:
                 return await self._by_usual()
             except HashellError as error:
@@ -56,7 +56,7 @@ class Ways:
         return source
 
     async def better(self) -> ShotSource:
-        """Return with the usual way when its node is back, or with one to the quorum when the one in use has none."""
+        """Wait for a better connection and return it: the preferred node, or a quorate one if this one lacks quorum."""
         while True:
             await asyncio.sleep(RETURN_SECONDS)
             board = self._view.live.board
@@ -72,7 +72,7 @@ class Ways:
                 self._next_round = time.monotonic() + ROUND_SECONDS
 
     def _others(self, why: str = "does not answer") -> list[Watched]:
-        """In the usual one's place: what was kept of the past stays at hand."""
+        """Return the fallback endpoints. They inherit the preferred one's saved inputs if they have none."""
         if time.monotonic() < self._next_round:
             return []
         members = [node.name for node in self._view.live.board.nodes if node.kind == "member"]
@@ -85,7 +85,7 @@ class Ways:
 
 
 async def reach(watched: Watched) -> None:
-    """Whether a cluster answers, by whichever node. Raises the HashellError of the one that is meant when none does."""
+    """Check that any node of a cluster is reachable. If none is, raise the preferred node's HashellError."""
     try:
         await (await watched.connect()).close()
     except HashellError as error:
@@ -100,9 +100,9 @@ async def reach(watched: Watched) -> None:
 
 
 async def _settled(way: Watched, *, with_quorum: bool) -> ShotSource:
-    """Open a way that leads to a node which knows how its cluster is. Raises HashellError for any other.
+    """Connect to an endpoint, and raise HashellError unless its node has joined the cluster.
 
-    with_quorum: not one that is cut off from the part that has the quorum, and serves.
+    With `with_quorum`, the node must also be in the quorate partition.
     """
     source = await way.connect()
     try:
@@ -116,7 +116,7 @@ async def _settled(way: Watched, *, with_quorum: bool) -> ShotSource:
 
 
 async def _best_open(ways: Sequence[Watched]) -> tuple[Watched, ShotSource]:
-    """The first that leads to the part with quorum, else any. Raises HashellError when none opens."""
+    """Connect to the first quorate endpoint, or else to any. Raises HashellError if all fail."""
     try:
         return await _first_open(ways, with_quorum=True)
     except HashellError:
@@ -124,7 +124,7 @@ async def _best_open(ways: Sequence[Watched]) -> tuple[Watched, ShotSource]:
 
 
 async def _first_open(ways: Sequence[Watched], *, with_quorum: bool) -> tuple[Watched, ShotSource]:
-    """Try them in their order, each a little after the one before it. Raises HashellError when none opens."""
+    """Try the endpoints with staggered starts and return the first that connects. Raises HashellError if all fail."""
     waiting = list(ways)
     trying: dict[asyncio.Task[ShotSource], Watched] = {}
     try:
@@ -146,7 +146,7 @@ async def _first_open(ways: Sequence[Watched], *, with_quorum: bool) -> tuple[Wa
 
 
 async def _abandon(tasks: Sequence[asyncio.Task[ShotSource]]) -> None:
-    """Break off attempts; one that has just succeeded is closed."""
+    """Cancel connection attempts, and close any that have just succeeded."""
     for task in tasks:
         task.cancel()
     for source in await asyncio.gather(*tasks, return_exceptions=True):

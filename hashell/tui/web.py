@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 _REQUIREMENT = "textual-serve>=1.1,<1.2"
 PAGE = Path(__file__).with_name("page.html")
-#: Options that are about serving, not about what is shown; those with True have a value.
+# Server options that are not passed on to the monitor. True means that the option takes a value.
 _SERVING = {"--web": False, "--actions": False, "--host": True, "--port": True, "--public-url": True}
 
 
@@ -39,7 +39,7 @@ def serve(options: argparse.Namespace, argv: list[str], source: Source) -> int:
         return int(ExitCode.NOT_INSTALLED)
     from hashell.tui.start import watched_by
 
-    watched_by(options, source)  # what is wrong with the sources is said here, not in the browser
+    watched_by(options, source)  # report invalid sources here instead of in the browser
     token = os.environ.get("HASHELL_WEB_TOKEN") or secrets.token_urlsafe(24)
     command = command_of(argv, options.actions or options.allow_shell)
     server = guarded_server(command, options.host, options.port, token, options.public_url)
@@ -65,7 +65,7 @@ def _describe_access(options: argparse.Namespace) -> str:
 
 
 def command_of(argv: list[str], actions: bool) -> str:
-    """The command line of the monitor behind the page."""
+    """Return the command line of the monitor process that is started for each browser session."""
     kept: list[str] = []
     skip = False
     for word in argv:
@@ -99,17 +99,17 @@ def guarded_server(command: str, host: str, port: int, token: str, public_url: s
 
     class GuardedServer(PlainServer):
         def initialize_logging(self) -> None:
-            """Requests are not logged: their addresses hold the token."""
+            """Disable request logging, because URLs contain the token."""
 
         async def on_startup(self, app: web.Application) -> None:
             verify_authentication(app)
 
         async def handle_index(self, request: web.Request) -> web.Response:
-            """Our page: that of textual-serve stays white where a browser reaches no other hosts."""
+            """Serve hashell's own page, because textual-serve's stays blank without internet access."""
             return web.Response(text=PAGE.read_text(encoding="utf-8"), content_type="text/html")
 
         async def handle_websocket(self, request: web.Request) -> web.WebSocketResponse:
-            """Each page has a monitor of its own, which is light where its system is, unless a theme was chosen."""
+            """Start a monitor for a browser session. Without --theme, it follows the browser's light mode."""
             verify_authentication(request.app)
             own = copy.copy(self)
             if "light" in request.query and " --theme" not in self.command:
@@ -117,9 +117,9 @@ def guarded_server(command: str, host: str, port: int, token: str, public_url: s
             return await PlainServer.handle_websocket(own, request)
 
         async def _process_messages(self, websocket: web.WebSocketResponse, app_service: AppService) -> None:
-            """Until the page is closed. Its monitor may not listen yet, but it notices that its input ends.
+            """Relay messages until the page closes, then stop its monitor and discard the remaining output.
 
-            What it says while it ends is no error of which anybody has to be told.
+            A monitor that is still starting may miss the quit message, so its stdin is closed too.
             """
             try:
                 await super()._process_messages(websocket, app_service)

@@ -1,1 +1,1 @@
-"""One box that finds every thing and every action by its name, and takes the commands of the shell."""
+"""The find box, which searches objects and actions by name and accepts hashell commands."""

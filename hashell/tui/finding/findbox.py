@@ -1,4 +1,4 @@
-"""The box itself: things and actions while one types their names, and commands of the shell word by word."""
+"""The find box dialog: incremental search of objects and actions, and completion of hashell commands."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from hashell.tui.finding.things import fitting
 from hashell.tui.studio.picklist import Item, PickList
 
 _FILL = "fill "
-#: How the values of things begin, which come before commands of the same name.
+# Value prefixes of cluster objects, which rank above commands of the same name.
 _THINGS = ("show ", "open ")
-#: Of so many blanks on a command has a name and an argument, and may be run; others may follow.
+# A command with this many spaces has a name and an argument, so it may be complete.
 _WHOLE = 2
 
 
 class FindBox(PickList):
-    """Ends with the value of a thing (see `things`), or None."""
+    """The search dialog. Its result is the value of the selected item, such as `show NAME`, or None."""
 
     widest: ClassVar = 34
     BINDINGS: ClassVar = [Binding("tab", "fill", "Take the word", priority=True, show=False)]
@@ -31,7 +31,7 @@ class FindBox(PickList):
         self._things, self._words = things, words
 
     def _found(self, text: str) -> list[Item]:
-        """What begins so, and below it commands of the shell that have these words anywhere."""
+        """Return the matches for `text`, followed by hashell commands that contain its words anywhere."""
         found, command = self._beginning(text), " ".join(text.split())
         known = [(f"{_FILL}{name}", name, about) for name, about in self._words.after(ALL) if name != command]
         return [*found, *(item for item in fitting(known, text) if item not in found)] if command else found
@@ -66,7 +66,7 @@ class FindBox(PickList):
             self.dismiss(value)
 
     def action_fill(self) -> None:
-        """Take over the proposal under the cursor, or the first one."""
+        """Insert the highlighted completion, or else the first one."""
         index = self.query_one(OptionList).highlighted or 0
         texts = [value for value, _, _ in self.items if value.startswith(_FILL)]
         chosen = self.items[index][0] if self.items else ""

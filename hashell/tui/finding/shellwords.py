@@ -1,4 +1,4 @@
-"""What the shell would propose for a command that is being typed: the same as at its prompt."""
+"""Completion of hashell commands in the monitor, identical to that at the shell prompt."""
 
 from __future__ import annotations
 
@@ -10,51 +10,51 @@ from hashell.client.source import FileSource, Source
 from hashell.stack.interpreter import python_command
 from hashell.tui.allowlist import allows_prefix
 
-#: A proposal that takes longer, in seconds, comes too late.
+# Timeout for a completion request, in seconds.
 _PATIENCE = 10.0
-#: What follows this is a level.
+# The completions of this command are the shell's levels.
 LEVELS = "cd"
-#: For this come the commands of all levels, in place of a next word.
+# Special prefix that lists the commands of all levels.
 ALL = "*"
 
 
 class ShellWords:
-    """Proposals for the next word, by what stands before it. Each is asked for once."""
+    """A cache of next-word completions by command prefix, filled on demand by a child process."""
 
     def __init__(self, source: Source | None, *, restricted: bool = False) -> None:
-        """source: None where no command can be run. restricted: complete only the commands of `allowlist`."""
+        """Create the cache. `source` is None if commands cannot run; `restricted` completes only allowed commands."""
         self._restricted = restricted
         self._source = source
         self._asked: set[str] = set()
         self._known: dict[str, list[tuple[str, str]]] = {} if source is not None else {"": [], ALL: []}
 
     def after(self, head: str) -> list[tuple[str, str]]:
-        """Words and what they are; none while nobody has asked."""
+        """Return the cached (word, description) completions after `head`; empty until they have been fetched."""
         return self._known.get(" ".join(head.split()), [])
 
     def is_command(self, text: str) -> bool:
-        """Whether a text begins as a command does."""
+        """Return whether `text` starts with a known command or level."""
         return text.partition(" ")[0] in dict(self.after(""))
 
     def is_level(self, command: str) -> bool:
-        """Whether it is a level of the shell, in which commands are; also while nobody knows."""
+        """Return whether `command` is a shell level. Until the levels are loaded, any single word counts as one."""
         levels = dict(self.after(LEVELS))
         return " " not in command and (command in levels or not levels)
 
     def wants(self, head: str) -> bool:
-        """Whether it is worth asking what comes after these words."""
+        """Return whether the completions after `head` still need to be fetched."""
         words = " ".join(head.split())
         return words not in (*self._known, *self._asked) and (words in ("", ALL) or self.is_command(words))
 
     async def ask(self, head: str, then: Callable[[], None]) -> None:
-        """Find out what comes after these words, and call `then`."""
+        """Fetch and cache the completions after `head`, then call `then`."""
         words = " ".join(head.split())
         self._asked.add(words)
         try:
             async with asyncio.timeout(_PATIENCE):
                 self._known[words] = await self._proposals(words)
         except (OSError, TimeoutError):
-            self._asked.discard(words)  # the next key asks again
+            self._asked.discard(words)  # retry on the next key press
             return
         then()
 

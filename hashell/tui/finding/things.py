@@ -1,7 +1,7 @@
-"""What the box finds: things of the cluster, actions by keys, other clusters. Pure.
+"""The items that the find box searches, and their ranking (pure).
 
-The value of a thing says what to do with it: `show NAME` on the board, `open NAME` in the configuration view, `key
-ACTION` of the board, `draw ACTION` of the other, `cluster NUMBER`, `run COMMAND`, and `fill TEXT` of the box itself.
+An item's value encodes its action: `show NAME` and `key ACTION` on the board, `open NAME` and `draw ACTION` in the
+editor, `cluster NUMBER`, `run COMMAND`, and `fill TEXT` for a completion.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ from hashell.tui.keys import COMMANDS, Command
 from hashell.tui.studio.keys import COMMANDS as OF_THE_CONFIGURATION
 from hashell.tui.studio.picklist import Item
 
-#: More than these nobody reads.
+# Maximum number of results.
 _MOST = 200
-#: What the box itself is for, or ends it.
+# Actions that make no sense inside the find box.
 _NOT_HERE = ("find", "quit", "leave")
 
 
 def of_the_board(board: Board, cib: etree._Element | None) -> list[Item]:
-    """Nodes and services as they are now; then rules, and what else is configured."""
+    """Return search items for the nodes and resources with their state, then for all other configuration objects."""
     nodes = [(f"show {node.name}", node.name, f"node, {node.state}, runs {node.running}") for node in board.nodes]
     resources = {view.id.partition(":")[0]: _about(view) for view in board.resources}
     services = [(f"show {name}", name, about) for name, about in resources.items()]
@@ -50,7 +50,7 @@ def _configured(cib: etree._Element | None, known: set[str]) -> Iterator[Item]:
 
 
 def of_the_draft(entries: Iterable[Entry], titles: Iterable[str]) -> list[Item]:
-    """The objects of the configuration view. titles: how each is called there."""
+    """Return search items for the objects in the editor. `titles` are their display names."""
     return [
         (f"open {entry.id}", title, entry.about if title == entry.title else entry.id)
         for entry, title in zip(entries, titles, strict=True)
@@ -58,7 +58,7 @@ def of_the_draft(entries: Iterable[Entry], titles: Iterable[str]) -> list[Item]:
 
 
 def actions(drawing: bool, can_change: bool) -> list[Item]:
-    """Those of the view that one is in first. can_change: whether a cluster or draft may be changed here."""
+    """Return search items for key actions, the current screen's first. Changes are included only with `can_change`."""
     tabs_last = sorted(COMMANDS, key=lambda c: c.action.startswith("tab("))
     board = [
         (f"key {c.action}", f"{c.title} ({c.label})", c.help)
@@ -78,12 +78,12 @@ def _is_for(command: Command) -> bool:
 
 
 def _on_the_board() -> set[str]:
-    """Actions that have a key of their own there, or mean something else."""
+    """Return the board's action names, which take precedence there over editor actions of the same name."""
     return {command.action for command in COMMANDS}
 
 
 def fitting(items: Sequence[Item], text: str) -> list[Item]:
-    """Those that have all words of a text, the best first; all without a text."""
+    """Return the items that contain all words of `text`, best match first. An empty text matches everything."""
     words = text.lower().split()
     if not words:
         return list(items[:_MOST])
@@ -95,7 +95,7 @@ _NONE = 1_000
 
 
 def _rank(item: Item, words: Sequence[str]) -> int:
-    """0 is best. The beginning of a name counts most, then the beginning of a word in it, then what is said of it."""
+    """Rank a match, lowest first: exact name, name prefix, word prefix, substring, then description."""
     name, about = item[1].lower(), item[2].lower()
     worst = 0
     for word in words:

@@ -1,1 +1,1 @@
-"""The history view: what happened when, read beside the screen while it is shown."""
+"""The history screen: a timeline of cluster events, loaded in the background."""

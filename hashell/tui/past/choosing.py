@@ -1,4 +1,4 @@
-"""Which moments of the past are shown: of one kind, about one node or resource, with a text."""
+"""Filters for the history timeline: by event type, by node or resource, and by text."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _EVERYTHING = "everything, lines of logs too"
 
 @dataclass(frozen=True)
 class Choice:
-    """Empty fields choose all. `logs`: lines of logs are among the others."""
+    """A history filter. Empty fields match everything; `logs` includes log messages."""
 
     kind: str = ""
     name: str = ""
@@ -39,7 +39,7 @@ class Choice:
         return ", ".join([*parts, *([f"with “{self.text}”"] if self.text else [])])
 
     def of(self, moments: Iterable[Moment], parts: Mapping[str, set[str]]) -> list[Moment]:
-        """parts: what is in a group or a clone, by its name."""
+        """Return the events that match the filter. `parts` maps each group or clone to its members."""
         wanted = about(parts.get(self.name, {self.name}) | {self.name}) if self.name else None
         text = self.text.lower()
         return [
@@ -51,7 +51,7 @@ class Choice:
         ]
 
     def with_item(self, value: str) -> Choice:
-        """The same, narrowed by what was taken from the list."""
+        """Return a copy of the filter with the selected pick-list item applied."""
         what, _, word = value.partition(" ")
         match what:
             case "logs":
@@ -68,7 +68,7 @@ def parts_of(board: Board) -> dict[str, set[str]]:
 
 
 def items(board: Board, text: str) -> list[Item]:
-    """What can be chosen, as far as it fits what is typed; the text itself last."""
+    """Return the filter choices that match `text`, followed by a free-text search for it."""
     words = text.lower().split()
     found = [item for item in _every(board) if all(word in f"{item[1]} {item[2]}".lower() for word in words)]
     return [*found, *([(f"text {text}", f"“{text}”", "whatever has this text")] if text.strip() else [])]

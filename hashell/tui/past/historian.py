@@ -1,4 +1,4 @@
-"""Has the past of a cluster read by a process of its own, so that no key ever waits for a log or another node."""
+"""Loading of cluster history in a child process, so that slow logs or nodes never block the UI."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ from hashell.status.past.moments import Moment
 from hashell.status.past.service import moment_of
 from hashell.tui.sources import Watched
 
-#: The longest line that is told, in bytes.
+# Maximum length of a line from the child process, in bytes.
 _LONGEST = 1 << 27
 
 
 def place_of(watched: Watched, members: Sequence[str]) -> tuple[str, list[str]]:
-    """Where the past of a cluster is, as `status.past.reading` takes it. members: the names of its nodes."""
+    """Return the type and location of a cluster's history, for the child process. `members` are its node names."""
     source = watched.source
     if isinstance(source, FileSource):
         return "file", [str(source.path)]
@@ -35,14 +35,14 @@ def place_of(watched: Watched, members: Sequence[str]) -> tuple[str, list[str]]:
 
 
 class Historian:
-    """The process, and what it has told so far. on_told: called when there is more."""
+    """A client of the history process that collects its events. `on_told` is called when more arrive."""
 
     def __init__(self, on_told: Callable[[], None]) -> None:
         self._on_told = on_told
         self._process: asyncio.subprocess.Process | None = None
         self._answers: dict[int, asyncio.Future[list[str]]] = {}
         self._parts: dict[str, dict[str, Moment]] = {}
-        self.until = 0.0  #: up to when the logs have been read, epoch seconds
+        self.until = 0.0  # time up to which logs have been read, in epoch seconds
         self.gaps: list[str] = []
         self.whole = False
 
@@ -50,7 +50,7 @@ class Historian:
         return [moment for part in self._parts.values() for moment in part.values()]
 
     async def run(self, kind: str, what: Sequence[str], start: float) -> None:
-        """Read what there is since a time, and answer questions until cancelled."""
+        """Load the history since `start`, and serve queries until cancelled."""
         self.whole = False
         self._process = process = await asyncio.create_subprocess_exec(
             *python_command("hashell.status.past.service"),
@@ -59,7 +59,7 @@ class Historian:
             stdout=asyncio.subprocess.PIPE,
             stderr=asyncio.subprocess.DEVNULL,
             limit=_LONGEST,
-            start_new_session=True,  # so that it ends with all that it asks other nodes by
+            start_new_session=True,  # so that its ssh children can be killed with it
         )
         try:
             self._write({"kind": kind, "what": what, "start": start})
@@ -97,15 +97,15 @@ class Historian:
         self.whole = told.get("whole", False)
         self._on_told()
 
-    # -- questions ----------------------------------------------------------------------------------------------
+    # -- queries ------------------------------------------------------------------------------------------------
 
     async def explain(self, moment: Moment, fencing: FencingEvent | None) -> list[str]:
-        """A moment in words."""
+        """Return the lines that explain a history event."""
         event = asdict(fencing) if fencing is not None else None
         return await self._ask(question="explain", moment=asdict(moment), fencing=event)
 
     async def compare(self, ends: Sequence[dict[str, object]]) -> list[str]:
-        """What differs between two ends: each has a time in `when`, or the CIB of the present as text in `cib`."""
+        """Return the differences between two states, each given as a time (`when`) or as CIB XML (`cib`)."""
         return await self._ask(question="compare", ends=ends)
 
     async def _ask(self, **question: object) -> list[str]:

@@ -1,4 +1,4 @@
-"""The history of one cluster as a list, newest first, while it is read; Enter explains, `d` compares two moments."""
+"""The history screen, which lists events newest first. Enter explains one, and `d` compares two points in time."""
 
 from __future__ import annotations
 
@@ -36,25 +36,25 @@ COMMANDS = (
     Command("slash", "choose", "Show only", "a node, a resource, a kind, a text", "Look", "/", footer=1),
     Command("escape", "back", "Back", "show everything again, or go back", "Look", "Esc", footer=1),
 )
-#: Each time somebody wants to see more, it is so many times as long; after these times it is all that there is.
+# Each request for older events multiplies the period by _FURTHER; request number _ALL loads everything.
 _FURTHER, _ALL = 6.0, 3
-#: Older than this is long over.
+# Events older than this many seconds are dimmed.
 _OLD = 86400.0
-#: On a screen of so many lines there is room to tell more of what is under the cursor.
+# Minimum screen height for the detail pane.
 _HIGH = 34
-#: How long the cursor rests before that is asked for, in seconds.
+# Seconds that the cursor must rest before details are requested.
 _CALM = 0.25
 _NOW, _OLDER = "now", "older"
 
 
 def _clock(when: float, now: float) -> str:
-    """A time with as much of its date as tells it from today: a list has little room."""
+    """Format a time compactly, omitting the date if it is today and the year if it is the current one."""
     text, today = stamp(when), stamp(now)
     return text[11:] if text[:10] == today[:10] else text[5:16] if text[:4] == today[:4] else text[:16]
 
 
 class PastView(Screen[None]):
-    """Opens at once with what the monitor saw itself; a process beside it reads what the nodes have kept."""
+    """The history screen. It opens with the events seen in this session, while a child process loads the rest."""
 
     DEFAULT_CSS = """
     PastView > #past-header, PastView > #past-keys { height: 1; padding: 0 1; background: $panel; }
@@ -78,8 +78,8 @@ class PastView(Screen[None]):
         self._choice = Choice()
         self._marked: Moment | None = None
         self._moments: dict[str, Moment] = {}
-        self._drawn: object = None  #: what the list was drawn from by the clock
-        self._explained = ""  #: what the pane tells about: a key, and of the present what is wrong
+        self._drawn: object = None  # state at the last periodic redraw
+        self._explained = ""  # key of the row in the detail pane, plus the problems for the "now" row
 
     def compose(self) -> ComposeResult:
         yield Static(id="past-header", markup=False)
@@ -100,22 +100,22 @@ class PastView(Screen[None]):
     def on_resize(self) -> None:
         self.set_class(self.size.height >= _HIGH, "high")
 
-    # -- what is shown ------------------------------------------------------------------------------------------
+    # -- drawing ------------------------------------------------------------------------------------------------
 
     def _read(self) -> None:
-        """Begin anew to read, from an earlier time on."""
+        """Start or restart loading the history for the current period."""
         kind, what = place_of(self._view.watched, [node.name for node in self._view.live.board.nodes])
         self.run_worker(self._historian.run(kind, what, self._start), group="read", exclusive=True)
 
     def _follow(self) -> None:
-        """Draw anew after each look at the cluster, and once a minute for the ages."""
+        """Redraw after each new snapshot, and once a minute to update the ages."""
         mark = self._view.live.when, self._view.trouble, self._historian.whole, int(time.time() // 60)
         if mark != self._drawn:
             self._drawn = mark
             self.draw()
 
     def draw(self) -> None:
-        """The list as it is known now; the cursor stays on its moment."""
+        """Redraw the timeline, keeping the cursor on its event."""
         if not self.is_attached:
             return
         now, board = time.time(), self._view.live.board
@@ -146,7 +146,7 @@ class PastView(Screen[None]):
         return count_of(len(self._view.problems()), len(self._view.notices()))
 
     def _older(self) -> list[Row]:
-        """The way to what lies before, as long as there may be something."""
+        """Return the row that loads older events, if there may be any."""
         if not self._start or not self._historian.whole:
             return []
         text = f"from before {stamp(self._start)}: Enter reads more"
@@ -161,7 +161,7 @@ class PastView(Screen[None]):
         return heading_text(self._view, pieces, self.app.size.width - 2, self._styles)
 
     def _state(self) -> Text:
-        """What is shown of it, what is still being read, and what is missing."""
+        """Render the status line: the active filter, loading progress and missing sources."""
         line = Text(no_wrap=True, overflow="ellipsis")
         if self._choice:
             mark = self._styles.get("mark", Style()) + Style(reverse=True)
@@ -176,7 +176,7 @@ class PastView(Screen[None]):
         self._tell_about()
 
     def _tell_about(self) -> None:
-        """Fill the pane below the list with what is under the cursor, if that is another thing now."""
+        """Update the detail pane if the selection has changed."""
         row = self.query_one(Grid).row
         mark = "\n".join([row.key, *(self._problems() if row.kind == _NOW else ())]) if row is not None else ""
         if row is not None and mark != self._explained and self.has_class("high"):
@@ -218,7 +218,7 @@ class PastView(Screen[None]):
         return await self._historian.explain(one, self._fencing_of(one))
 
     def _fencing_of(self, one: Moment) -> FencingEvent | None:
-        """What the fencer remembers of a fencing."""
+        """Return the fencer's record that matches a fencing event in the timeline, if any."""
         known = self._view.live.board.fencing if one.kind is Kind.FENCING else ()
         near = (event for event in known if abs(event.when - one.when) <= 10 and event.target in one.text)
         return next(near, None)
@@ -258,7 +258,7 @@ class PastView(Screen[None]):
         self.app.push_screen(PickList("Show only what is about", lambda text: items(board, text), hint=hint), chosen)
 
     def action_back(self) -> None:
-        """One thing after the other: the mark, the filter, the view."""
+        """Clear the mark; if there is none, clear the filter; if there is neither, close the screen."""
         if self._marked is None and not self._choice:
             self.dismiss()
         elif self._marked is not None:

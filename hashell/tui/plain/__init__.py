@@ -1,1 +1,1 @@
-"""The cluster in lines that a screen reader can follow, and typed words instead of keys."""
+"""The monitor's screen reader mode (--plain): line-by-line output and typed commands."""

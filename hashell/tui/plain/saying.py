@@ -1,4 +1,4 @@
-"""What the monitor shows, as lines with one thing each: no tables, no drawings, no meaning that is in a place alone."""
+"""Cluster state formatted for screen readers: one fact per line, with no tables or meaning conveyed by layout."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def name_of(view: ClusterView) -> str:
 
 
 def summary(view: ClusterView, age: float) -> Iterator[str]:
-    """How a cluster is, the worst first."""
+    """Yield a cluster's status summary, most serious facts first."""
     board = view.live.board
     if view.live.cib is None:
         yield f"Cluster {name_of(view)}: nothing is known of it yet, {view.trouble}."
@@ -63,13 +63,13 @@ def problem_lines(view: ClusterView) -> Iterator[str]:
 
 
 def changed_lines(old: Sequence[Problem], new: Sequence[Problem]) -> Iterator[str]:
-    """Problems and notices that came, went, or are another thing by now. A notice is told once, whatever it names."""
+    """Yield a line for each new, changed or resolved problem. A notice is reported only when it first appears."""
     before, after = _by_matter(old), _by_matter(new)
     for problem in new:
         known = before.get(matter_of(problem))
         if known is None:
             yield f"{'Notice' if problem.notice else 'New problem'}: {problem.text}."
-        elif problem.text not in known and problem.grave:  # of the others events tell enough
+        elif problem.text not in known and problem.grave:  # events already cover minor problems
             yield f"Still a problem: {problem.text}."
     for problem in old:
         if matter_of(problem) not in after and not problem.notice:
@@ -90,7 +90,7 @@ def node_lines(board: Board) -> Iterator[str]:
 
 
 def resource_lines(board: Board) -> Iterator[str]:
-    """Each with what it is a part of."""
+    """Yield a line per resource with its state, nodes and parent."""
     above: list[ResourceView] = []
     for view in board.resources:
         del above[view.depth :]
@@ -103,7 +103,7 @@ def resource_lines(board: Board) -> Iterator[str]:
 
 
 def tab_lines(tab: str, view: ClusterView, now: float) -> Iterator[str]:
-    """A tab of the board: each row with the heads of its columns."""
+    """Yield a line per row of a tab, labelling each cell with its column heading."""
     if tab == "constraints":
         configuration = view.shown.cib.find("configuration") if view.shown.cib is not None else None
         said = sentences_in(configuration).values() if configuration is not None else ()
@@ -119,5 +119,5 @@ def tab_lines(tab: str, view: ClusterView, now: float) -> Iterator[str]:
 
 
 def event_line(event: Event) -> str:
-    """Arrows are read as signs, or not at all."""
+    """Format an event with words instead of arrows, which screen readers skip or read as symbols."""
     return f"{stamp(event.when).split()[1]} {event.text.replace(' → ', ', now ')}"

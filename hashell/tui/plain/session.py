@@ -1,4 +1,4 @@
-"""The plain monitor: tells changes as lines, and does what is typed once its question is answered with yes."""
+"""The interactive loop of the plain monitor, which prints cluster changes and runs typed commands."""
 
 from __future__ import annotations
 
@@ -48,12 +48,12 @@ if TYPE_CHECKING:
 
 Say = Callable[[str], None]
 _YES = ("yes", "y")
-#: How often it is looked whether a change was taken back, in seconds.
+# Seconds between checks whether a change has been rolled back.
 _LOOK_SECONDS = 1.0
 
 
 class PlainMonitor:
-    """say: takes one line. `lines` are what was typed; None is the end of it."""
+    """A line-oriented monitor. `say` prints one line; `lines` queues the input, with None for end of file."""
 
     def __init__(self, watched: list[Watched], say: Say, *, read_only: bool = False) -> None:
         self.views = [ClusterView(one) for one in watched]
@@ -62,10 +62,10 @@ class PlainMonitor:
         self.current = 0
         self._say, self._read_only = say, read_only
         self._told: dict[ClusterView, tuple[set[object], list[Problem], str]] = {}
-        self._begun = asyncio.Event()  #: something is known: that a cluster answers, or that it does not
-        self._changes = asyncio.TaskGroup()  #: what the clusters are at, while questions are answered
+        self._begun = asyncio.Event()  # set once a connection has succeeded or failed
+        self._changes = asyncio.TaskGroup()  # changes run here, so that input is still handled
         self._under_way: list[str] = []
-        self._backs: list[WayBack] = []  #: changes that go unless somebody says that he is still there
+        self._backs: list[WayBack] = []  # changes that are rolled back unless the user confirms them
         self._is_left = False
 
     @property
@@ -74,7 +74,7 @@ class PlainMonitor:
 
     @property
     def operator(self) -> Operator | None:
-        """Who carries out changes, where they are possible."""
+        """The executor for changes, or None in a read-only view."""
         return None if self._read_only else self.view.watched.operator
 
     def say(self, lines: Iterable[str]) -> None:
@@ -82,7 +82,7 @@ class PlainMonitor:
             self._say(line)
 
     async def run(self) -> None:
-        """Until `quit`, or the end of what is typed; a change that is under way then is followed to its end."""
+        """Process commands until `quit` or end of input, then wait for changes still in progress."""
         feeds = [asyncio.ensure_future(feed.run()) for feed in self.feeds]
         try:
             async with self._changes:
@@ -94,20 +94,20 @@ class PlainMonitor:
                 self._is_left = True
                 self.say(f"{name} is still under way: the monitor ends after it." for name in self._under_way)
         except ExceptionGroup as group:
-            raise group.exceptions[0] from None  # a closed pipe, for one, is no fault, and has to be known for that
+            raise group.exceptions[0] from None  # unwrap it, so that callers can recognize a broken pipe
         finally:
             for task in feeds:
                 task.cancel()
             await asyncio.gather(*feeds, return_exceptions=True)
 
-    # -- what changes -------------------------------------------------------------------------------------------
+    # -- cluster updates ----------------------------------------------------------------------------------------
 
     def _feed(self, view: ClusterView) -> Feed:
         ways = Ways(view)
         return Feed(ways.open, partial(self._came, view), partial(self._state, view), ways.better)
 
     def _came(self, view: ClusterView, shot: Snapshot) -> None:
-        """Tell what is new since the look before: what happened, and problems that came or went."""
+        """Print the events and problem changes since the previous snapshot."""
         view.came(shot)
         self._begun.set()
         findings = view.findings()
@@ -131,10 +131,10 @@ class PlainMonitor:
         view.trouble = trouble
         self._begun.set()
 
-    # -- what is typed ------------------------------------------------------------------------------------------
+    # -- input --------------------------------------------------------------------------------------------------
 
     async def _typed(self) -> str | None:
-        """The next line, but for the word that has changes stay."""
+        """Return the next input line, first handling any `keep` that confirms pending changes."""
         while (line := await self.lines.get()) is not None and self._backs and line.strip() == "keep":
             for back in list(self._backs):
                 is_kept = await back.keep()
@@ -258,7 +258,7 @@ class PlainMonitor:
             self._follow(ROLLBACK, take_back, planned)
 
     async def _shell(self, command: str) -> None:
-        """A command of the shell: one that changes something is asked about, or refused to who may only look."""
+        """Run a hashell command. One that makes changes needs confirmation, and is refused in read-only mode."""
         operator, words = self.view.watched.operator, ShellWords(self.view.watched.source)
         if operator is not None:
             await words.ask("", lambda: None)
@@ -275,7 +275,7 @@ class PlainMonitor:
             self._follow(command, partial(operator.run, command), planned)
 
     async def _agreed(self, question: str, effect: str, planned: Planned, name: str) -> bool:
-        """Ask, and say what will happen. name: what has to be typed in place of yes, for what cannot be taken back."""
+        """Preview a change and return whether the user confirms it. Irreversible ones require `name` instead of yes."""
         self._say(question)
         self.say(effect.splitlines())
         if (cib := self.view.live.cib) is not None:
@@ -285,12 +285,12 @@ class PlainMonitor:
                 )
             except HashellError as error:
                 self._say(f"What will happen cannot be told: {error}")
-        await asyncio.sleep(0)  # what was typed by now has come
+        await asyncio.sleep(0)  # let input typed so far reach the queue
         is_early = not self.lines.empty()
         self._say(f"Type {name} to do it, or no." if name else "Type yes or no.")
         line = await self._typed()
         if line is None:
-            self.lines.put_nowait(None)  # the end of what is typed stays that
+            self.lines.put_nowait(None)  # the main loop must see the end of input too
         answer = (line or "").strip()
         agreed = answer == name if name else answer.lower() in _YES
         if not agreed or is_early:
@@ -298,7 +298,7 @@ class PlainMonitor:
         return agreed and not is_early
 
     def _follow(self, command: str, work: Callable[[Tell], Awaitable[str]], planned: Planned) -> None:
-        """Do it, tell how far it is and how it ended, and listen meanwhile."""
+        """Run a change in the background, printing its progress and result."""
         self._changes.create_task(self._carried_out(command, work, planned))
 
     async def _carried_out(self, command: str, work: Callable[[Tell], Awaitable[str]], planned: Planned) -> None:
@@ -331,7 +331,7 @@ class PlainMonitor:
             self._under_way.remove(name)
 
     async def _ask_whether_there(self, back: WayBack) -> None:
-        """Have a change stay that may have locked the user out, if he says that he is still there."""
+        """Ask the user to confirm a change that may have disconnected them, and wait for the outcome."""
         self._say(f"{back.cut[:1].upper()}{back.cut[1:]}. Type keep if you are still there, else it is taken back.")
         self._backs.append(back)
         while back in self._backs and not self._is_left:
@@ -352,7 +352,7 @@ def _told_as_lines(story: Story) -> Iterator[str]:
 
 
 def watch_plainly(watched: list[Watched], *, read_only: bool) -> None:
-    """Run it on the standard streams."""
+    """Run the plain monitor on stdin and stdout."""
 
     async def run() -> None:
         monitor = PlainMonitor(watched, partial(print, flush=True), read_only=read_only)
@@ -367,13 +367,13 @@ def watch_plainly(watched: list[Watched], *, read_only: bool) -> None:
 
 
 async def _fail_with(feeds: list[asyncio.Task[None]]) -> None:
-    """Raise what a feed ends of: a monitor that goes on without it would say that nothing happens."""
+    """Raise the exception of the first feed that dies. Otherwise the cluster would wrongly appear quiet."""
     ended, _ = await asyncio.wait(feeds, return_when=asyncio.FIRST_COMPLETED)
     ended.pop().result()
 
 
 def _read(take: Callable[[str | None], object]) -> None:
-    """What is typed, line by line. Without the lock of sys.stdin, which a thread may not hold when Python ends."""
+    """Pass each line of stdin to `take`, then None. Bypasses sys.stdin, whose lock no thread may hold at exit."""
     rest = b""
     while data := os.read(0, 4096):
         *whole, rest = (rest + data).split(b"\n")

@@ -1,4 +1,4 @@
-"""The words that can be typed in plain mode, and what they mean."""
+"""The commands of the plain monitor, and their translation into actions."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from hashell.client.diagnostics import failed
 from hashell.lightclass import dataclass
 from hashell.tui.action import Action
 
-#: How one does in words what a question speaks of.
+# The typed commands that prompts name instead of keys.
 CALLED = {"clear": "clear", "start": "start", "standby": "online", "undo": "undo", "refresh": "refresh"}
 
 
 @dataclass(frozen=True)
 class Word:
-    """`takes` are the names of its arguments; those in brackets may be missing."""
+    """A plain-mode command: its help text and argument names. Arguments in brackets are optional."""
 
     about: str
     takes: tuple[str, ...] = ()
@@ -23,7 +23,7 @@ class Word:
         return sum(not name.startswith("[") for name in self.takes) <= len(arguments) <= len(self.takes)
 
 
-#: Tabs of the board by the words for them.
+# Maps commands to the tabs that they print.
 TABS = {
     "events": "events",
     "fencing": "fencing",
@@ -76,7 +76,7 @@ ACTIONS: Mapping[str, Word] = {
 
 
 def help_lines(can_change: bool, *, shell: bool) -> Iterator[str]:
-    """One word a line. shell: its commands are taken as well."""
+    """Yield one help line per command. `shell` is whether hashell commands are accepted too."""
     for name, word in {**LOOKS, **(ACTIONS if can_change else {})}.items():
         yield f"{' '.join((name, *word.takes))}: {word.about}."
     if shell:
@@ -90,7 +90,7 @@ def action_of(
     resources: Collection[str],
     tickets: Collection[str] = (),
 ) -> Action:
-    """The action that somebody has typed. Raises HashellError for names that there are not."""
+    """Convert a typed command into an action. Raises HashellError for an unknown node, resource or ticket."""
     for kind, name in zip(ACTIONS[verb].takes, arguments, strict=False):
         known = {"NODE": nodes, "RESOURCE": resources, "TICKET": tickets}.get(kind, (*nodes, *resources))
         if name not in known:

@@ -1,1 +1,1 @@
-"""The studio: the configuration of a cluster as a tree, forms, sentences and text, drawn as one draft and reviewed."""
+"""The configuration editor (studio): edits a draft through forms, sentences and text, then reviews and commits it."""

@@ -1,4 +1,4 @@
-"""What shall the cluster run? One box over set-ups, agents and everything else that can be configured."""
+"""The Add dialog, which searches wizards, agents and all other types of configuration object."""
 
 from __future__ import annotations
 
@@ -15,25 +15,25 @@ from hashell.tui.studio.picklist import Item, PickList
 
 
 class InstalledAgents(Protocol):
-    """Who knows which agents the cluster's nodes have."""
+    """A source of the agents installed on the cluster's nodes."""
 
     def names(self) -> list[str]:
-        """Their full names. May wait for the nodes."""
+        """Return the agents' full names. May block while the nodes are queried."""
 
     def are_all(self) -> bool:
-        """Whether the cluster is there, and has no others."""
+        """Return whether the names come from a running cluster, and are therefore complete."""
 
 
 def agents_of(draft: Draft) -> tuple[ClusterAgents, list[str], bool]:
-    """Who knows the agents of a draft's cluster, those of this machine, and whether the cluster has no others."""
+    """Return a draft's agent directory, the local agent names, and whether only installed agents can be used."""
     return draft.agents, draft.agents.names_here(), draft.agents.are_all()
 
 
 class AddBox(PickList):
-    """Ends with the word for `new_form`, or None. What this machine has is there at once; the nodes add theirs.
+    """The Add dialog. Its result is the argument for `new_form`, or None.
 
-    here: the agents of this machine. only: the cluster is there, and has no others. kind: how the words begin of all
-    that is offered.
+    The local agents (`here`) are listed immediately, and those of other nodes as they arrive. `only` flags agents that
+    are not installed. `kind` limits the choices to values with that prefix.
     """
 
     DEFAULT_CSS = """
@@ -61,7 +61,7 @@ class AddBox(PickList):
         self.run_worker(self._ask, thread=True, exit_on_error=False)
 
     def _ask(self) -> None:
-        """In a thread, as nodes may take their time; whoever has chosen meanwhile does not wait for them."""
+        """Fetch the other nodes' agents in a thread, so that the user can choose without waiting for them."""
         things = addables(self._config, self._agents.names(), only=self._agents.are_all())
         if not get_current_worker().is_cancelled:
             self.app.call_from_thread(self._learn, things)

@@ -1,4 +1,4 @@
-"""What there is to know of an object besides its own text: how it is in the cluster now, and the rules about it."""
+"""The context shown below an object's definition: its current state and the constraints on it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _LOST = f"lost on {{}}; {_NOBODY_KNOWS}"
 
 
 def around(entry: Entry, config: Configuration, board: Board, *, stale: bool = False) -> list[str]:
-    """Headings with indented lines. config: as it is in the draft. stale: the cluster does not answer."""
+    """Return the state and constraint sections for an object of the draft. `stale` means the cluster is unreachable."""
     lines: list[str] = []
     is_alone = bool(board.dc) and not (board.have_quorum or board.partial)
     now = "When the cluster last answered" if stale else _ALONE if is_alone else "Now"
@@ -32,7 +32,7 @@ def around(entry: Entry, config: Configuration, board: Board, *, stale: bool = F
 
 
 def now_of(entry: Entry, board: Board) -> Iterator[str]:
-    """How a node or a resource is; nothing of what the cluster does not have."""
+    """Yield the current state of a node or resource, or nothing if it exists only in the draft."""
     node = next((node for node in board.nodes if entry.keyword == "node" and entry.title == node.name), None)
     if node is not None:
         yield f"{node.state}{', the DC' if node.dc else ''}"
@@ -44,7 +44,7 @@ def now_of(entry: Entry, board: Board) -> Iterator[str]:
 
 
 def _on_node(node: NodeView, views: Sequence[ResourceView], unseen: Collection[str]) -> Iterator[str]:
-    """What a node has, by its state."""
+    """Yield a node's resources, grouped by state."""
     names: dict[str, dict[str, None]] = {}
     for view in views:
         names.setdefault(_LOST if node.lost else _words(view), {})[base_name(view.id)] = None
@@ -56,7 +56,7 @@ def _on_node(node: NodeView, views: Sequence[ResourceView], unseen: Collection[s
 
 
 def _states(views: Sequence[ResourceView]) -> Iterator[str]:
-    """Where these are in which state, and what of them is nowhere."""
+    """Yield the nodes of these resources grouped by state, then the resources that are not running."""
     places: dict[str, dict[str, bool]] = {}
     leaves = [view for view in views if view.kind == "primitive"]
     for view in leaves:
@@ -73,7 +73,7 @@ def _states(views: Sequence[ResourceView]) -> Iterator[str]:
 
 
 def _words(view: ResourceView) -> str:
-    """How it is on its nodes, which take the place of {}."""
+    """Return a template that describes a resource's state, with {} for its nodes."""
     if view.lost:
         return _LOST
     if view.failed or view.blocked:
@@ -86,7 +86,7 @@ def _words(view: ResourceView) -> str:
 
 
 def rules_about(name: str, config: Configuration) -> list[str]:
-    """The sentences about a resource, what it is in, and what is in it."""
+    """Return the constraints, as sentences, on a resource and its parents and children."""
     element = config.find(name)
     if element is None:
         return []
@@ -99,5 +99,5 @@ def rules_about(name: str, config: Configuration) -> list[str]:
 
 
 def fencing_now(cib: etree._Element) -> str:
-    """Whether lost nodes are fenced with this configuration."""
+    """Return a summary of whether this configuration can fence every node."""
     return summary(cib, fencing_of_nodes(cib), lacks(cib))

@@ -1,4 +1,4 @@
-"""What the configuration view shows, and how it keeps up with the draft, the cluster, and what is being typed."""
+"""Layout and drawing of the configuration editor, kept in step with the draft, the cluster and the user's input."""
 
 from __future__ import annotations
 
@@ -40,9 +40,9 @@ from hashell.tui.studio.tree import ConfigurationTree
 from hashell.tui.themes import palette
 from hashell.tui.view import ClusterView
 
-#: How often it is looked whether the cluster has changed, in seconds.
+# Seconds between checks for cluster changes.
 FOLLOW_SECONDS = 0.5
-#: How long nothing is typed before it is looked at what the text means, in seconds.
+# Seconds without typing before the input is validated.
 _PAUSE_SECONDS = 0.15
 _SECTIONS = {
     SERVICES: "What the cluster runs, and keeps running when a node is lost.\n\n"
@@ -56,7 +56,7 @@ _MARKS = {"+": "new", "~": "changed", "-": "deleted; ^Z brings it back"}
 
 
 class StudioBase(Screen[None]):
-    """State and drawing; the actions are in `screen`."""
+    """Base class of the editor screen, with its state and drawing. Subclasses add the key actions."""
 
     DEFAULT_CSS = """
     #studio-header, #studio-findings, #studio-plan, #studio-about, #studio-keys, #studio-title {
@@ -80,16 +80,16 @@ class StudioBase(Screen[None]):
         self.styles_by_word: dict[str, Style] = {}
         self.findings: Sequence[Finding] = ()
         self.forecast: Forecast | None = None
-        self.only_passed = False  #: on the way to another page: who leaves that has not been here
-        self.edited = ""  #: the object that the editor is about; '' for a new one
+        self.only_passed = False  # opened only to reach another page; closing that returns to the board
+        self.edited = ""  # id of the object being edited; '' for a new one
         self.written = desk.picture.config  #: the draft for which the editor was opened
         self.forecaster = Forecaster(self._foreseen)
         self.knowledge = Knowledge(lambda: DraftReader(desk.connect), lambda: desk.picture.config, self._learned)
         self._written: dict[str, Text | str] = {}
-        self._typed: object = None  #: stands for what was typed last
-        self._ahead: etree._Element | None = None  #: the CIB of which the future is asked for
+        self._typed: object = None  # token that identifies the latest validation request
+        self._ahead: etree._Element | None = None  # the CIB being previewed
         self._followed: etree._Element | None = None
-        self._drawn: tuple[etree._Element | None, bool] = None, False  #: the CIB that is shown, and if as stale
+        self._drawn: tuple[etree._Element | None, bool] = None, False  # the CIB last drawn, and its staleness
 
     def compose(self) -> ComposeResult:
         yield Static(id="studio-header", markup=False)
@@ -130,7 +130,7 @@ class StudioBase(Screen[None]):
     # -- the draft ----------------------------------------------------------------------------------------------
 
     async def change(self, work: Callable[[Draft], object]) -> bool:
-        """Do something to the draft. False, and a word to the user, when it cannot be done."""
+        """Apply `work` to the draft. On failure, show the error and return False."""
         try:
             await self.desk.do(work)
         except HashellError as error:
@@ -145,7 +145,7 @@ class StudioBase(Screen[None]):
         self.notify("\n".join(here(str(one)) for one in error.diagnostics), severity="error", timeout=10, markup=False)
 
     def came(self) -> None:
-        """The draft is another one: draw it, and ask what is wrong with it and what it would do."""
+        """Redraw after a change of the draft, and start its validation and preview."""
         if self.can_edit:
             self.view.drafted = self.desk.picture.changed
         self.draw()
@@ -153,20 +153,20 @@ class StudioBase(Screen[None]):
             self.run_worker(self._check(), group="check", exclusive=True)
 
     async def _check(self) -> None:
-        """What is wrong with the draft, and what it would do."""
+        """Validate the draft and preview its effects."""
         mark = self._typed = object()
         if not self.desk.picture.changed:
             self.findings = ()
             await self._foresee(None)
             return
-        await self._foresee(self.desk.picture.config.root)  # for the rest, nodes are asked that may be lost
+        await self._foresee(self.desk.picture.config.root)  # first, because validation may wait for lost nodes
         found = await self.desk.do(lambda draft: draft.findings() if self._typed is mark else None)
         if found is not None:
             self.findings = found
             self.draw_below()
 
     async def look_ahead(self, text: str) -> None:
-        """The same for what is being typed. What cannot be read yet is the editor's to tell."""
+        """Validate and preview the statement being typed. The editor widget reports syntax errors itself."""
         mark, edited, written = object(), self.edited, self.written.root
         self._typed = mark
         await asyncio.sleep(_PAUSE_SECONDS)  # the next key cancels this
@@ -182,25 +182,25 @@ class StudioBase(Screen[None]):
             await self._foresee(root)
 
     async def look_away(self) -> None:
-        """What is typed says nothing whole now, and what it said before is no plan any more."""
+        """Clear the preview, because the input is no longer a complete statement."""
         self._typed = object()
         await self._foresee(None)
 
     async def _foresee(self, cib: etree._Element | None) -> None:
-        """Have it computed what the cluster would do; None: nothing is changed."""
+        """Request a scheduler preview of `cib`, or clear the preview if it is None."""
         self._ahead = cib
         if cib is None:
             self.forecast = None
         elif self.sees_part():
             self.forecast = PARTLY
         else:
-            self.forecast = self.forecaster.known(cib) or self.forecast  # nobody answers the same question twice
+            self.forecast = self.forecaster.known(cib) or self.forecast  # a repeated request gets no callback
             silent = await silent_now(self.view.watched.source, cib)
             self.forecaster.ask(cib, silent, self.desk.picture.original.root)
         self.draw_below()
 
     def sees_part(self) -> bool:
-        """Whether access rules hide a part of the configuration: a plan of the rest would be wrong."""
+        """Return whether ACLs hide part of the configuration, which would make a preview wrong."""
         return self.view.is_followed and partly_seen(self.desk.picture.original.root)
 
     def _foreseen(self, forecast: Forecast, newest: bool) -> None:
@@ -209,7 +209,7 @@ class StudioBase(Screen[None]):
             self.draw_below()
 
     async def follow(self) -> None:
-        """Take in what others have changed meanwhile."""
+        """Merge the cluster's latest CIB into the draft."""
         cib = self.view.live.cib
         if cib is not None and cib is not self._followed and self.can_edit:
             self._followed = cib
@@ -220,7 +220,7 @@ class StudioBase(Screen[None]):
         self.write("header", self._header())
 
     def _learned(self, asked: bool) -> None:
-        """Called in the thread of the knowledge."""
+        """Refresh the highlighting when requested agent data arrives. Called from the cache's thread."""
         if asked and self.is_running:
             self.app.call_from_thread(self._recolour)
 
@@ -234,7 +234,7 @@ class StudioBase(Screen[None]):
     # -- drawing ------------------------------------------------------------------------------------------------
 
     def write(self, part: str, text: Text | str) -> None:
-        """Fill one of the lines; none is there any more when an answer comes after the view was left."""
+        """Update a text widget. Does nothing if a late result arrives after the screen has closed."""
         if self._written.get(part) != text:
             self._written[part] = text
             for line in self.query(f"#studio-{part}").results(Static):
@@ -255,12 +255,12 @@ class StudioBase(Screen[None]):
             self.show_object()
 
     def title_of(self, entry: Entry) -> str:
-        """How an object is called in the tree; of a node also that it is lost."""
+        """Return an object's label in the tree, with the state appended for an offline or unclean node."""
         state = self._lost().get(entry.title)
         return f"{entry.title}  {state.upper()}" if state else entry.title
 
     def _lost(self) -> dict[str, str]:
-        """The nodes that are not there, and how, as the board knows them."""
+        """Return the state of each offline or unclean node."""
         return {node.name: node.state for node in self.view.live.board.nodes if node.state in ("offline", "UNCLEAN")}
 
     def _header(self) -> Text:
@@ -275,7 +275,7 @@ class StudioBase(Screen[None]):
         return heading_text(self.view, pieces, self.app.size.width - 2, self.styles_by_word, draft=self.can_edit)
 
     def _overtaken(self) -> str:
-        """That others have changed what is being edited, in a few words."""
+        """Return a short warning if another user has changed the object being edited, else ''."""
         config = self.desk.picture.config
         if self.editor is None or not self.edited or config.root is self.written.root:
             return ""
@@ -291,7 +291,7 @@ class StudioBase(Screen[None]):
         return footer_text(self.styles_by_word, shown, "screen", self.app.size)
 
     def draw_below(self) -> None:
-        """What is wrong and what would happen."""
+        """Draw the validation findings and the preview line below the tree."""
         styles = self.styles_by_word
         lines = finding_lines(self.findings, self.app.size.width - 2)
         wrong = Text("\n", no_wrap=True, overflow="ellipsis").join(
@@ -306,7 +306,7 @@ class StudioBase(Screen[None]):
         self.write("plan", plan)
 
     def show_object(self) -> None:
-        """What is under the cursor, while nothing is edited."""
+        """Show the selected object in the right pane while no editor is open."""
         if not len(self.desk.picture.config.root):
             return
         about, _, keys = _SECTIONS[self.outline.section].partition("\n\n")
@@ -327,13 +327,13 @@ class StudioBase(Screen[None]):
         return coloured(self.desk.picture.text(entry.id).replace("\t", "    "), self.knowledge, self.words)
 
     def _difference(self, entry: Entry) -> Text:
-        """A changed object, with its lines of before."""
+        """Render a changed object as a diff against its committed version."""
         picture = self.desk.picture
         lines = changed_lines(*(lines_of(config, entry.id) for config in (picture.original, picture.config)))
         return difference_text(lines, self.styles_by_word) if lines else self._coloured(entry)
 
     def _about(self, entry: Entry | None) -> str:
-        """One line of help for an object: what its agent says of itself."""
+        """Return the help line for an object: the short description of its agent."""
         if entry is None or entry.keyword not in ("primitive", "rsc_template"):
             return ""
         standard, _, rest = entry.about.partition(":")
@@ -342,7 +342,7 @@ class StudioBase(Screen[None]):
         return info.short if info is not None else ""
 
     def explain(self, text: str) -> None:
-        """Say something in the line above the keys, which may be others there."""
+        """Show a help or error line above the key hints, and refresh those."""
         style = self.styles_by_word.get("bad" if text.startswith("✗") else "dim", Style())
         self.write("about", Text(text, style, no_wrap=True, overflow="ellipsis"))
         self.write("keys", self._keys())

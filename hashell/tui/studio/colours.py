@@ -1,4 +1,4 @@
-"""The colours of the language's words, for each theme, and the plain colours of a difference."""
+"""Styles for syntax highlighting and for diffs."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from textual.theme import Theme
 
 
 def word_styles(theme: Theme) -> dict[str, Style]:
-    """By the kinds of `authoring.marks`."""
+    """Return a theme's style for each kind of syntax highlighting span."""
     keyword = Style(color=theme.secondary)
     return {
         "command": keyword + Style(bold=True),
@@ -27,7 +27,7 @@ def word_styles(theme: Theme) -> dict[str, Style]:
 
 
 def difference_text(lines: Iterable[str], styles: dict[str, Style]) -> Text:
-    """A unified difference; what is gone and what is new differ in their first character, too."""
+    """Render a unified diff in colour, keeping the + and - prefixes."""
     text = Text()
     for line in lines:
         word = {"+": "ok", "-": "bad", "@": "dim"}.get(line[:1], "")

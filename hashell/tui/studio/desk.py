@@ -1,4 +1,4 @@
-"""The thread in which one cluster's draft is changed, so that no key ever waits for a daemon or an agent."""
+"""The worker thread that owns a cluster's draft, so that the UI never blocks on a daemon or an agent."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def _nothing() -> Configuration:
 
 @dataclass(frozen=True)
 class Picture:
-    """What the draft looked like after the last thing that was done. Nobody changes it."""
+    """An immutable snapshot of the draft after its latest operation."""
 
     entries: tuple[Entry, ...] = ()
     changed: int = 0
@@ -40,7 +40,7 @@ class Picture:
     original: Configuration = field(default_factory=_nothing)
 
     def text(self, name: str, *, reveal: bool = False) -> str:
-        """An object in the language, also one that is deleted; '' for one that never was."""
+        """Return an object in crm syntax, even if the draft deletes it, or '' if it is unknown."""
         for config in (self.config, self.original):
             element = config.find(name)
             if element is not None:
@@ -49,7 +49,7 @@ class Picture:
 
 
 class StillConnection(Connection):
-    """To a CIB that is only looked at: of another time, or where nothing may be changed."""
+    """A read-only connection to a fixed CIB, for past states and read-only views."""
 
     def __init__(self, cib: etree._Element) -> None:
         super().__init__()
@@ -60,16 +60,16 @@ class StillConnection(Connection):
 
 
 class Desk:
-    """The draft of one cluster, made with the first piece of work.
+    """Runs operations on one cluster's draft in a single thread. The first operation creates the draft.
 
-    lasting: a draft that was left waits here, and one that is left now waits for the next session.
+    With `lasting`, a saved draft is resumed, and the current one is saved for the next session.
     """
 
     def __init__(self, connect: Callable[[], Connection], *, lasting: bool = False) -> None:
         self.connect = connect
         self.picture = Picture()
-        self.overlaps: tuple[Overlap, ...] = ()  #: what others have changed that is changed here, too
-        self._resumed: Resumed | None = None  #: the draft that waited
+        self.overlaps: tuple[Overlap, ...] = ()  # conflicts with other users' commits
+        self._resumed: Resumed | None = None  # the saved draft that was resumed
         self._lasting = lasting
         self._current: etree._Element | None = None
         self._pool = ThreadPoolExecutor(1, thread_name_prefix="hashell-draft")
@@ -77,27 +77,27 @@ class Desk:
         self._closed = False
 
     async def do(self, work: Callable[[Draft], T]) -> T:
-        """Do a piece of work on the draft, after those before it. Raises HashellError."""
+        """Run `work` on the draft after all earlier operations, and return its result. Raises HashellError."""
         if self._closed:
-            raise asyncio.CancelledError  # the monitor is ending, and nobody waits for an answer
+            raise asyncio.CancelledError  # the monitor is exiting, so the result is not needed
         before = self.picture
         result, self.picture = await asyncio.get_running_loop().run_in_executor(self._pool, self._work, work)
         if self._lasting and self.picture is not before and not self._closed:
-            self._pool.submit(self._write_down)  # nobody waits for the disk
+            self._pool.submit(self._write_down)  # save in the background
         return result
 
     async def break_off(self) -> None:
-        """Have the work end that waits for a node: it fails as if that were lost."""
+        """Interrupt an operation that is waiting for a node. It fails as if the connection were lost."""
         if self._draft is not None:
             await asyncio.to_thread(self._draft.break_off)
 
     async def follow(self, cib: etree._Element) -> None:
-        """Take in what others changed; nobody changes this CIB any more."""
+        """Merge a newer CIB into the draft. The caller must not modify `cib` afterwards."""
         self._current = cib
         await self.settle({})
 
     async def settle(self, settled: Mapping[str, bool]) -> None:
-        """Take it in where both have changed the same. settled: whether the draft's version is taken, by name."""
+        """Merge the latest CIB and record remaining conflicts. `settled` maps ids to whether the draft wins."""
         cib = self._current
         assert cib is not None
 
@@ -111,7 +111,7 @@ class Desk:
         self.overlaps = await self.do(work)
 
     def take_resumed(self) -> str | None:
-        """Once, what there is to say of a draft that waited here; None if there was none."""
+        """Return, only once, the notification that a saved draft was resumed; otherwise None."""
         found, self._resumed = self._resumed, None
         if found is None:
             return None
@@ -124,12 +124,12 @@ class Desk:
 
     @property
     def trouble(self) -> str:
-        """That others have changed the same, in a few words."""
+        """A short warning about merge conflicts, or ''."""
         names = ", ".join(overlap.name for overlap in self.overlaps)
         return f"somebody else has changed {names}, too: ^S shows both" if names else ""
 
     def _write_down(self) -> None:
-        """No draft is lost with its monitor, however that ends. Where it cannot be written, who leaves is told."""
+        """Autosave the draft so that it survives a crash. Write errors are reported only when the user quits."""
         if self._draft is not None and self._lasting:
             with suppress(HashellError):
                 self._draft.write_down()
@@ -147,17 +147,17 @@ class Desk:
         if config.root is known.config.root and original is known.original:
             return known
         marks = draft.marks()
-        still = Configuration(config.root, draft.agents, config.parser)  # the draft's own goes on to other documents
+        still = Configuration(config.root, draft.agents, config.parser)  # later edits replace the draft's own root
         still.obscure = config.obscure
         return Picture(tuple(outline(original, config, marks)), len(marks), still, original)
 
     async def keep(self) -> None:
-        """Have the draft wait for the next session. Raises HashellError."""
+        """Save the draft for the next session. Raises HashellError."""
         await self.do(Draft.keep)
-        self._lasting = False  # it is done
+        self._lasting = False  # do not save it again on close
 
     def close(self) -> None:
-        """End the thread once its work is done."""
+        """Stop the thread after its queued operations."""
         if self._draft is not None and not self._closed:
             self._pool.submit(self._end, self._draft)
         self._closed = True
@@ -172,7 +172,7 @@ class Desk:
 
 
 def running_in(cib: etree._Element) -> set[str]:
-    """The resources that run according to a CIB."""
+    """Return the ids of the resources that are running according to a CIB."""
     if cib.find("status/node_state") is None:
         return set()
     return {view.id for view in build_board(cib).resources if view.nodes}

@@ -1,4 +1,4 @@
-"""Asks a process of its own what a draft would do, so that typing never waits for the policy engine."""
+"""Scheduler previews of a draft, computed in a child process so that typing is never blocked."""
 
 from __future__ import annotations
 
@@ -15,29 +15,29 @@ from hashell.status.live.frames import add_ring
 from hashell.status.ring.view import RingView
 from hashell.status.simulation.forecast import Forecast
 
-#: The longest answer, in bytes.
+# Maximum size of a reply, in bytes.
 _LONGEST = 1 << 24
-#: Where access rules hide a part of the configuration, a plan of the rest would be wrong.
+# If ACLs hide part of the configuration, a preview of the rest would be wrong.
 PARTLY = Forecast(problem="you may see a part of the configuration only")
 _SILENCE = "the policy engine ended without an answer"
 
 
 class Engine:
-    """The process, begun with the first question at the latest."""
+    """A client of the simulation process, which is started on first use."""
 
     def __init__(self) -> None:
         self._process: asyncio.subprocess.Process | None = None
-        self._before: tuple[etree._Element, tuple[int, ...], Forecast] | None = None  #: what happens without a change
+        self._before: tuple[etree._Element, tuple[int, ...], Forecast] | None = None  # cached baseline forecast
 
     async def begin(self) -> None:
-        """Have it there before the first question."""
+        """Start the process unless it is running."""
         if self._process is None:
             self._process = await _begun()
 
     async def ask(
         self, question: str, cib: etree._Element, silent: Collection[int] = (), ring: RingView | None = None
     ) -> Any:
-        """The answer to `plan` or `losses`; None when the process ends over it."""
+        """Send a `plan` or `losses` request and return the reply, or None if the process fails."""
         text = await asyncio.to_thread(etree.tostring, cib)
         votes = etree.Element("votes")
         add_ring(votes, ring)
@@ -57,7 +57,7 @@ class Engine:
     async def forecast(
         self, cib: etree._Element, silent: Collection[int] = (), before: etree._Element | None = None
     ) -> Forecast:
-        """before: the CIB without the change: what happens there as well is no effect of it."""
+        """Return the forecast for `cib`, separating out the actions that the unchanged CIB `before` causes too."""
         found = await self._plan(cib, silent)
         if before is None or not found.steps or found.imagined:
             return found
@@ -78,9 +78,9 @@ class Engine:
 
 
 class Forecaster:
-    """Answers the newest question; those before it that nobody waits for any more are left out.
+    """A background task that computes the latest requested forecast and skips superseded requests.
 
-    on_forecast: given each forecast, and whether it is that of the newest question.
+    `on_forecast` receives each forecast, and whether it answers the latest request.
     """
 
     def __init__(self, on_forecast: Callable[[Forecast, bool], None]) -> None:
@@ -93,17 +93,17 @@ class Forecaster:
         self._known: tuple[etree._Element, Forecast] | None = None
 
     def ask(self, cib: etree._Element, silent: Collection[int] = (), before: etree._Element | None = None) -> None:
-        """What would happen with this CIB, and not with the one before? They must not change any more."""
+        """Request a forecast of `cib` relative to `before`. Neither may be modified afterwards."""
         if self._cib is not cib:
             self._cib, self._silent, self._before = cib, tuple(silent), before
             self._asked.set()
 
     def known(self, cib: etree._Element) -> Forecast | None:
-        """What was found out about this CIB, if that was the last that was asked about."""
+        """Return the cached forecast if it is for this CIB, else None."""
         return self._known[1] if self._known is not None and self._known[0] is cib else None
 
     async def run(self) -> None:
-        """Answer until cancelled."""
+        """Serve requests until cancelled."""
         try:
             await self._engine.begin()
             while True:

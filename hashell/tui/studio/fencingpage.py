@@ -1,4 +1,4 @@
-"""What fences each node: its devices, in which order they are tried, and whether they answer."""
+"""The fencing page: each node's fence devices, their order and their test results."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from hashell.tui.grid import Grid, Row
 from hashell.tui.keyline import KeyLine
 from hashell.tui.themes import palette
 
-#: Asks a device about a node.
+# Tests a device (first argument) for a node (second).
 Ask = Callable[[str, str], Awaitable[FenceTest]]
 
 _COLUMNS = ("Node", "Device", "Agent", "Tried", "Last test")
@@ -32,9 +32,9 @@ _KEYS = "t Test (it only asks)  * Test all  a Add a device  Enter Edit  Esc Back
 
 
 class FencingPage(Vertical):
-    """A row for each node and device. cib: the configuration as it is in the draft, with the cluster's status.
+    """A table with a row for each node and fence device. `cib` is the draft with the cluster's status.
 
-    ask: None where there is no cluster to ask.
+    `ask` tests a device, and is None without a running cluster.
     """
 
     DEFAULT_CSS = """
@@ -50,21 +50,21 @@ class FencingPage(Vertical):
     ]
 
     class Wanted(Message):
-        """A device is to be added for a node."""
+        """Posted when the user wants to add a device for a node."""
 
         def __init__(self, node: str) -> None:
             super().__init__()
             self.node = node
 
     class Chosen(Message):
-        """A device is to be opened."""
+        """Posted when the user opens a device for editing."""
 
         def __init__(self, subject: str) -> None:
             super().__init__()
             self.subject = subject
 
     class SwitchedOn(Message):
-        """Fencing is to be switched on."""
+        """Posted when the user enables fencing."""
 
     def __init__(self, cib: etree._Element, ask: Ask | None = None) -> None:
         super().__init__()
@@ -72,8 +72,8 @@ class FencingPage(Vertical):
         self._found: list[NodeFencing] = []
         self._stopped: set[str] = set()
         self._lacks: dict[str, Lack] = {}
-        self._listed: list[NodeFencing] = []  #: also with the devices that are stopped
-        self._tests: dict[tuple[str, str], FenceTest | None] = {}  #: None while one waits for the answer
+        self._listed: list[NodeFencing] = []  # includes stopped devices
+        self._tests: dict[tuple[str, str], FenceTest | None] = {}  # None while a test is running
 
     def compose(self) -> ComposeResult:
         yield Static(id="fencing-said", markup=False)
@@ -89,7 +89,7 @@ class FencingPage(Vertical):
         return self.query_one(Grid)
 
     def show(self, cib: etree._Element) -> None:
-        """The configuration has changed."""
+        """Redraw the page for a new CIB."""
         self._cib, self._found, self._lacks = cib, fencing_of_nodes(cib), lacks(cib)
         self._listed = fencing_of_nodes(cib, switched_off=True)
         self._stopped = {device.id for device in find_fence_devices(CibQuery(cib)) if device.stopped}
@@ -117,7 +117,7 @@ class FencingPage(Vertical):
         tried = f"level {device.level}" if device.level else "then" if number else ""
         fault = self._fault(node.node, device)
         agent = device.agent if device.named else f"{device.agent}, if it knows the node"
-        # What the cluster's monitor found is of no account for a device that is of no use.
+        # The monitor result of an unusable device is irrelevant.
         unsaid = fault and (device.id, node.node) not in self._tests
         cells = (
             (node.node if number == 0 else "", "head"),
@@ -129,7 +129,7 @@ class FencingPage(Vertical):
         return Row(f"{node.node}/{device.id}/{device.level}", cells, "resource", device.id, node.node)
 
     def _fault(self, node: str, device: FenceDevice) -> str:
-        """Why the device does not fence the node; "" if it does."""
+        """Return why the device cannot fence the node, or "" if it can."""
         if device.id in self._stopped:
             return "STOPPED: it fences nobody"
         if self._lacks.get(node) == Lack(device.id, barred=True):
@@ -139,7 +139,7 @@ class FencingPage(Vertical):
         return "there is no such device" if device.missing else ""
 
     def _result(self, device: str, node: str) -> tuple[str, str]:
-        """The last test, or what the cluster's own monitor found."""
+        """Return the cell for the latest test result or, without one, the result of the device's monitor operation."""
         if (device, node) in self._tests:
             test = self._tests[device, node]
             return ("asking …", "mark") if test is None else (test.text, "ok" if test.good else "bad")
@@ -151,7 +151,7 @@ class FencingPage(Vertical):
     # -- actions ------------------------------------------------------------------------------------------------
 
     def action_test(self) -> None:
-        """Ask the device under the cursor about its node."""
+        """Test the selected device for its node."""
         row = self.grid.row
         if row is not None and row.subject:
             self._test([(row.subject, row.node)])
@@ -170,7 +170,7 @@ class FencingPage(Vertical):
             self.run_worker(self._ask_each(self._ask, new))
 
     async def _ask_each(self, ask: Ask, wanted: list[tuple[str, str]]) -> None:
-        """One device is asked after the other: many take only one connection at a time."""
+        """Test the devices one at a time, because many accept only one connection."""
         for device, node in wanted:
             try:
                 self._tests[device, node] = await ask(device, node)
@@ -202,14 +202,14 @@ class FencingPage(Vertical):
 
 
 def _way_to_fencing(found: Sequence[NodeFencing]) -> str:
-    """What is left to do while fencing is off."""
+    """Return instructions for enabling fencing."""
     if bare := [node.node for node in found if not node.is_safe]:
         return f"No device is for {listed(bare)}: `a` adds one. Then `o` switches fencing on in the draft."
     return "`o` switches fencing on in the draft."
 
 
 def summary(cib: etree._Element, found: Sequence[NodeFencing], lacking: Mapping[str, Lack]) -> str:
-    """Whether lost nodes are fenced, in a sentence."""
+    """Summarize whether every node can be fenced, with causes and remedies if not."""
     if not is_fencing_enabled(CibQuery(cib)):
         return (
             "Fencing is switched off (option stonith-enabled): no node is fenced, whatever stands here, and one "
@@ -238,6 +238,6 @@ def summary(cib: etree._Element, found: Sequence[NodeFencing], lacking: Mapping[
 
 
 def _doubt(failed: Mapping[str, str]) -> str:
-    """failed: by node the device that it depends on."""
+    """Return a warning about nodes that depend on a failed device, or "". `failed` maps nodes to devices."""
     devices = [*dict.fromkeys(failed.values())]
     return f"Fencing of {listed([*failed])} is in doubt: {listed(devices)} failed." if failed else ""

@@ -1,4 +1,4 @@
-"""Asks for a file: where the configuration is to be saved, or from where one is to be loaded."""
+"""The dialog that asks for a file to save the configuration to, or to load it from."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from hashell.tui.keyline import KeyLine
 
 
 def saved(path: Path) -> str:
-    """Where it is now, and how it gets into a cluster."""
+    """Return the confirmation for a saved file and, for a .crm file, the command that loads it."""
     if not is_drawing(path):
         return f"saved: {path}"
     return f"saved: {path}\nOn a node, `hashell configure load update {path.name}` puts it into the cluster."
 
 
 class FileBox(ModalScreen[str]):
-    """Ends with a path, or '' when it was left."""
+    """A file name prompt. Its result is the path, or '' if cancelled."""
 
     DEFAULT_CSS = """
     FileBox { align: center middle; }
@@ -34,7 +34,7 @@ class FileBox(ModalScreen[str]):
     BINDINGS = [Binding("escape", "cancel", "Cancel")]
 
     def __init__(self, question: str, proposed: str, key: str) -> None:
-        """key: what Enter does, in a word."""
+        """Create the prompt. `key` labels the Enter key, such as Save or Load."""
         super().__init__()
         self._question, self._proposed, self._key = question, proposed, key
 

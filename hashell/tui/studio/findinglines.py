@@ -1,4 +1,4 @@
-"""What is wrong with a draft, in the few lines below its tree: whole and with what helps, if there is room for that."""
+"""The summary of a draft's errors and warnings below the configuration tree."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from collections.abc import Iterator, Sequence
 from hashell.authoring.draft.draft import Finding
 from hashell.tui.studio.keys import here
 
-#: Lines that there are. Each is a text and its word in the palette.
+# Number of lines available. Each is a text with a palette style name.
 _ROOM = 4
 Lines = list[tuple[str, str]]
 
 
 def finding_lines(findings: Sequence[Finding], width: int) -> Lines:
-    """At most so many as there is room for; the review lists them all."""
+    """Fit the findings into the available lines, dropping remedies first. The review screen lists them in full."""
     for with_remedy in (True, False):
         whole = [line for each in findings for line in _whole(each, max(width, 20), with_remedy)]
         if len(whole) <= _ROOM:

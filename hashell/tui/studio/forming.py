@@ -1,4 +1,4 @@
-"""Making forms for the configuration view: agents may have to be asked, so it is done in the draft's thread."""
+"""Construction of forms in the draft's worker thread, because it may have to run agents for their metadata."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from hashell.tui.studio.desk import Desk
 
 
 async def form_in(desk: Desk, make: Callable[[Configuration, ClusterAgents], Form]) -> Form:
-    """A form over the draft as it is now. It keeps to that while it is filled in. Raises HashellError."""
+    """Build a form from a snapshot of the draft, unaffected by later changes. Raises HashellError."""
 
     def work(draft: Draft) -> Form:
         return make(Configuration(draft.config.root, draft.agents, CrmParser()), draft.agents)

@@ -1,4 +1,4 @@
-"""A form on the screen: one line a field, what is required first, the rest folded away until it is wanted."""
+"""The form widget: one field per line, required fields first, and the others in folded sections."""
 
 from __future__ import annotations
 
@@ -23,22 +23,22 @@ from hashell.tui.studio.editing import Editor
 from hashell.tui.studio.keys import here
 from hashell.tui.studio.picklist import Item, PickList
 
-#: Widest name of a field, in cells.
+# Maximum width of a field label, in cells.
 _WIDEST = 24
-#: Fields that take several of their choices.
+# Field kinds that allow multiple choices.
 _SEVERAL = ("resources", "levels", "nodes")
-#: Lines of a text about a form or a field.
+# Maximum lines of a form's or field's description.
 _LINES = 3
 
 
-#: While a field has the focus; {} is for what only some fields offer.
+# Key hints while a field has focus; {} is for field-specific keys.
 KEYS = "Enter Done  Tab Next field  {}^S Review  Esc Leave it as it was"
 
 
 class FieldInput(Input):
-    """Where the value of a field is typed. Space opens the list of its choices, where a blank means nothing.
+    """The input of a form field. Space opens its list of choices wherever a literal space would be meaningless.
 
-    proposed: what is typed takes the place of the value.
+    With `proposed`, the value is a suggestion that typing replaces.
     """
 
     def __init__(self, field: Field, value: str, proposed: bool = False) -> None:
@@ -69,7 +69,7 @@ class FieldInput(Input):
         await super()._on_key(event)
 
     def choose(self) -> None:
-        """Open the list of choices; what is chosen is typed, behind the others where there may be several."""
+        """Open the list of choices and insert the selection, appending it in a multi-value field."""
         several = self.field.kind in _SEVERAL
 
         def search(text: str) -> list[Item]:
@@ -89,7 +89,7 @@ class FieldInput(Input):
 
 
 class FieldRow(Horizontal):
-    """A field: its mark and name, and where its value is typed."""
+    """One line of a form: a status marker, the field's label and its input."""
 
     DEFAULT_CSS = """
     FieldRow { height: 1; }
@@ -111,10 +111,7 @@ class FieldRow(Horizontal):
             yield Static("▾", classes="choose", markup=False)
 
     def tell(self, fault: str, wide: int) -> None:
-        """Mark what is wrong: a cross for a value that cannot be, a star for one that has to be there.
-
-        wide: the room for the name, in cells.
-        """
+        """Draw the label in `wide` cells, marked ✗ if the value is invalid or * if the field is required."""
         value = self.query_one(FieldInput).value
         mark = "✗" if fault and value else "*" if self.field.required else " "
         name = label(self.field)
@@ -130,7 +127,7 @@ class FieldRow(Horizontal):
 
 
 class Fold(Static, can_focus=True):
-    """The line of a part that is folded away."""
+    """The line that stands for a folded section of a form."""
 
     DEFAULT_CSS = """
     Fold { height: 1; color: $text-muted; text-wrap: nowrap; text-overflow: ellipsis; }
@@ -158,11 +155,11 @@ class Fold(Static, can_focus=True):
 
 
 class Fields(VerticalScroll, can_focus=False, inherit_bindings=False):
-    """Scrolls with the cursor: the arrows go from field to field, also in a long form."""
+    """A scroll container without key bindings, so that the arrow keys move between fields even in a long form."""
 
 
 class Paragraph(Static):
-    """A text with some lines of room; where there is more of it, it ends with `…`."""
+    """A wrapped text limited to a few lines, truncated with `…`."""
 
     def __init__(self, text: str = "", *, id: str) -> None:
         super().__init__(text, id=id, markup=False)
@@ -181,7 +178,7 @@ class Paragraph(Static):
 
 
 class FormView(Editor):
-    """Shows a form and says at each key what it means. Enter takes it, or goes to what is missing."""
+    """An editor that shows a form and validates it on each key. Enter accepts it or moves to the first error."""
 
     DEFAULT_CSS = """
     FormView #form-about { color: $text-muted; height: auto; max-height: 3; margin-bottom: 1; }
@@ -200,13 +197,13 @@ class FormView(Editor):
     def __init__(
         self, form: Form, given: Mapping[str, str] | None = None, typed: Mapping[str, str] | None = None
     ) -> None:
-        """given: values that are known already. typed: those that count as the user's changes."""
+        """Create the view. `given` holds initial values, and `typed` values that count as the user's edits."""
         super().__init__()
         self.form, self._given = form, {**form.values, **(given or {})}
         self._typed = dict(typed or {})
-        self._judged: dict[str, str] | None = None  #: the values that it was last found out about
+        self._judged: dict[str, str] | None = None  # the values last validated
         self.faults: dict[str, str] = {}
-        self._refused = ""  #: why it cannot be taken although no field is wrong by itself
+        self._refused = ""  # an error of the form as a whole, not of one field
 
     def _row(self, field: Field, values: Mapping[str, str]) -> FieldRow:
         value = values.get(field.key, "")
@@ -215,7 +212,7 @@ class FormView(Editor):
 
     @property
     def values(self) -> dict[str, str]:
-        """What stands on the screen. A message about it may still be on its way when a key takes the form."""
+        """The current values, read from the widgets because change messages may still be queued."""
         known = {**self._given, **self._typed}
         shown = {each.field.key: each.value for each in self.query(FieldInput)}
         return known | {key: value for key, value in shown.items() if value != known.get(key, "")}
@@ -247,24 +244,24 @@ class FormView(Editor):
         yield Paragraph(id="form-text")
 
     def on_mount(self) -> None:
-        self._judge(say=not self.form.subject or self.is_typed)  # what is only looked at changes nothing
+        self._judge(say=not self.form.subject or self.is_typed)  # merely opening an object is not a change
 
     def focus_first(self) -> None:
-        """Every form begins on its first line, whatever is missing: Enter leads there."""
+        """Focus the first field, even if a later one is missing; Enter moves to that."""
         first = next(iter(self.query(FieldInput)), None)
         if first is not None:
             first.focus()
 
-    # -- what is typed ----------------------------------------------------------------------------------------------
+    # -- validation -------------------------------------------------------------------------------------------------
 
     def on_input_changed(self, event: Input.Changed) -> None:
         event.stop()
-        if self.values != self._judged:  # of several letters that wait the first finds out about all
+        if self.values != self._judged:  # one validation covers all queued keystrokes
             self._judge()
             self._explain()
 
     def _judge(self, *, say: bool = True) -> None:
-        """Find out what the form says now, and what is wrong with it."""
+        """Validate the fields and mark errors. With `say`, also post the resulting statement."""
         values = self._judged = self.values
         self.faults = faults_in(self.form, values)
         rows = self.query(FieldRow)
@@ -285,21 +282,18 @@ class FormView(Editor):
         self.post_message(self.Changed(statement, said))
 
     def _is_begun(self, field: Field) -> bool:
-        """Whether somebody is in the middle of a value that may still become right."""
+        """Return whether the focused field holds a partial value that may still become valid."""
         focused = self.screen.focused
         here = isinstance(focused, FieldInput) and focused.field is field
         return here and field.may_become(self.values.get(field.key, ""))
 
     def on_descendant_focus(self) -> None:
         if self.faults:
-            self._judge(say=False)  # what was only begun in another field is wrong by now
+            self._judge(say=False)  # a partial value is an error once its field loses focus
         self._explain()
 
     def _explain(self) -> None:
-        """Say at the foot of the screen what the field under the cursor is, or what is wrong with it.
-
-        All that an agent says of it is a text of several lines, which has its place below the fields.
-        """
+        """Show the focused field's summary or error in the footer, and its long description below the form."""
         focused = self.screen.focused
         whole = " ".join(focused.field.text.split()) if isinstance(focused, FieldInput) else ""
         below = self.query_one("#form-text", Paragraph)
@@ -339,20 +333,20 @@ class FormView(Editor):
             return None
 
     def action_walk(self, step: int) -> None:
-        """To the line above or below."""
+        """Move the focus by `step` lines."""
         lines: list[Widget] = list(self.query("FieldInput, Fold"))
         focused = self.screen.focused
         if focused in lines:
             lines[min(max(lines.index(focused) + step, 0), len(lines) - 1)].focus()
 
     async def on_fold_opened(self, event: Fold.Opened) -> None:
-        """Put the fields of a part in the place of its line."""
+        """Replace a folded section's line with its fields."""
         fold = event.fold
         values = self.values
         rows = [self._row(field, values) for field in fold.section.fields]
         scroll = self.query_one(VerticalScroll)
         title = Static(f"▾ {fold.section.title}", markup=False)
         await scroll.mount(title, *rows, before=fold)
-        self.screen.set_focus(rows[0].query_one(FieldInput))  # before its line goes, which would pass the focus on
+        self.screen.set_focus(rows[0].query_one(FieldInput))  # before the removal, which would move the focus
         await fold.remove()
         self._judge(say=False)

@@ -1,4 +1,4 @@
-"""The constraint graph, walked with the arrows: from a resource along a line to the next one."""
+"""The constraint graph widget, in which the arrow keys follow edges between resources."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _KEYS = "▶ starts after  ● runs with  ✗ apart  ←↑↓→ Walk  Enter Op
 
 
 class GraphCanvas(ScrollView, can_focus=True):
-    """The drawing. What is selected is a spot, or a line that was taken from a spot."""
+    """The scrollable constraint graph. The selection is an item in a box, or an edge followed from one."""
 
     DEFAULT_CSS = "GraphCanvas { height: 1fr; scrollbar-size: 1 1; }"
     BINDINGS = [
@@ -41,26 +41,26 @@ class GraphCanvas(ScrollView, can_focus=True):
     ]
 
     class Moved(Message):
-        """Something else is selected."""
+        """Posted when the selection changes."""
 
     class Opened(Message):
-        """The selected thing is wanted."""
+        """Posted when the user opens the selected object."""
 
     def __init__(self, wanted: str = "") -> None:
         super().__init__()
-        self._wanted = wanted  #: the id of what to begin with
+        self._wanted = wanted  # id of the initial selection
         self.drawing = Drawing()
         self.spot: Spot | None = None
-        self.track: Track | None = None  #: the selected line; `spot` is where one came from
-        self.link = 0  #: which rule of the selected line
+        self.track: Track | None = None  # the selected edge; `spot` is where it was entered
+        self.link = 0  # index of the selected constraint on that edge
         self._configuration: etree._Element | None = None
-        self._width = 0  #: that it was drawn for
+        self._width = 0  # width of the current layout
         self._styles: dict[str, Style] = {}
 
     # -- data ---------------------------------------------------------------------------------------------------
 
     def show(self, configuration: etree._Element) -> None:
-        """Draw another configuration; the selection keeps to its thing."""
+        """Draw a new configuration, keeping the same object selected."""
         self._configuration = configuration
         self._draw()
 
@@ -75,7 +75,7 @@ class GraphCanvas(ScrollView, can_focus=True):
         self.select(wanted)
 
     def select(self, subject: str) -> bool:
-        """Go to a resource or a rule by its id; whether it is there."""
+        """Select a resource or constraint by id, and return whether it exists."""
         spot = next((one for one in self.drawing.spots if one.subject == subject), None)
         track = next((one for one in self.drawing.tracks if any(link.id == subject for link in one.links)), None)
         if spot is None and track is not None:
@@ -88,13 +88,13 @@ class GraphCanvas(ScrollView, can_focus=True):
 
     @property
     def subject(self) -> str:
-        """The id of what is selected; '' if nothing is."""
+        """The id of the selected object, or ''."""
         if self.track is not None:
             return self.track.links[self.link].id
         return self.spot.subject if self.spot is not None else ""
 
     def rules_here(self) -> list[str]:
-        """The ids of the rules of the selected resource, or the one that is selected."""
+        """Return the ids of the selected resource's constraints, or of the selected constraint."""
         if self.track is not None or (self.spot is not None and self.spot.is_rule):
             return [self.subject]
         drawing = self.drawing
@@ -104,13 +104,13 @@ class GraphCanvas(ScrollView, can_focus=True):
     # -- moving -------------------------------------------------------------------------------------------------
 
     def _beside(self, side: int) -> list[Track]:
-        """The lines that leave the selected spot to one side, from the top."""
+        """Return the edges on the left (-1) or right (1) of the selected item, from top to bottom."""
         spot = self.spot
         found = [t for t in self.drawing.tracks if spot is (t.right if side < 0 else t.left)]
         return sorted(found, key=lambda t: (t.left if side < 0 else t.right).y)
 
     def action_along(self, side: int) -> None:
-        """Onto a line, from it to its end, or to the next box where there is no line."""
+        """Move sideways: onto an edge, from an edge to its end, or to the nearest box if there is no edge."""
         if self.track is not None:
             self.spot, self.track = (self.track.left if side < 0 else self.track.right), None
         elif tracks := self._beside(side):
@@ -120,7 +120,7 @@ class GraphCanvas(ScrollView, can_focus=True):
         self._follow()
 
     def _near(self, side: int) -> Spot | None:
-        """The nearest spot of another box to one side."""
+        """Return the nearest item of another box on the left (-1) or right (1)."""
         here = self.spot
         if here is None:
             return None
@@ -128,7 +128,7 @@ class GraphCanvas(ScrollView, can_focus=True):
         return min(found, key=lambda s: (abs(s.y - here.y) * 3 + abs(s.x - here.x), s.y), default=None)
 
     def action_next(self, step: int) -> None:
-        """The next rule on the same side, or the next thing above or below."""
+        """Move up or down: to the next constraint if an edge is selected, otherwise to the nearest item."""
         if self.track is not None:
             side = -1 if self.spot is self.track.right else 1
             rules = [(track, number) for track in self._beside(side) for number in range(len(track.links))]
@@ -167,7 +167,7 @@ class GraphCanvas(ScrollView, can_focus=True):
             self.action_open()
 
     def _follow(self) -> None:
-        """Scroll to what is selected, and draw."""
+        """Scroll the selection into view and redraw."""
         place = self.spot
         if self.track is not None:
             place = self.track.right if place is self.track.left else self.track.left
@@ -191,7 +191,7 @@ class GraphCanvas(ScrollView, can_focus=True):
         self._styles = palette(self.app.current_theme)
 
     def render_line(self, y: int) -> Strip:
-        """One row of what is seen."""
+        """Render one visible line of the graph."""
         left, row = int(self.scroll_offset.x), int(self.scroll_offset.y) + y
         width, ground = self.size.width, self.rich_style
         cells = [(" ", ground)] * width
@@ -221,7 +221,7 @@ class GraphCanvas(ScrollView, can_focus=True):
 
 
 class GraphView(Vertical):
-    """The graph, and below it what the rules of the selected thing say. wanted: the id of what to begin with."""
+    """The constraint graph, with the selection's constraints listed below it. `wanted` is the id to select first."""
 
     DEFAULT_CSS = """
     GraphView { height: 1fr; }
@@ -229,7 +229,7 @@ class GraphView(Vertical):
     """
 
     class Chosen(Message):
-        """A resource or a rule is to be opened."""
+        """Posted when the user opens a resource or constraint."""
 
         def __init__(self, subject: str) -> None:
             super().__init__()

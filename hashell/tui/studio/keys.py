@@ -1,6 +1,6 @@
-"""The one table of what the configuration view can do: keys, the line at the bottom, help and the box of all actions.
+"""The editor's command table, from which its key bindings, footer, help and find box entries are generated.
 
-No key of it changes a cluster on the board.
+None of these keys changes the cluster if it is pressed on the board.
 """
 
 from __future__ import annotations
@@ -33,14 +33,14 @@ COMMANDS: tuple[Command, ...] = (
     Command("escape", "leave", "Board", "back to the board; the draft stays", "Look", "Esc", footer=1),
 )
 
-#: Letters that mean nothing here, and the command that has the same one, small or big.
+# Maps unbound letters to the command bound to the same letter in the other case.
 MISTYPED = {
     other: command
     for command in COMMANDS
     if len(command.key) == 1 and (other := command.key.swapcase()) not in {each.key for each in COMMANDS}
 }
 
-#: How commands of the shell begin, and the action that does the same; {} is what it is done to.
+# Shell command prefixes and their equivalent actions; {} stands for the target.
 _ACTIONS = {
     "configure edit {}": "edit",
     "configure monitor {}": "edit",
@@ -61,6 +61,6 @@ _WAYS = {
 
 
 def here(text: str, *, reviewed: bool = False) -> str:
-    """An advice as somebody follows it who sees the configuration; reviewed: or its review."""
+    """Replace the commands suggested in `text` with editor keys or, with `reviewed`, those of the review screen."""
     ways = {**_WAYS, "configure commit force": "y"} if reviewed else _WAYS
     return advised(text, lambda command: done_by(command, ways) or f"`{command}`")

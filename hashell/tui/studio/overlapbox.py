@@ -1,4 +1,4 @@
-"""Asks whose version stays of what both the draft and somebody else have changed."""
+"""The dialog that resolves a conflict between the draft and another user's commit."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from hashell.tui.studio.colours import difference_text
 
 
 class OverlapBox(ModalScreen[bool | None]):
-    """Ends with whether the version of the draft is taken, or None when it was left."""
+    """The conflict dialog. Its result is whether the draft's version wins, or None if cancelled."""
 
     DEFAULT_CSS = """
     OverlapBox { align: center middle; }

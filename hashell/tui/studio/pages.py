@@ -1,4 +1,4 @@
-"""The pages of the configuration view that need the whole screen: the constraint graph, and what fences each node."""
+"""The editor's full-screen pages: the constraint graph and the fence devices."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from hashell.tui.view import ClusterView
 
 
 class GraphScreen(Screen[str]):
-    """Ends with the id of what is to be opened, or ''. wanted: what to begin with."""
+    """The constraint graph screen, starting at the object `wanted`. Its result is the id to edit, or ''."""
 
     BINDINGS: ClassVar = [Binding("escape,q,G", "leave", "Back")]
 
@@ -31,7 +31,7 @@ class GraphScreen(Screen[str]):
         yield GraphView(self._config, self._wanted)
 
     def show(self, config: Configuration) -> None:
-        """The draft has changed, or the cluster beneath it. Only other rules and resources move the picture."""
+        """Redraw the graph if the configuration has changed. Status changes are ignored."""
         before, self._config = self._config, config
         if not same(before.configuration, config.configuration):
             for graph in self.query(GraphView):
@@ -45,7 +45,7 @@ class GraphScreen(Screen[str]):
 
 
 class FencingScreen(Screen[FencingPage.Chosen | FencingPage.Wanted | FencingPage.SwitchedOn | None]):
-    """Ends with what is to be opened, added or switched on, if anything."""
+    """The fencing screen. Its result is a request to edit or add a device or to enable fencing, or None."""
 
     BINDINGS: ClassVar = [Binding("escape,q,F", "leave", "Back")]
 
@@ -58,7 +58,7 @@ class FencingScreen(Screen[FencingPage.Chosen | FencingPage.Wanted | FencingPage
         yield FencingPage(self._cib, self._ask)
 
     def show(self, cib: etree._Element) -> None:
-        """The draft has changed, or the cluster beneath it."""
+        """Update the page after a change of the draft or the cluster."""
         self._cib = cib
         for page in self.query(FencingPage):
             page.show(cib)

@@ -1,4 +1,4 @@
-"""A list to choose from, which gets shorter while one types."""
+"""A selection dialog that filters its list as the user types."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ from textual.widgets.option_list import Option
 
 from hashell.tui.keyline import KeyLine
 
-#: A value, how it is called, and what it is.
+# A list entry: value, label and description.
 Item = tuple[str, str, str]
 
 
 class PickList(ModalScreen[str | None]):
-    """Ends with the value that was chosen, or None. search: what is to be listed for a text, the best first.
+    """A searchable list whose result is the selected value, or None. `search` returns the matches, best first.
 
-    several: Space marks some, and the values come with blanks between them.
+    With `several`, Space marks entries, and the result is their values separated by spaces.
     """
 
-    widest: ClassVar = 26  #: of the names, in cells
+    widest: ClassVar = 26  # maximum label width, in cells
     DEFAULT_CSS = """
     PickList { align: center middle; }
     PickList > Vertical {
@@ -67,12 +67,12 @@ class PickList(ModalScreen[str | None]):
         self.call_after_refresh(self._keep_height)
 
     def _keep_height(self) -> None:
-        """The line in which one types stays where it is while the list gets shorter."""
+        """Fix the list's minimum height, so that the input line does not move as the list shrinks."""
         options = self.query_one(OptionList)
         options.styles.min_height = options.size.height
 
     def list_again(self, *, keep: bool = False) -> None:
-        """List what fits the text now. keep: the cursor stays on what it was on."""
+        """Refill the list for the current search text. With `keep`, the cursor stays on its entry."""
         index = self.query_one(OptionList).highlighted
         before = self.items[index] if keep and index is not None else None
         self.items = self._search(self.query_one(Input).value)
@@ -86,7 +86,7 @@ class PickList(ModalScreen[str | None]):
         return "" if self._marked is None else "[x] " if value in self._marked else "[ ] "
 
     def renew(self) -> None:
-        """More is known now, unless the box is being closed."""
+        """Refresh the list after new data has arrived, unless the dialog is closing."""
         if self.query(OptionList):
             self.list_again(keep=True)
 
@@ -106,7 +106,7 @@ class PickList(ModalScreen[str | None]):
         self._take(event.option_index)
 
     def _take(self, index: int | None) -> None:
-        if index is None or not self.is_current:  # of two clicks in a row the second comes too late
+        if index is None or not self.is_current:  # the second click of a double click arrives after closing
             return
         value = self.items[index][0]
         if self._marked:
@@ -115,7 +115,7 @@ class PickList(ModalScreen[str | None]):
         self.take(value)
 
     def take(self, value: str) -> None:
-        """What was listed under this value is chosen."""
+        """Close the dialog with the selected value."""
         self.dismiss(value)
 
     def action_walk(self, step: int) -> None:
@@ -128,7 +128,7 @@ class PickList(ModalScreen[str | None]):
 
 
 def _row(name: str, about: str, wide: int) -> Text:
-    """One line: the name, and behind it what it is, as far as there is room."""
+    """Render an entry's label and description, truncated to one line."""
     shown = name if len(name) <= wide else f"{name[: wide - 1]}…"
     row = Text(f"{shown:<{wide}}  ", no_wrap=True, overflow="ellipsis")
     return row.append(about, "dim")

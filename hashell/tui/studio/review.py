@@ -1,4 +1,4 @@
-"""The last look at a draft: what would stop and for whom, what is wrong, what is different; and then the commit."""
+"""The review screen, which shows a draft's effects, errors and diff, and commits it."""
 
 from __future__ import annotations
 
@@ -46,9 +46,9 @@ from hashell.tui.wayin import Cut, address_of, fenced_here, what_is_cut
 
 T = TypeVar("T")
 
-#: How often it is looked whether the draft or the cluster is another one by now, in seconds.
+# Seconds between checks for changes to the draft or the cluster.
 _LOOK_SECONDS = 0.5
-#: How long a commit waits for another node to ask, when the one that was asked is lost, in seconds.
+# Seconds that a commit waits for another node after losing the connected one.
 _AWAY_SECONDS = 30.0
 _LOOKING = "looking at what would happen …"
 _ONLY_LOOKED = (
@@ -67,9 +67,9 @@ _DONE_KEYS = "↑↓ Scroll  Esc Back to the configuration"
 
 
 class Review(Asking, Screen[None]):
-    """Nothing reaches the cluster before `y` is pressed here. known: what would happen, if that was worked out.
+    """The review screen. The draft reaches the cluster only when `y` is pressed. `known` is a cached forecast.
 
-    It keeps up with the cluster, so that what it tells is what a commit would do at that moment.
+    The preview follows the cluster, so it always shows what a commit would do at that moment.
     """
 
     DEFAULT_CSS = """
@@ -87,17 +87,17 @@ class Review(Asking, Screen[None]):
         super().__init__()
         self._desk, self._view, self._styles = desk, view, styles
         self._findings: Sequence[Finding] = ()
-        self._forecast: Forecast | None = None  #: there as soon as it can be committed
+        self._forecast: Forecast | None = None  # a commit is possible only once this is set
         self._known = desk.picture.config.root, known
-        self._seen: etree._Element | None = None  #: the draft that was looked at last
-        self._shown: etree._Element | None = None  #: the draft whose plan stands here
-        self._news = ""  #: what is to be said as soon as the plan is true again
+        self._seen: etree._Element | None = None  # the draft last examined
+        self._shown: etree._Element | None = None  # the draft whose preview is on screen
+        self._news = ""  # message to show once the preview is current again
         self._engine = Engine()
-        self._asking = asyncio.Lock()  #: the engine answers one question after the other
+        self._asking = asyncio.Lock()  # the simulation process handles one request at a time
         self._busy = self._committed = False
         self._before = desk.picture.original.root  #: the cluster as it was when the commit began
         self._back: WayBack | None = None
-        self._losses: LossWatch | None = None  #: of nodes that are fenced for the change
+        self._losses: LossWatch | None = None  # detects nodes fenced after the commit
         self._usual = view.watched.source
         self._file = self._usual.path if isinstance(self._usual, FileSource) else None
         self._keys = _KEYS.format(f"Save {self._file.name}" if self._file else "Commit")
@@ -107,14 +107,14 @@ class Review(Asking, Screen[None]):
         with VerticalScroll():
             yield Static(id="review-text", markup=False)
         yield Static(id="review-state", markup=False)
-        yield KeyLine(_READING_KEYS, id="review-keys")  # nothing is seen yet
+        yield KeyLine(_READING_KEYS, id="review-keys")  # no commit key until the preview is shown
 
     def on_mount(self) -> None:
         self.query_one(VerticalScroll).focus()
         self.run_worker(self._keep_up(), group="look")
 
     async def _keep_up(self) -> None:
-        """Show the draft, and again when others or the cluster change what would happen."""
+        """Keep the preview current until the draft is committed, prompting to resolve any conflicts."""
         while not self._committed:
             if not self._busy and self._desk.overlaps and not await self._settle():
                 self.dismiss()
@@ -127,7 +127,7 @@ class Review(Asking, Screen[None]):
             await asyncio.sleep(_LOOK_SECONDS)
 
     async def _settle(self) -> bool:
-        """Have it decided whose version stays of what others have changed, too. False: not now."""
+        """Ask the user to resolve each merge conflict. Return False if they cancel."""
         settled: dict[str, bool] = {}
         for overlap in self._desk.overlaps:
             mine = await self.app.push_screen_wait(OverlapBox(overlap, self._styles))
@@ -138,7 +138,7 @@ class Review(Asking, Screen[None]):
         return True
 
     async def _look(self) -> None:
-        """Read the draft, and have it computed what would happen."""
+        """Validate the draft, simulate it and display the review."""
         if self._forecast is None and not self._news:
             self._say(_LOOKING)
         findings, lines = await self._desk.do(lambda draft: (draft.findings(), draft.difference()))
@@ -154,7 +154,7 @@ class Review(Asking, Screen[None]):
             async with self._asking:
                 known = await self._engine.forecast(seen, silent, before)
         later = await asyncio.to_thread(put_off, seen)
-        if self._busy or not self._is_shown(seen):  # it is being committed as it was shown, or is another one by now
+        if self._busy or not self._is_shown(seen):  # a commit has started, or the draft has changed
             return
         self._findings, self._shown = findings, seen
         alone = isinstance(self._usual, LiveSource) and before.get("have-quorum") == "0"
@@ -169,12 +169,12 @@ class Review(Asking, Screen[None]):
         self._forecast = known
 
     def _is_shown(self, draft: etree._Element | None) -> bool:
-        """Whether the draft is still this one; what runs where is not a part of it."""
+        """Return whether `draft` has the same configuration as the current draft, ignoring status."""
         now = self._desk.picture.config.root
         return now is draft or (draft is not None and same(draft.find("configuration"), now.find("configuration")))
 
     def _look_again(self, news: str = "") -> None:
-        """What stands here is not true any more, and nothing is committed before it is."""
+        """Invalidate the preview, which blocks commits until it has been recomputed."""
         self._seen = self._forecast = None
         self._news = news
         self._say(_FIRST, "warn")
@@ -183,7 +183,7 @@ class Review(Asking, Screen[None]):
         self._write("state", Text(text, self._styles.get(word, Style())))
 
     def _write(self, part: str, text: Text | str) -> None:
-        """Fill a part of the screen; it is not there any more when an answer comes after it was left."""
+        """Update a text widget. Does nothing if a late result arrives after the screen has closed."""
         for each in self.query(f"#review-{part}").results(Static):
             each.update(text)
 
@@ -192,7 +192,7 @@ class Review(Asking, Screen[None]):
             heading.tell(title)
 
     def _offer(self, keys: str) -> None:
-        """Say what keys do now."""
+        """Replace the key hints."""
         for line in self.query(KeyLine):
             line.tell(keys)
 
@@ -215,7 +215,7 @@ class Review(Asking, Screen[None]):
             cib = as_it_would_run(self._findings, self._desk.picture.config)
             lines = await self._engine.ask("losses", cib, ring=self._view.live.ring)
         self._say("")
-        if self.is_current:  # nobody wants to read it who has gone on
+        if self.is_current:  # the user may have left this screen
             self.app.push_screen(Page("If a node were lost after this change", lines or ["nobody can tell"]))
 
     # -- the commit ---------------------------------------------------------------------------------------------
@@ -280,15 +280,15 @@ class Review(Asking, Screen[None]):
                 self._back.is_done = True
 
     def _place(self) -> Source | None:
-        """The way that the draft takes now: a lost node may have led the view to another one."""
+        """Return the source currently in use, which may be a fallback node."""
         return self._view.watched.source or self._usual
 
     def _only_looks(self) -> bool:
-        """Whether the board has gone to a node by which nothing can be changed, as one does from host to host."""
+        """Return whether the monitor has failed over to a read-only SSH connection."""
         return self._view.watched.source is None
 
     async def _by_any_node(self, work: Callable[[], Awaitable[T]]) -> T:
-        """Do it; when the node that is asked is lost, again by the one to which the board goes. Raises HashellError."""
+        """Run `work`, retrying through the monitor's next node if the current one is lost. Raises HashellError."""
         until = time.monotonic() + _AWAY_SECONDS
         while True:
             asked = self._place()
@@ -302,9 +302,9 @@ class Review(Asking, Screen[None]):
             await asyncio.sleep(_LOOK_SECONDS)
 
     async def _answered(self, work: Callable[[], Awaitable[T]], asked: Source | None, until: float) -> T:
-        """Its result. It is broken off when the board has left the node that is asked, or hears of none for too long.
+        """Return the result of `work`. Interrupt it if the monitor switches nodes or is still disconnected at `until`.
 
-        Whatever that node still does with it does no harm: a change is made once, however often it is asked for.
+        The old node may still process the request. That is harmless, because a repeated commit is applied only once.
         """
         task = asyncio.ensure_future(work())
         while not (await asyncio.wait({task}, timeout=_LOOK_SECONDS))[0]:
@@ -315,24 +315,24 @@ class Review(Asking, Screen[None]):
         return task.result()
 
     async def _failed(self, error: HashellError) -> None:
-        """Say why it is not committed, or not followed any more."""
-        if self._committed:  # whoever has lost his way in needs the way back
+        """Report why the commit failed, or why its progress can no longer be followed."""
+        if self._committed:  # keep the rollback armed: the user may be locked out
             self._say(f"It is committed, and the cluster cannot be followed: {error.diagnostics[0].text()}", "warn")
             return
-        if error.exit_code in AWAY:  # it may come into force when the node goes on: the way back stays, too
+        if error.exit_code in AWAY:  # the node may still apply it, so keep the rollback armed
             self._say(_ONLY_LOOKED.format(self._usual) if self._only_looks() else _NO_ANSWER, "bad")
             return
         await self._give_up_way_back()
         notes = await self._desk.do(lambda draft: draft.notes.taken())
         if isinstance(error.diagnostics[0], Conflict):
-            with contextlib.suppress(HashellError):  # else the view brings it in a moment
+            with contextlib.suppress(HashellError):  # the monitor's feed delivers the CIB shortly anyway
                 await self._desk.follow(await self._desk.do(lambda draft: draft.present()))
             self._look_again(_OTHERS)
         else:
             self._say("\n".join([*(here(str(one), reviewed=True) for one in error.diagnostics), *notes]), "bad")
 
     async def _follow(self, before: etree._Element, notes: list[str]) -> None:
-        """Tell how far the cluster is, and how it ended; no more when it is taken back, which is said elsewhere."""
+        """Show a commit's progress and outcome. Stop if it is rolled back, which is reported separately."""
         back = self._back
 
         def tell(doing: str) -> None:
@@ -353,14 +353,14 @@ class Review(Asking, Screen[None]):
             self.run_worker(self._go_on(before, notes), group="look")
         elif back is not None:
             self._say("It is done.")
-            self.run_worker(self._go_on(before, notes), group="look")  # whoever keeps it relies on that
+            self.run_worker(self._go_on(before, notes), group="look")  # the user relies on this when confirming
         else:
             done = [saved(self._file.absolute())] if self._file else ["done", *notes]
             self.notify("\n".join(done), markup=False)
             self.dismiss()
 
     async def _at_rest(self, rest: Callable[[], Awaitable[list[str]]]) -> list[str]:
-        """What is wrong when the cluster is at rest. One that is too busy to answer is asked again."""
+        """Wait until the cluster is idle and return its new problems. Retry if it is too busy to answer."""
         while True:
             try:
                 return await self._by_any_node(rest)
@@ -373,15 +373,15 @@ class Review(Asking, Screen[None]):
     async def _watch_losses(self) -> None:
         source = self._place()
         if self._losses is None and isinstance(source, LiveSource):
-            with contextlib.suppress(HashellError):  # the commit meets the same, and says it
+            with contextlib.suppress(HashellError):  # the commit will hit the same error and report it
                 self._losses = await LossWatch.open(source)
 
     async def _lost(self) -> list[str]:
-        """The nodes that were fenced since the commit began."""
+        """Return a message for each node fenced since the commit began."""
         return [one.text() for one in await self._losses.found("with this change")] if self._losses is not None else []
 
     async def _go_on(self, before: etree._Element, notes: list[str]) -> None:
-        """Keep what is said of a committed draft true for as long as it is read."""
+        """Keep the list of problems after a commit up to date while the screen is open."""
         back, seen = self._back, self._view.live.cib
         while self._back is back:
             if (newer := self._view.live.cib) is not None and newer is not seen:
@@ -392,11 +392,11 @@ class Review(Asking, Screen[None]):
                     self._say("\n".join(said), word)
             await asyncio.sleep(_LOOK_SECONDS)
 
-    # -- the way back -------------------------------------------------------------------------------------------
+    # -- automatic rollback -------------------------------------------------------------------------------------
 
     async def _arm(self, before: etree._Element, wanted: etree._Element) -> None:
-        """Prepare the way back where the change touches the way by which the user came. Raises HashellError."""
-        await self._give_up_way_back()  # of a try that nobody answered
+        """Arm an automatic rollback if the change may disconnect the user. Raises HashellError."""
+        await self._give_up_way_back()  # left over from an attempt that got no reply
         if self._back is not None:
             raise failed(
                 "what came of the try before is being taken back",
@@ -426,7 +426,7 @@ class Review(Asking, Screen[None]):
             self._offer(self._back.keys())
 
     async def _tell_what_is_left(self, ended: str) -> None:
-        """The configuration of before does not bring back what has failed or was fenced meanwhile."""
+        """Keep showing the problems that remain after a rollback, which does not undo failures or fencing."""
         seen = None
         while True:
             if (newer := self._view.live.cib) is not None and newer is not seen:
@@ -448,7 +448,7 @@ class Review(Asking, Screen[None]):
             self.notify(TOO_LATE, severity="warning")
 
     async def _give_up_way_back(self) -> None:
-        """Nothing came of the change. What is being taken back already ends by itself."""
+        """Disarm the rollback of a failed commit. One that has already started runs to completion."""
         if self._back is not None and await self._back.keep():
             self._back = None
             self._offer(self._keys)

@@ -1,4 +1,4 @@
-"""What the review tells of a draft: what would happen and to whom, what is wrong, and what is different."""
+"""The text of the review screen: a draft's effects on services, its errors and its diff."""
 
 from __future__ import annotations
 
@@ -43,9 +43,9 @@ def review_text(
     cut: str = "",
     later: str = "",
 ) -> Text:
-    """before: the CIB as it is without the draft. alone: this part of the cluster has no quorum.
+    """Render the review of a draft against the committed CIB `before`. `alone` means the partition has no quorum.
 
-    cut: what the reader may lose of his own way in. later: what `put_off` says.
+    `cut` warns of losing the user's connection, and `later` of effects deferred by maintenance mode.
     """
     text, vain = Text(), cannot_start(findings, draft)
     if alone:
@@ -64,13 +64,13 @@ def review_text(
 
 
 def put_off(wanted: etree._Element) -> str:
-    """That a plan leaves out what the cluster leaves alone: what is changed or deleted there is hit later."""
+    """Return a warning that effects on unmanaged resources are deferred and missing from the preview, or ''."""
     if not any(pair.get("name") in _LEAVING_ALONE for pair in wanted.iter("nvpair")):
         return ""
     try:
         board = build_board(wanted)
     except HashellError:
-        return ""  # then there is no plan either, and that is told
+        return ""  # the forecast fails too, and reports the error
     later = "What this change stops, moves or restarts there happens when that ends, and is not told below."
     if board.maintenance:
         return f"The cluster is in maintenance. {later}"
@@ -120,7 +120,7 @@ def _parts(
 
 
 def _led_later(before: etree._Element, wanted: etree._Element) -> Iterator[str]:
-    """New clones that something needs promoted: no plan knows when they are, as an agent tells it only once it runs."""
+    """Yield new clones whose promotion a constraint requires. It cannot be predicted until their agent has run."""
     known = {each.get("id") for each in before.iterfind("configuration/resources//primitive")}
     needed = {
         rule.get(end)

@@ -1,4 +1,4 @@
-"""What the configuration view does with rules and fencing: sentences in its tree, the graph, the fencing page."""
+"""Editor actions for constraints, groups and fencing."""
 
 from __future__ import annotations
 
@@ -34,9 +34,9 @@ from hashell.tui.typeahead import OPENING
 
 
 class RuleActions(StudioBase):
-    """The screen opens the editors."""
+    """Key handlers for constraints, groups and fencing. The subclass supplies the methods that open editors."""
 
-    _said: tuple[Configuration | None, dict[str, str]] = (None, {})  #: the sentences of a configuration
+    _said: tuple[Configuration | None, dict[str, str]] = (None, {})  # cached sentences of one configuration
 
     async def open_editor(self, editor: Editor, about: str, title: str) -> None:
         raise NotImplementedError
@@ -48,7 +48,7 @@ class RuleActions(StudioBase):
         raise NotImplementedError
 
     def title_of(self, entry: Entry) -> str:
-        """Rules stand in the tree as what they say."""
+        """Return an object's label in the tree, using the sentence form for constraints."""
         return self._sentence(entry) or super().title_of(entry)
 
     def _sentence(self, entry: Entry) -> str:
@@ -59,11 +59,11 @@ class RuleActions(StudioBase):
         return self._said[1].get(entry.id, "") if entry.section == RULES else ""
 
     def _about(self, entry: Entry | None) -> str:
-        """The whole sentence of a rule: the tree may have no room for it."""
+        """Return the help line for an object. For a constraint it is the full sentence, which the tree may truncate."""
         return (self._sentence(entry) if entry is not None else "") or super()._about(entry)
 
     async def open_rule(self, name: str) -> bool:
-        """Edit a rule as a sentence; False where that cannot say all of it."""
+        """Open a constraint in the sentence editor. Return False if a sentence cannot express all of it."""
         rule = await self.desk.do(lambda draft: rule_of(_copy(draft), name))
         if rule is None:
             return False
@@ -71,7 +71,7 @@ class RuleActions(StudioBase):
         return True
 
     async def action_rule(self) -> None:
-        """A new rule about the service under the cursor."""
+        """Start a new constraint for the selected resource."""
         if not self.may_edit():
             return
         entry = self.outline.entry
@@ -83,7 +83,7 @@ class RuleActions(StudioBase):
         await self.open_editor(RuleView(await self.desk.do(begin)), "", "a new rule")
 
     async def action_group(self) -> None:
-        """Put the service under the cursor together with another one; one that is in a group leads to that."""
+        """Add the selected resource to a new or existing group. If it is already in one, edit that group."""
         if not self.may_edit():
             return
         entry, config = self.outline.entry, self.desk.picture.config
@@ -104,7 +104,7 @@ class RuleActions(StudioBase):
             await self.add("group")
 
     def _ask_for_company(self, name: str, others: Sequence[etree._Element]) -> None:
-        """Ask what else is to be in the group of a service, and open its form."""
+        """Ask which resource or group `name` should join, then open the group's form."""
         groups = {
             object_id(one): Members(self.desk.picture.config.find).read(one) for one in others if one.tag == "group"
         }
@@ -128,7 +128,7 @@ class RuleActions(StudioBase):
         )
 
     async def _join(self, name: str, group: str) -> None:
-        """Open the form of a group with one more member: as the last, which restarts none of the others."""
+        """Open a group's form with `name` appended. Adding it last avoids restarting the other members."""
         try:
             form = await form_in(self.desk, lambda config, agents: form_of(config, agents, group))
         except HashellError as error:
@@ -177,7 +177,7 @@ class RuleActions(StudioBase):
             self.notify("fencing is switched on in the draft; ^S reviews it")
 
     async def _add_device(self, node: str) -> None:
-        """Ask what switches the node off, and open its form. '' while no node is known."""
+        """Ask for a fence agent for `node` ('' if there are no nodes yet) and open its form."""
 
         def chosen(what: str | None) -> None:
             if what is not None:
@@ -191,5 +191,5 @@ class RuleActions(StudioBase):
 
 
 def _copy(draft: Draft) -> Configuration:
-    """The draft for an editor: it is used in another thread, and keeps to what there was."""
+    """Return a snapshot of the draft that an editor can use from another thread."""
     return Configuration(draft.config.root, draft.agents, CrmParser())

@@ -1,4 +1,4 @@
-"""A rule as a sentence: one walks its slots, and chooses or types what stands in them."""
+"""The sentence editor, in which a constraint is written by filling the slots of an English sentence."""
 
 from __future__ import annotations
 
@@ -17,18 +17,18 @@ from hashell.model.diagnostics import HashellError
 from hashell.tui.studio.editing import Editor
 from hashell.tui.themes import palette
 
-#: What the slots after the sentence are called.
+# The two extra slots after the sentence: the constraint id and the accept button.
 NAME, TAKE = "id", "take"
 _EMPTY = "…"
-#: Kinds of fields that take nothing but their choices.
+# Field kinds that accept only their listed choices.
 _LISTED = ("choice", "node", "resource", "resources")
-#: A sentence that says all that it must need not go on.
+# Ends a complete sentence without optional clauses.
 _ENOUGH = Choice("", "nothing more")
 _ONE_NODE = "Each rule has one node: take it, and R makes a rule for the next."
 
 
 class Slots(Static, can_focus=True):
-    """The sentence with the slot of the cursor marked. Letters go into the slot."""
+    """The widget that shows the sentence, highlights the current slot and receives its key presses."""
 
     BINDINGS = [
         Binding("tab,right", "step(1)", show=False),
@@ -41,31 +41,31 @@ class Slots(Static, can_focus=True):
     ]
 
     class Stepped(Message):
-        """To another slot; `to` is its number where it was clicked."""
+        """Posted to move to another slot: by `step`, or to the clicked slot `to`."""
 
         def __init__(self, step: int, to: int = -1) -> None:
             super().__init__()
             self.step, self.to = step, to
 
     class Chose(Message):
-        """The cursor of the choices is to go up or down."""
+        """Posted to move up or down in the list of choices."""
 
         def __init__(self, step: int) -> None:
             super().__init__()
             self.step = step
 
     class Typed(Message):
-        """A letter, or '' for one less."""
+        """Posted for a typed character, or with '' for Backspace."""
 
         def __init__(self, letter: str) -> None:
             super().__init__()
             self.letter = letter
 
     class Emptied(Message):
-        """What is typed or marked is to go."""
+        """Posted to clear the current slot's input."""
 
     class Took(Message):
-        """What is chosen or typed is to stand in the slot."""
+        """Posted to accept the selected or typed value for the current slot."""
 
     def action_step(self, step: int) -> None:
         self.post_message(self.Stepped(step))
@@ -95,7 +95,7 @@ class Slots(Static, can_focus=True):
 
 
 class RuleView(Editor):
-    """Edits one sentence. What is typed is looked for in the choices, or taken as it is where a slot lets it."""
+    """An editor for one constraint sentence. Typing filters the choices, or enters free text if the slot allows it."""
 
     DEFAULT_CSS = """
     RuleView > Slots { height: auto; padding: 1 0; }
@@ -110,10 +110,10 @@ class RuleView(Editor):
     def __init__(self, sentence: Sentence) -> None:
         super().__init__()
         self.sentence = self._first = sentence
-        self.typed: str | None = None  #: what is typed into the slot; None while nothing was
-        self.marked: list[str] = []  #: of a slot that takes several
-        self._is_refused = False  #: what is typed cannot stand there, which is told
-        self._is_decided = bool(sentence.subject)  #: what kind of rule it is
+        self.typed: str | None = None  # pending text in the slot; None if nothing was typed
+        self.marked: list[str] = []  # selections in a multi-value slot
+        self._is_refused = False  # the pending text is invalid, and the error is shown
+        self._is_decided = bool(sentence.subject)  # whether the constraint type has been chosen
         self._offered: list[Choice] = []
         self._place = 0
 
@@ -140,7 +140,7 @@ class RuleView(Editor):
 
     @property
     def slots(self) -> list[str]:
-        """The slots in the order of the sentence, its name, and the place where it is taken."""
+        """The slot names in sentence order, followed by the id and the accept button."""
         return [*(piece.slot for piece in self.sentence.pieces if piece.slot), NAME, TAKE]
 
     @property
@@ -162,18 +162,18 @@ class RuleView(Editor):
         self._draw()
 
     def _marks(self) -> list[str]:
-        """The resources that stand in the slot, where they are several."""
+        """Return the current slot's resources if it holds more than one, else []."""
         words = self.sentence.values.get(self.slot, "").split()
         several = self._takes_several and len(words) > 1
         return [word for word in words if word not in "{}"] if several else []
 
     @property
     def _is_changed(self) -> bool:
-        """Whether something is typed or marked that does not stand in the slot yet."""
+        """Whether there is pending input that has not been stored in the slot."""
         return self.typed is not None or self.marked != self._marks()
 
     def _offer(self) -> None:
-        """List the choices that fit to what is typed."""
+        """List the choices that match the typed text."""
         choices = self.query_one(OptionList)
         field, value = self.field, self.sentence.values.get(self.slot, "")
         wanted = (self.typed or "").lower()
@@ -187,9 +187,9 @@ class RuleView(Editor):
         choices.highlighted = self._best(field, value)
 
     def _best(self, field: Field | None, value: str) -> int | None:
-        """The choice that Enter takes if nobody touches the arrows: what stands there, or what is typed begins.
+        """Return the index of the choice to preselect: the slot's value, or the first match for the typed text.
 
-        Nothing where a name was rubbed out.
+        Nothing is preselected after a name has been erased.
         """
         is_choice = field is not None and field.kind == "choice"
         if self.typed == "" and not is_choice:
@@ -200,7 +200,7 @@ class RuleView(Editor):
         return 0 if self._offered and listed else None
 
     def _said(self, choice: Choice, field: Field | None) -> Text:
-        """Names come before what they are; of the words of the language first what they mean."""
+        """Render a choice: a name before its description, but a keyword after its meaning."""
         if field is not None and field.kind == "choice" and choice.about:
             is_said = choice.value in choice.about.replace(":", " ").split()
             return Text.assemble(choice.about, ("" if is_said else f"  {choice.value}", "dim"))
@@ -208,10 +208,10 @@ class RuleView(Editor):
         wide = max((len(one.value) for one in self._offered), default=0)
         return Text.assemble(f"{mark}{choice.value:<{wide}}", ("  " + choice.about, "dim"))
 
-    # -- what is typed and chosen -----------------------------------------------------------------------------------
+    # -- input ------------------------------------------------------------------------------------------------------
 
     def on_slots_stepped(self, event: Slots.Stepped) -> None:
-        """What was typed is taken on the way: nobody expects it to be gone. What cannot be is said once."""
+        """Store pending input and move to another slot. Invalid input blocks the move once, to show the error."""
         is_known = self._is_refused
         if self._is_changed and not self._take() and not is_known:
             return
@@ -225,7 +225,7 @@ class RuleView(Editor):
         field = self.field
         if field is None:
             return
-        if self._is_refused:  # one begins anew
+        if self._is_refused:  # typing replaces rejected input
             self.typed, self._is_refused = "" if event.letter else self.typed, False
         if event.letter == " " and self._takes_several and self._highlighted is not None:
             name = self._highlighted.value
@@ -269,7 +269,7 @@ class RuleView(Editor):
             self._go(next(iter(after or empty), self._next()))
 
     def _next(self) -> int:
-        """The slot after this one. A sentence that says all that it must is done, unless one wants it to go on."""
+        """Return the index of the next slot, skipping the optional clauses to reach the accept button."""
         last = len(self.slots) - 1
         after = min(self._place + 1, last)
         return last if MORE in (self.slot, self.slots[after]) else after
@@ -281,13 +281,13 @@ class RuleView(Editor):
         self.focus_first()
 
     def _is_open(self, slot: str) -> bool:
-        """Whether it is still to be said: what is missing, and of a new rule what kind it is."""
+        """Return whether a slot still needs input: it is missing or invalid, or is a new constraint's unchosen type."""
         if slot == "relation" and not self._is_decided:
             return True
         return slot in self.sentence.values and slot in self.sentence.faults()
 
     def _take(self) -> bool:
-        """Put what is chosen into the slot; False, with the reason shown, where it cannot stand there."""
+        """Store the pending value in the slot. If it is invalid, show the reason and return False."""
         field, chosen = self.field, self._highlighted
         if field is None:
             return True
@@ -309,10 +309,10 @@ class RuleView(Editor):
         self._say()
         return True
 
-    # -- what is said -----------------------------------------------------------------------------------------------
+    # -- output -----------------------------------------------------------------------------------------------------
 
     def _say(self) -> None:
-        """Tell the screen what the sentence says now."""
+        """Post the sentence's current statement and errors to the screen."""
         faults = tuple(self.sentence.faults().values())
         try:
             statement = None if faults else self.sentence.statement()
@@ -330,7 +330,7 @@ class RuleView(Editor):
         self.post_message(self.Explained(field.about if field is not None else "Enter puts the rule into the draft"))
 
     def _text(self) -> Text:
-        """The sentence, its name below it, and the place where it is taken."""
+        """Render the sentence, followed by its id and the accept button."""
         styles = palette(self.app.current_theme)
         text, number = Text(), 0
         for piece in self.sentence.pieces:

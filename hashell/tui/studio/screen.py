@@ -1,4 +1,4 @@
-"""The configuration view: a tree on the left, an editor on the right, what it would do and what is wrong below."""
+"""The editor's main screen: the object tree on the left, an editor on the right, errors and a preview below."""
 
 from __future__ import annotations
 
@@ -38,12 +38,12 @@ from hashell.tui.view import ClusterView
 
 NOTHING_TO_UNDO = "there is nothing to undo in the draft; what is committed is taken back on the board: Esc z"
 
-_ALL = "*"  #: as an answer: with all that is in it
+_ALL = "*"  # the choice to delete a container with its members
 
 
 @dataclass(frozen=True)
 class Abandoned:
-    """What was typed into an editor that was left, and the draft for which that was opened."""
+    """A cancelled editor with its input and base draft, kept so that undo can reopen it."""
 
     editor: Editor
     about: str
@@ -52,10 +52,9 @@ class Abandoned:
 
 
 class Studio(RuleActions):
-    """The draft of one cluster. Esc goes back to the board; the draft stays.
+    """The configuration editor screen for one cluster. Esc returns to the board and keeps the draft.
 
-    wanted: ids of which the first that there is gets the cursor. begin: an action that is done at once. can_save:
-    whether files may be written.
+    The first existing id in `wanted` is selected, and the action `begin` is run. `can_save` allows writing files.
     """
 
     BINDINGS = [
@@ -78,7 +77,7 @@ class Studio(RuleActions):
         super().__init__(desk, view, can_edit=can_edit)
         self._wanted, self._begin, self._can_save = wanted, begin, can_save
         self.only_passed = begin == "fencing"
-        self._title = ""  #: of the editor
+        self._title = ""  # title of the open editor
         self._abandoned: Abandoned | None = None  #: until the draft is changed
 
     async def on_mount(self) -> None:
@@ -89,14 +88,14 @@ class Studio(RuleActions):
             return
         if (lost := self.desk.take_resumed()) is not None:
             self.notify(lost, timeout=10, markup=False)
-        await self.follow()  # the draft may be from long ago
+        await self.follow()  # a resumed draft may be based on an old CIB
         next((name for name in self._wanted if self.outline.go_to(name)), "")
         self.set_interval(FOLLOW_SECONDS, self.follow)
         if self._begin:
             await self.run_action(self._begin)
 
     def may_edit(self) -> bool:
-        """Whether something can be changed here; says why not."""
+        """Return whether an edit can be started; if not, show the reason."""
         if not self.can_edit:
             self.notify("this view is read-only", severity="warning")
         elif self.editor is not None:
@@ -108,21 +107,21 @@ class Studio(RuleActions):
             self.show_object()
 
     def on_grid_chosen(self, event: Grid.Chosen) -> None:
-        event.stop()  # the board behind has rows to choose, too
+        event.stop()  # the board would handle this message too
         self.run_worker(self.action_edit(), group=OPENING)
 
     # -- editing ------------------------------------------------------------------------------------------------
 
     async def open_editor(self, editor: Editor, about: str, title: str, written: Configuration | None = None) -> None:
-        """Put an editor in the place of the text. about: the id of the object that it replaces, '' for a new one.
+        """Show an editor in the right pane for the object `about` ('' for a new one).
 
-        written: the draft that it shows, the present one by default.
+        `written` is the draft on which its content is based, by default the current one.
         """
         self.written = written or self.desk.picture.config
         await self.close_editor()
         self.edited, self._title, self._abandoned = about, title, None
         self.query_one("#studio-look").display = False
-        self.outline.can_focus = False  # no key may reach the object behind what is edited
+        self.outline.can_focus = False  # keys must not act on the tree during an edit
         self.write("title", title)
         await self.query_one("#studio-work").mount(editor)
         editor.focus_first()
@@ -135,7 +134,7 @@ class Studio(RuleActions):
         self.outline.focus()
 
     async def action_edit(self) -> None:
-        """The form of the object under the cursor, or its text where it has none."""
+        """Edit the selected object as a sentence or form, or as text if it has neither."""
         entry = self.outline.entry
         if entry is None or entry.mark == "-":
             await self.action_text()
@@ -175,9 +174,9 @@ class Studio(RuleActions):
         self.app.push_screen(AddBox(self.desk.picture.config, agents, here, only=only), chosen)
 
     async def add(self, what: str, **given: str) -> None:
-        """An empty form of what was chosen; of what there is already, such as the options, the form of that.
+        """Open a form for a new object, or for an existing singleton such as the cluster options.
 
-        given: values that are known already.
+        `given` holds initial field values.
         """
         if what == AS_TEXT:
             await self.open_editor(TextView("", self.knowledge, self.words), "", "new")
@@ -190,7 +189,7 @@ class Studio(RuleActions):
             await self.open_editor(FormView(form, given), form.subject, form.title)
 
     def on_editor_changed(self, event: Editor.Changed) -> None:
-        if self.editor is None:  # it was taken meanwhile, and what it said is in the draft
+        if self.editor is None:  # already accepted into the draft
             return
         ahead = self.look_away() if event.statement is None else self.look_ahead(event.statement)
         self.run_worker(ahead, group="check", exclusive=True)
@@ -199,9 +198,9 @@ class Studio(RuleActions):
         await self._put(event.statement)
 
     async def _put(self, text: str) -> bool:
-        """Put what was edited into the draft, and go to it. False, and a word to the user, when it cannot be done."""
+        """Apply the edited statement to the draft and select its object. Return False after an error or conflict."""
         edited, written, overlaps = self.edited, self.written.root, list[Overlap | None]()
-        if edited and not self._is_typed:  # it was only looked at, which is no change to undo
+        if edited and not self._is_typed:  # unchanged, so do not create an undo step
             await self.on_editor_left()
             return True
         known = {entry.id for entry in self.desk.picture.entries}
@@ -217,7 +216,7 @@ class Studio(RuleActions):
         return True
 
     def _ask_whose(self, overlap: Overlap, text: str) -> None:
-        """Have it decided whose version stays of what others have changed while it was edited."""
+        """Ask the user to resolve a conflict with a commit made while the object was being edited."""
         edited, written = self.edited, self.written.root
 
         async def settle(mine: bool) -> None:
@@ -233,11 +232,11 @@ class Studio(RuleActions):
 
     @property
     def _is_typed(self) -> bool:
-        """Whether the editor has something that would be lost."""
+        """Whether the open editor holds unsaved input."""
         return self.editor is not None and (self.editor.is_typed or self.editor.was_left)
 
     async def on_editor_left(self) -> None:
-        """Nothing that was typed is lost at once: the next undo is about that."""
+        """Close a cancelled editor, keeping its input so that the next undo can restore it."""
         editor, left = self.editor, None
         if editor is not None and self._is_typed:
             again = editor.again()
@@ -250,7 +249,7 @@ class Studio(RuleActions):
             self.notify("left as it was; ^Z brings back what you typed")
 
     async def _bring_back(self, left: Abandoned) -> None:
-        """Open an editor again that was left."""
+        """Reopen a cancelled editor."""
         await self.open_editor(left.editor, left.about, left.title, left.written)
 
     def on_editor_explained(self, event: Editor.Explained) -> None:
@@ -277,11 +276,11 @@ class Studio(RuleActions):
 
     async def _delete(self, names: list[str]) -> None:
         entries, here = self.desk.picture.entries, self.outline.entry
-        await self.change(lambda draft: draft.delete(*names, force=True))  # what stops is seen in the review
+        await self.change(lambda draft: draft.delete(*names, force=True))  # the review shows what would stop
         self._stay_near(entries, here)
 
     def _stay_near(self, entries: Sequence[Entry], here: Entry | None) -> None:
-        """What was new and is gone had a neighbour, which is what one sees next. entries: those of before."""
+        """Select the nearest remaining neighbour if `here` has left the tree. `entries` is the previous tree."""
         left = {entry.id for entry in self.desk.picture.entries}
         if here is not None and here.id not in left:
             near = [entry for entry in entries if entry.section == here.section]
@@ -290,7 +289,7 @@ class Studio(RuleActions):
             next((entry for entry in beside if entry.id in left and self.outline.go_to(entry.id)), None)
 
     def action_discard(self) -> None:
-        """Back to the configuration of the cluster, after a question."""
+        """Ask for confirmation, then reset the draft to the cluster's configuration."""
 
         def answered(yes: bool | None) -> None:
             if yes:
@@ -331,7 +330,7 @@ class Studio(RuleActions):
             self._stay_near(entries, here)
 
     async def action_review(self) -> None:
-        """What is open belongs to it: nobody should commit half of what he sees."""
+        """Open the review, first applying any open editor so that visible input is not left out of the commit."""
         if self.editor is not None:
             text = self.editor.whole()
             if text is None or not await self._put(text):
@@ -379,7 +378,7 @@ class Studio(RuleActions):
             there = sorted(Path().glob("*.crm"), key=lambda path: (path.name != self._file(), path.name))
             self.app.push_screen(FileBox(question, there[0].name if there else "", "Load"), named)
 
-    # -- looking around -----------------------------------------------------------------------------------------
+    # -- navigation ---------------------------------------------------------------------------------------------
 
     def action_next_finding(self) -> None:
         names = [finding.about for finding in self.findings if finding.about]
@@ -394,7 +393,7 @@ class Studio(RuleActions):
         self.outline.action_fold()
 
     def on_key(self, event: events.Key) -> None:
-        """A letter that does nothing here may stand for the one that does."""
+        """Suggest the other case of a letter when only that one is bound."""
         if self.editor is None and (meant := MISTYPED.get(event.key)) is not None:
             self.notify(f"{event.key} does nothing here: {meant.key} is {meant.title}", severity="warning")
 

@@ -1,4 +1,4 @@
-"""Follows a committed draft until the cluster has done it, and says what went wrong on the way."""
+"""Waiting for the cluster to apply a committed draft, and reporting the problems that it introduced."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ if TYPE_CHECKING:
 
 _KEYS = "(These are keys of the board: Esc Esc leads there.{})"
 _UNDO = " z there takes the change back."
-#: How long a change may take, and how often one looks how far it is, in seconds.
+# Timeout and polling interval for applying a change, in seconds.
 _SECONDS, _LOOK_SECONDS = 600.0, 0.5
 
 
 async def settled(source: Source, before: _Element, tell: Callable[[str], None]) -> list[str]:
-    """Return when the cluster is at rest: the problems that it did not have before. Raises HashellError.
+    """Wait until the cluster is idle, and return the problems that are new since `before`. Raises HashellError.
 
-    tell: takes what the cluster is doing right now.
+    `tell` receives progress messages.
     """
     cluster = await open_cluster(source)
     try:
@@ -45,7 +45,7 @@ async def settled(source: Source, before: _Element, tell: Callable[[str], None])
 
 
 def new_problems(before: _Element, after: _Element, *, stands: bool = True) -> list[str]:
-    """The problems that a cluster has with the later of two CIBs only. stands: the change can still be taken back."""
+    """Return the problems in `after` that are not in `before`. With `stands`, mention that the change can be undone."""
     known = {problem.what for problem in problems_of(build_board(before))}
     new = [problem for problem in problems_of(build_board(after)) if problem.what not in known]
     keys = _KEYS.format(_UNDO * stands)

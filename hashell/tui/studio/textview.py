@@ -1,4 +1,4 @@
-"""An object as a statement of the language: edited as text, with the shell's colours, marks and proposals."""
+"""The text editor for crm statements, with the shell's highlighting, error marks and completion."""
 
 from __future__ import annotations
 
@@ -19,29 +19,29 @@ from hashell.authoring.typed import joined, split_partial, unfinished
 from hashell.model.secrets import covered
 from hashell.tui.studio.editing import Editor
 
-#: Proposals that are shown at a time; the others come as one types.
+# Maximum number of completions listed; typing narrows them down.
 _PROPOSED = 40
 
 
 class StatementArea(TextArea):
-    """The text itself. Enter takes it, as at the shell's prompt, unless the line goes on."""
+    """The text area for a statement. As at the shell prompt, Enter accepts it unless the line is continued."""
 
     class Moved(Message):
-        """A key for the proposals below the text."""
+        """Posted to move in the completion list, or to accept a completion."""
 
         def __init__(self, step: int) -> None:
             super().__init__()
-            self.step = step  #: 0 takes the proposal
+            self.step = step  # 0 accepts the completion
 
     class Finished(Message):
-        """The text is to be taken."""
+        """Posted when the user accepts the text."""
 
     def __init__(self, text: str, styles: dict[str, Style]) -> None:
         super().__init__(text, tab_behavior="focus", soft_wrap=True, compact=True)
         self.proposing = False
         self._word_styles = styles
         self._spans: list[Span] = []
-        self._covered: tuple[str, list[str]] = ("", [""])  #: a text, and its lines without secrets
+        self._covered: tuple[str, list[str]] = ("", [""])  # cache: the text and its redacted lines
 
     @property
     def before_cursor(self) -> str:
@@ -58,7 +58,7 @@ class StatementArea(TextArea):
         self.refresh()
 
     def get_line(self, line_index: int) -> Text:
-        """A line as it is seen: somebody may look over the shoulder, so secrets are stars."""
+        """Return a highlighted line for display, with secrets masked."""
         line = super().get_line(line_index)
         line.plain = self._seen_lines()[line_index]
         start = sum(len(text) + 1 for text in self.document.lines[:line_index])
@@ -73,7 +73,7 @@ class StatementArea(TextArea):
         answer: Message | None = None
         if event.key == "enter" and not unfinished(self.before_cursor):
             answer = self.Finished()
-        elif event.key == "tab":  # never out of the text, where the next key would be a command
+        elif event.key == "tab":  # keep the focus here; outside, the next key would run a command
             answer = self.Moved(0)
         elif event.key == "down" and self.proposing and row == self.document.line_count - 1:
             answer = self.Moved(1)
@@ -86,7 +86,7 @@ class StatementArea(TextArea):
 
 
 class _Others:
-    """What is known besides the object that is being edited: its own name is no other's."""
+    """A view of the known objects that omits the one being edited, so that its id is not flagged as a duplicate."""
 
     def __init__(self, known: Known, edited: str) -> None:
         self._known, self._edited = known, edited
@@ -97,7 +97,7 @@ class _Others:
 
 
 class TextView(Editor):
-    """Text in, text out; what it means is the draft's to say. edited: the object that it is about, '' for a new one."""
+    """An editor for raw crm text, which the draft then parses. `edited` is the object's id, or '' for a new one."""
 
     DEFAULT_CSS = """
     TextView StatementArea { height: auto; min-height: 3; max-height: 60%; border: none; padding: 0; }
@@ -111,7 +111,7 @@ class TextView(Editor):
         self._text, self._knowledge, self._styles, self._edited = text, knowledge, styles, edited
         self._others = _Others(knowledge, edited)
         self._proposals: list[Candidate] = []
-        self._seen: tuple[str, object] = ("", None)  #: the text and the place of the cursor that were looked at last
+        self._seen: tuple[str, object] = ("", None)  # text and cursor position last analysed
 
     def compose(self) -> ComposeResult:
         yield StatementArea(self._text, self._styles)
@@ -128,7 +128,7 @@ class TextView(Editor):
         self.area.move_cursor(self.area.document.end)
 
     def renew(self) -> None:
-        """More is known of agents by now."""
+        """Refresh highlighting and completions after new agent metadata has arrived."""
         if self.is_mounted:
             self._look()
 
@@ -142,12 +142,12 @@ class TextView(Editor):
 
     def _look_again(self) -> None:
         now = self.area.text, self.area.cursor_location
-        if now != self._seen:  # a key changes both, and says each
+        if now != self._seen:  # one key triggers both a text and a selection event
             self._seen = now
             self._look()
 
     def _look(self) -> None:
-        """Colour the text, propose the next word, and say what is wrong."""
+        """Update the highlighting, the completions and the error line."""
         area = self.area
         spans = statement_spans(area.text, self._others)
         area.mark(spans)
@@ -182,7 +182,7 @@ class TextView(Editor):
         self._take(self._proposals[event.option_index])
 
     def _take(self, proposal: Candidate) -> None:
-        """Put a proposal in the place of the word that is being typed."""
+        """Replace the word being typed with a completion."""
         area = self.area
         _, current = split_partial(joined(area.before_cursor))
         row, column = area.cursor_location
@@ -210,7 +210,7 @@ def _proposal(candidate: Candidate) -> Text:
 
 
 def coloured(text: str, knowledge: Knowledge, styles: dict[str, Style]) -> Text:
-    """A text that is not edited, in the same colours."""
+    """Return `text` with syntax highlighting, for read-only display."""
     shown = Text(text)
     for span in statement_spans(text, knowledge):
         if span.kind != "wrong":

@@ -1,4 +1,4 @@
-"""The tree on the left of the studio: what is configured, by section, with a mark for what the draft changes."""
+"""The editor's tree of configuration objects by section, with markers for the draft's changes."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _WORDS = {"+": "ok", "~": "mark", "-": "bad"}
 
 
 class ConfigurationTree(Grid):
-    """Sections and objects. The cursor keeps to its object while others come and go."""
+    """A foldable tree of configuration objects. The cursor stays on its object when others are added or removed."""
 
     DEFAULT_CSS = "ConfigurationTree { overflow-x: hidden; scrollbar-size: 1 1; }"
     BINDINGS = [
@@ -26,16 +26,16 @@ class ConfigurationTree(Grid):
     ]
 
     class Moved(Message):
-        """The cursor is somewhere else."""
+        """Posted when the cursor moves."""
 
     def __init__(self, tree_id: str) -> None:
         super().__init__(tree_id, ("Configuration",), empty="reading …")
-        self._entries: Sequence[Entry] | None = None  #: until they are read
+        self._entries: Sequence[Entry] | None = None  # None until the configuration has been read
         self._folded: set[str] = set()
         self._titled: Callable[[Entry], str] = lambda entry: entry.title
 
     def fill(self, entries: Sequence[Entry], titled: Callable[[Entry], str]) -> None:
-        """Show these objects; titled: how an object is called in the tree."""
+        """Replace the objects in the tree. `titled` returns an object's label."""
         self._entries, self._titled = entries, titled
         self._draw()
 
@@ -47,7 +47,7 @@ class ConfigurationTree(Grid):
 
     @property
     def section(self) -> str:
-        """The section in which the cursor is."""
+        """The section that contains the cursor."""
         return self.row.subject if self.row is not None else SECTIONS[0]
 
     def _draw(self) -> None:
@@ -70,14 +70,14 @@ class ConfigurationTree(Grid):
             hidden = entry.depth if has_parts and entry.id in self._folded else -1
             fold = ("▸ " if hidden >= 0 else "▾ ") if has_parts else "  "
             title, mark = self._titled(entry), f" {entry.mark}" if entry.mark else ""
-            if mark and entry.section == RULES:  # sentences are long, and what is behind them is not seen
+            if mark and entry.section == RULES:  # a marker after a long sentence would be cut off
                 fold, mark = f"{entry.mark} ", ""
             text = f"{self._cut('  ' * (entry.depth + 1) + fold + title, len(mark))}{mark}"
             rows.append(Row(entry.id, ((text, _WORDS.get(entry.mark, "")),), entry.keyword, entry.section))
         return rows
 
     def _cut(self, text: str, behind: int) -> str:
-        """The text as far as there is room. behind: the room for what comes after it."""
+        """Truncate a label to the tree's width, reserving `behind` cells for a suffix."""
         room = self.scrollable_content_region.width - behind - 1
         return text if not self.size.width or cell_len(text) <= room else f"{set_cell_size(text, room - 1)}…"
 

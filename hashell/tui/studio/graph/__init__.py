@@ -1,1 +1,1 @@
-"""The constraint graph as characters: resources in boxes, and lines from what comes first to what follows it."""
+"""Text rendering of the constraint graph: resources as boxes, with edges to their dependents."""

@@ -1,4 +1,4 @@
-"""The boxes of the constraint graph: resources with their members, and what rules say of each alone."""
+"""The boxes of the constraint graph: resources with their members and their location and ticket constraints."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from hashell.lightclass import dataclass, field
 
 Element = etree._Element
 PROMOTED = "promoted"
-#: The sign of what a rule says of one resource.
+# Symbols for constraints that involve a single resource.
 _SIGNS = {"prefers": "→", "avoids": "↛", "never": "✗", "may": "→", "by-rule": "→", "needs": "◇"}
 
 
 @dataclass(frozen=True)
 class Line:
-    """A line in a box. subject: the id of the resource or rule that it stands for; style: a word of the palette."""
+    """A text line in a box. `subject` is the id of its resource or constraint, and `style` a palette style name."""
 
     text: str
     subject: str
@@ -29,12 +29,12 @@ class Line:
 
 @dataclass(eq=False)
 class Box:
-    """`name` is in its frame. `x` and `y` are its place once there is one. A bare one is a line on its way."""
+    """A graph node, placed at `x`, `y` by the layout. A `bare` box is a placeholder where an edge crosses a layer."""
 
     name: str
     kind: str = ""
     lines: list[Line] = field(default_factory=list)
-    ports: dict[str, int] = field(default_factory=dict)  #: rows that lines go to, by resource; the frame is row 0
+    ports: dict[str, int] = field(default_factory=dict)  # edge attachment rows by resource; the frame is row 0
     bare: bool = False
     x: int = 0
     y: int = 0
@@ -63,7 +63,7 @@ def port_of(name: str, promoted: bool) -> str:
 
 
 def boxes_of(configuration: Element, links: Iterable[Link], notes: Iterable[Note]) -> list[Box]:
-    """A box for each resource that is in no other, and for each name that rules use beside them."""
+    """Return a box for each top-level resource, and for each other name that a constraint refers to."""
     said: dict[str, list[Note]] = {}
     for note in notes:
         said.setdefault(note.resource, []).append(note)
@@ -99,7 +99,7 @@ def _members(element: Element, depth: int = 0) -> Iterator[tuple[int, Element]]:
 
 
 def _describe(box: Box, name: str, said: dict[str, list[Note]], promoted: set[str], indent: str) -> None:
-    """What rules say of one resource, and the place for those that are about where it is promoted."""
+    """Add a resource's own constraints to its box, and a port for constraints on its promoted role."""
     if name in promoted:
         box.add(Line(f"{indent}▲ {PROMOTED}", name, style="mark"), port_of(name, True))
     for note in said.get(name, ()):
@@ -108,7 +108,7 @@ def _describe(box: Box, name: str, said: dict[str, list[Note]], promoted: set[st
 
 
 def _stranger(configuration: Element, name: str, said: dict[str, list[Note]], promoted: set[str]) -> Box:
-    """A tag, a template, or a name that nothing has."""
+    """Return the box for a tag, a template, a resource pattern or a dangling reference."""
     kinds = {"tags/tag": "tag", "resources/template": "template"}
     there = (kind for path, kind in kinds.items() for e in configuration.iterfind(path) if e.get("id") == name)
     box = Box(name, "all like it" if name.startswith("/") else next(there, "missing"))

@@ -1,4 +1,4 @@
-"""The constraint graph drawn on a canvas, with what can be selected on it."""
+"""Rendering of the constraint graph onto a character canvas, with its selectable items and edges."""
 
 from __future__ import annotations
 
@@ -13,22 +13,22 @@ from hashell.tui.studio.graph.boxes import Box, boxes_of
 from hashell.tui.studio.graph.layers import End, Part, Wire, parts_of, wires_of
 
 _LEFT, _RIGHT, _UP, _DOWN = 1, 2, 4, 8
-#: The character that joins the sides of a cell, by the sum of the sides.
+# Box-drawing characters, indexed by the bit mask of connected sides.
 _JOINTS = " ───│╯╰┴│╮╭┬│┤├┼"
-#: What stands in front of a box that follows another one, runs with it, or keeps away from it.
+# Edge end symbols for colocation, anti-colocation and order.
 SIGNS = {"with": ("●", "ok"), "apart": ("✗", "bad"), "after": ("▶", "mark")}
-_BACK = "◀"  #: where what follows is on the left
-#: Beside the lines between two layers there is room for signs and for a piece of line.
+_BACK = "◀"  # for an order edge that points left
+# Extra columns between two layers, for the symbols and a short horizontal segment.
 _ROOM = 4
-_GAP = 2  #: columns between parts
+_GAP = 2  # columns between connected components
 
 Cell = tuple[int, int]
-Row = tuple[int, int]  #: of a box: its identity and a number
+Row = tuple[int, int]  # a box's id() and a row number
 
 
 @dataclass(frozen=True, eq=False)
 class Spot:
-    """A resource or a rule in a box. Its place is that of its first character."""
+    """A selectable resource or constraint in a box, located by its first character."""
 
     x: int
     y: int
@@ -39,15 +39,15 @@ class Spot:
 
 @dataclass(eq=False)
 class Track:
-    """The line of one or several rules between two spots."""
+    """A drawn edge between two items, which represents one or more constraints."""
 
     links: list[Link]
     left: Spot
     right: Spot
-    cells: dict[Cell, int] = field(default_factory=dict)  #: with the sides that it joins
+    cells: dict[Cell, int] = field(default_factory=dict)  # bit mask of connected sides per cell
 
     def walk(self, corners: Sequence[Cell]) -> None:
-        """Go from corner to corner; it enters from the left and leaves to the right."""
+        """Trace the edge through `corners`, entering from the left and leaving to the right."""
         x, y = corners[0]
         self._join(corners[0], _LEFT)
         for aim_x, aim_y in corners[1:]:
@@ -65,7 +65,7 @@ class Track:
 
 @dataclass
 class Drawing:
-    """`texts` are (column, text, style) by row; `joints` the characters of all lines by cell."""
+    """A rendered graph. `texts` holds (column, text, style) by row, and `joints` the edge characters by cell."""
 
     width: int = 0
     height: int = 0
@@ -80,7 +80,7 @@ class Drawing:
 
 
 def draw(configuration: etree._Element, width: int) -> Drawing:
-    """The graph of a configuration. Parts that do not hang together stand side by side as far as `width` goes."""
+    """Render a configuration's constraint graph, packing unconnected components side by side within `width`."""
     links, notes = links_in(configuration)
     boxes = boxes_of(configuration, links, notes)
     parts, alone = parts_of(boxes, wires_of(boxes, links))
@@ -97,14 +97,14 @@ def draw(configuration: etree._Element, width: int) -> Drawing:
     return drawing
 
 
-# -- places --------------------------------------------------------------------------------------------------------
+# -- layout --------------------------------------------------------------------------------------------------------
 
-#: For each end that lines leave from: how far right of its layer they turn up or down.
+# For each edge source, the column within its component at which its edges run vertically.
 Channels = dict[Row, int]
 
 
 def _spread(part: Part) -> Channels:
-    """Give the layers of a part their columns, with room for the lines between them."""
+    """Assign columns to a component's layers, and return the vertical edge channels between them."""
     channels: Channels = {}
     x = 0
     for layer in part.layers:
@@ -121,7 +121,7 @@ def _spread(part: Part) -> Channels:
 
 
 def _order(steps: Sequence[tuple[End, End]]) -> list[End]:
-    """The ends whose lines turn, from left to right: one that begins where another arrives turns before it."""
+    """Order edge sources by channel, left to right. An edge that starts on another's target row turns first."""
     arriving: dict[End, set[int]] = {}
     for left, right in steps:
         if left.y != right.y:
@@ -135,7 +135,7 @@ def _order(steps: Sequence[tuple[End, End]]) -> list[End]:
 
 
 def _pack(parts: Iterable[Sequence[Box]], width: int) -> None:
-    """Put parts beside each other, and on a new row where the width ends."""
+    """Place the components side by side, wrapping at `width`."""
     x = y = deepest = 0
     for boxes in parts:
         wide = max(box.x + box.width for box in boxes)
@@ -147,11 +147,11 @@ def _pack(parts: Iterable[Sequence[Box]], width: int) -> None:
         x += wide + _GAP
 
 
-# -- ink -----------------------------------------------------------------------------------------------------------
+# -- rendering -----------------------------------------------------------------------------------------------------
 
 
 def _draw_box(drawing: Drawing, box: Box) -> dict[Row, Spot]:
-    """Draw a box; its spots by its rows."""
+    """Draw a box and return its selectable items by row."""
     inner = box.width - 2
     rest = inner - cell_len(box.title) - 2
     drawing.write(box.x, box.y, "╭ ", "dim")

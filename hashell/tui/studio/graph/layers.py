@@ -1,4 +1,4 @@
-"""Where the boxes of the constraint graph stand: what comes first is left of what follows it."""
+"""Layered layout of the constraint graph, with dependencies to the left of their dependents."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from hashell.tui.studio.graph.boxes import Box, port_of
 
 
 class End(NamedTuple):
-    """Where a line ends: a row of a box."""
+    """An edge endpoint: one row of a box."""
 
     box: Box
     row: int
@@ -23,9 +23,9 @@ class End(NamedTuple):
 
 @dataclass(eq=False)
 class Wire:
-    """The line of all links between two ends. flipped: what follows is on the left, as the links go in a circle.
+    """An edge for all constraints between two endpoints. `flipped` means it was reversed to break a cycle.
 
-    way: the bare boxes that it passes on its way over other layers.
+    `way` holds its placeholder boxes in the layers that it crosses.
     """
 
     left: End
@@ -39,21 +39,21 @@ class Wire:
 
     @property
     def steps(self) -> list[tuple[End, End]]:
-        """From layer to layer."""
+        """The edge's segments between adjacent layers."""
         ends = [self.left, *(End(box, 0) for box in self.way), self.right]
         return list(zip(ends, ends[1:]))
 
 
 @dataclass(eq=False)
 class Part:
-    """Boxes that hang together, in layers from left to right."""
+    """A connected component of the graph, in layers from left to right."""
 
     layers: list[list[Box]]
     wires: list[Wire]
 
 
 def wires_of(boxes: Sequence[Box], links: Sequence[Link]) -> list[Wire]:
-    """One wire for all links between the same two ends; links within one box are left out."""
+    """Return one edge per pair of linked endpoints, ignoring links within a box."""
     ends = {port: End(box, row) for box in boxes for port, row in box.ports.items()}
     found: dict[tuple[End, End], Wire] = {}
     for link in links:
@@ -65,7 +65,7 @@ def wires_of(boxes: Sequence[Box], links: Sequence[Link]) -> list[Wire]:
 
 
 def parts_of(boxes: Sequence[Box], wires: Sequence[Wire]) -> tuple[list[Part], list[Box]]:
-    """The boxes that hang together, and those that stand alone."""
+    """Return the graph's connected components and its isolated boxes."""
     home = {id(box): [box] for box in boxes}
     for wire in wires:
         one, other = home[id(wire.left.box)], home[id(wire.right.box)]
@@ -97,7 +97,7 @@ def _part(boxes: Sequence[Box], wires: list[Wire]) -> Part:
 
 
 def _depths(boxes: Sequence[Box], wires: Sequence[Wire]) -> dict[int, int]:
-    """The layer of each box. Where they go in a circle, a wire is flipped."""
+    """Return each box's layer number, reversing edges to break cycles."""
     depths: dict[int, int] = {}
     waiting = list(boxes)
     while waiting:
@@ -112,7 +112,7 @@ def _depths(boxes: Sequence[Box], wires: Sequence[Wire]) -> dict[int, int]:
             before = [depths[id(wire.left.box)] for wire in wires if wire.right.box is box]
             depths[id(box)] = max(before, default=-1) + 1
         waiting = [box for box in waiting if id(box) not in depths]
-    for box in boxes:  # what nothing comes before stands next to what follows it
+    for box in boxes:  # move boxes without predecessors next to their dependents
         after = [depths[id(wire.right.box)] for wire in wires if wire.left.box is box]
         if after and all(wire.right.box is not box for wire in wires):
             depths[id(box)] = min(after) - 1
@@ -120,7 +120,7 @@ def _depths(boxes: Sequence[Box], wires: Sequence[Wire]) -> dict[int, int]:
 
 
 def _settle(part: Part) -> None:
-    """Give each box its row: as high as those before it in its layer let it, and level with what it hangs on."""
+    """Assign each box a row: level with its topmost predecessor, but below the earlier boxes of its layer."""
     arriving: dict[int, list[End]] = {}
     for wire in part.wires:
         for left, right in wire.steps:

@@ -1,1 +1,1 @@
-"""Writing a configuration: wizards, completion of statements, colours and checks while typing."""
+"""Configuration editing shared by the front ends: drafts, forms, wizards, completion and highlighting."""

@@ -1,4 +1,4 @@
-"""Floating addresses that a change gives to a second service while the first one runs: both would go on losing them."""
+"""Detection of changes that give a running resource's virtual IP to a second resource, which would disrupt both."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from hashell.model.coverage.takeover import running
 
 
 def taken_addresses(before: Configuration, after: Configuration) -> Iterator[CheckError]:
-    """An error for each resource that would bring the address of one that runs."""
+    """Yield an error for each resource that would newly use the virtual IP of a running resource."""
     had, left = _brought(before), _brought(after)
     new = {name: address for name, address in left.items() if had.get(name) != address}
     if not new:
@@ -26,7 +26,7 @@ def taken_addresses(before: Configuration, after: Configuration) -> Iterator[Che
 
 
 def _brought(config: Configuration) -> dict[str, str]:
-    """The addresses of what is not stopped, each written in one way."""
+    """Return the normalized virtual IP of each resource that is not configured as stopped."""
     found = {}
     for name, address in brought_addresses(config).items():
         element = config.find(name)

@@ -1,4 +1,4 @@
-"""What agents say of themselves to whoever writes a configuration: installed, bundled and well-known ones."""
+"""Agent metadata lookup for configuration editing, covering installed, bundled and well-known agents."""
 
 from __future__ import annotations
 
@@ -21,28 +21,28 @@ if TYPE_CHECKING:
     from hashell.ra.registry import AgentRegistry
     from hashell.settings import NodeSettings
 
-#: For so long an agent that is missing or faulty is taken to be so still.
+# How long a missing or broken agent is cached as such.
 _ABSENT_SECONDS = 60.0
-#: For so long nobody looks again whether its file has changed: a check asks for the same agents thousands of times.
+# Minimum interval between checks of an agent's file. One validation looks up the same agents thousands of times.
 _SAME_SECONDS = 1.0
 
 
 @dataclass(frozen=True)
 class _Known:
-    """What was found of an agent: `stamp` is that of its file here, `when` of the monotonic clock."""
+    """A cached agent lookup. `stamp` identifies the local file's version, and `when` is monotonic time."""
 
     info: AgentInfo | None
     stamp: object
     when: float
 
     def holds(self, stamp: object) -> bool:
-        """What is missing or faulty may be mended where no file here shows it."""
+        """Return whether the entry is still valid. Failed lookups expire, because a fix may not change a local file."""
         good = self.info is not None and not self.info.fault and not self.info.recorded
         return stamp == self.stamp and (good or time.monotonic() - self.when < _ABSENT_SECONDS)
 
 
 class ClusterAgents:
-    """The AgentDirectory of one cluster. Agents are asked once, and again when they may say something else."""
+    """The AgentDirectory of one cluster. Metadata is cached until the agent may have changed."""
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
@@ -65,7 +65,7 @@ class ClusterAgents:
         return self._registry
 
     def _settings(self) -> NodeSettings:
-        """Of the node that a command would talk to. An embedded cluster that does not run has its agents, too."""
+        """Return the settings of the node that commands would connect to, or of a stopped embedded cluster."""
         from hashell.client.source import LiveSource, embedded_nodes, find_source, is_running
         from hashell.settings import NodeSettings, embedded_dir
 
@@ -73,7 +73,7 @@ class ClusterAgents:
         if known is not None:
             return known
         environ = {name: value for name, value in self._connection.environ().items() if name != "CIB_shadow"}
-        source = find_source(environ)  # a shadow CIB is one of the cluster's
+        source = find_source(environ)  # a shadow CIB uses its cluster's agents
         settings = source.settings if isinstance(source, LiveSource) else NodeSettings()
         if isinstance(source, LiveSource) and not settings.embedded and not is_running(settings):
             settings = next(iter(embedded_nodes(embedded_dir(environ))), settings)
@@ -86,14 +86,14 @@ class ClusterAgents:
         return found + [p for p in providers_of(agent) if p not in found]
 
     def types(self, standard: str, provider: str = "") -> list[str]:
-        """Agents of a class installed here; [] for a class that is not supported."""
+        """Return the locally installed agents of a class, or [] if the class is not supported."""
         try:
             return self.registry.types(standard, provider)
         except HashellError:
             return []
 
     def candidates(self) -> list[Candidate]:
-        """Every agent that is installed, by its full name."""
+        """Return completion candidates for the installed OCF and fence agents, by full name."""
         registry = self.registry
         out = []
         for provider in registry.providers("ocf"):
@@ -101,7 +101,7 @@ class ClusterAgents:
         return out + [Candidate(f"stonith:{name}", "fencing agent") for name in self.types("stonith")]
 
     def metadata(self, standard: str, provider: str, agent: str, *, fresh: bool = True) -> AgentMetadata:
-        """All an agent says, or without `fresh` has said lately. Raises HashellError."""
+        """Return an agent's metadata, possibly from the cache unless `fresh`. Raises HashellError."""
         from hashell.ra.agent import AgentId
 
         wanted = AgentId(standard, provider, agent)
@@ -124,9 +124,9 @@ class ClusterAgents:
         return known.info
 
     def holders(self, standard: str, provider: str, agent: str) -> list[str] | None:
-        """The nodes of the running cluster that have an agent which is not installed here.
+        """Return the nodes of the running cluster that have an agent which is not installed locally.
 
-        None on a CIB file, and when nobody has it of those that answer, but not all do.
+        Return None for a CIB file, or if no responding node has it but some did not respond.
         """
         nodes = self._nodes()
         return nodes.holders(standard, provider, agent) if nodes is not None else None
@@ -146,17 +146,17 @@ class ClusterAgents:
         return nearest(standard, agent, [*known_names(), *installed])
 
     def has_network(self, address: str) -> bool | None:
-        """Whether a node of the running cluster is in a network of that address; None where that is not known."""
+        """Return whether any node is on a subnet that contains the address, or None if unknown."""
         networks = self._node_networks()
         return networks.hold(address) if networks is not None else None
 
     def owner_of(self, address: str) -> str:
-        """The node of the running cluster that has an address for itself; "" where none is known to."""
+        """Return the node that has this address as its own, or "" if none is known to."""
         networks = self._node_networks()
         return networks.owner_of(address) if networks is not None else ""
 
     def has_file(self, path: str, runs: bool = False) -> bool | None:
-        """Whether a node of the running cluster has a file or folder, or a program; None where that is not known."""
+        """Return whether any node has the path (as a program, with `runs`), or None if unknown."""
         cluster = self._connection.opened
         if cluster is None or not cluster.live:
             return None
@@ -177,22 +177,22 @@ class ClusterAgents:
         return self._networks
 
     def names(self) -> list[str]:
-        """The full names of all agents that are installed here or on another node of the running cluster."""
+        """Return the full names of the agents installed locally or on any node of the running cluster."""
         nodes = self._nodes()
         return list(dict.fromkeys([*self.names_here(), *(nodes.names() if nodes is not None else ())]))
 
     def names_here(self) -> list[str]:
-        """The same of this machine alone, which takes no time."""
+        """Return the full names of the locally installed agents, without querying other nodes."""
         here = [f"ocf:{p}:{agent}" for p in self.registry.providers("ocf") for agent in self.types("ocf", p)]
         return here + [f"{standard}:{agent}" for standard in ("stonith", "systemd") for agent in self.types(standard)]
 
     def are_all(self) -> bool:
-        """Whether `names` are those of a running cluster, which can run no others."""
+        """Return whether `names` is complete, which it is for a running cluster."""
         cluster = self._connection.opened
         return cluster is not None and cluster.live
 
     def _nodes(self) -> NodeAgents | None:
-        """The agents of the other nodes; None on a CIB file."""
+        """Return the lookup for agents on other nodes, or None for a CIB file."""
         cluster = self._connection.opened
         if self._others is None and cluster is not None and cluster.live:
             from hashell.authoring.nodeagents import NodeAgents
@@ -220,7 +220,7 @@ class ClusterAgents:
 
 
 def _runs_ours(settings: NodeSettings) -> bool:
-    """Whether the bundled agents are there for the cluster of this node. Pacemaker's executor has none of ours."""
+    """Return whether this node's cluster can run hashell's bundled agents. Pacemaker's executor cannot."""
     from hashell.client.source import is_running
 
     if settings.embedded:
@@ -235,9 +235,9 @@ def _runs_ours(settings: NodeSettings) -> bool:
 
 
 def _without_stack(settings: NodeSettings) -> NodeSettings:
-    """On a machine without a running stack agents have no folder for their state: they get one of the user's own.
+    """Return settings with a private agent state directory if the stack has not created the usual one.
 
-    Names of agents' files are known beforehand: in a folder for everybody a link could stand in their place.
+    Agents' state files have predictable names, so a world-writable directory would allow symlink attacks.
     """
     if settings.agent_dir.is_dir():
         return settings
@@ -250,7 +250,7 @@ def _without_stack(settings: NodeSettings) -> NodeSettings:
 
 
 def info_of(metadata: AgentMetadata, standard: str = "", provider: str = "", agent: str = "") -> AgentInfo:
-    """What configuration needs of an agent's metadata, and what the catalogue knows of its parameters beyond that."""
+    """Convert agent metadata into an AgentInfo, adding the catalogue's hints for its parameters."""
     from hashell.ra.catalogue import Hint, hints_of
 
     hints = hints_of(standard, provider, agent)

@@ -1,6 +1,6 @@
-"""What agents have said of themselves, kept for this user: a fence agent may need half a second to say it.
+"""A per-user disk cache of agent metadata, which a fence agent can take half a second to print.
 
-Each command is a process of its own, and looks at the agents of the whole configuration before it commits.
+Each command is a new process and checks the agents of the whole configuration before it commits.
 """
 
 from __future__ import annotations
@@ -13,14 +13,14 @@ from pathlib import Path
 
 from hashell.ra.agent import AgentId
 
-#: Seconds after which an agent is asked anew. What it is made of may have changed beside its own file.
+# Cache lifetime in seconds. An agent's dependencies can change without its own file changing.
 _HOLDS = 86400.0
 
 
 class AgentTexts:
-    """Texts by agent, each with the stamp of the agent's file then. `place` tells nodes apart that answer differently.
+    """Metadata text by agent, with the stamp of the agent's file. `place` separates nodes whose metadata may differ.
 
-    Whatever cannot be read or written is as if it had never been there.
+    Read and write errors are treated as cache misses.
     """
 
     def __init__(self, folder: Path, place: str) -> None:
@@ -44,7 +44,7 @@ class AgentTexts:
 
     @staticmethod
     def _read(path: Path) -> tuple[object, str]:
-        """Raises OSError and ValueError."""
+        """Return a cache file's stamp and text. Raises OSError, or ValueError if the file is not usable."""
         state = path.stat()
         if state.st_uid != os.geteuid() or not 0 <= time.time() - state.st_mtime < _HOLDS:
             raise ValueError("another user's, or too old")
@@ -55,7 +55,9 @@ class AgentTexts:
 
     @staticmethod
     def _write(path: Path, stamp: object, text: str) -> None:
-        """Raises OSError, and ValueError for an agent without a file, whose changes nobody would notice."""
+        """Write a cache file. Raises OSError, or ValueError for an agent without a file, whose changes are
+        undetectable.
+        """
         if not isinstance(stamp, tuple):
             raise ValueError("no stamp")
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)

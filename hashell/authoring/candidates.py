@@ -1,4 +1,4 @@
-"""Candidates for a word: the objects of a configuration, and what the CIB's own options and schemas are called."""
+"""Completion candidates from a configuration: object ids, nodes, cluster options and schema names."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Candidate:
-    """One proposal: the whole word, and what it is."""
+    """A completion candidate: the full word and its description."""
 
     text: str
     about: str = ""
@@ -26,7 +26,7 @@ _REMOTE = "remote node"
 
 
 class Source(Protocol):
-    """What candidates are taken from: a working copy, or what the prompt remembers of the cluster."""
+    """A source of completion candidates: a working copy, or the prompt's cache of the cluster."""
 
     @property
     def config(self) -> Configuration: ...
@@ -35,17 +35,17 @@ class Source(Protocol):
     def agents(self) -> AgentDirectory: ...
 
     def values(self, name: str, word: str = "") -> list[Candidate]:
-        """Candidates of a kind, such as `resources`; `word` is what is typed of it. Never raises."""
+        """Return the candidates of a kind such as `resources`, given the partial `word`. Never raises."""
 
 
 def configured(cib: Cib, name: str) -> list[Candidate] | None:
-    """Candidates of a kind that a configuration knows; None for other kinds."""
+    """Return the candidates of a kind, or None if that kind does not come from the configuration."""
     found = _KINDS.get(name)
     return found(cib) if found is not None else None
 
 
 def templates(cib: Cib) -> list[Candidate]:
-    """The templates that a primitive may be made of."""
+    """Return the resource templates as `@NAME` candidates."""
     return [Candidate(f"@{c.text}", "template") for c in _objects(cib, "template")]
 
 
@@ -101,7 +101,7 @@ def _nodes(cib: Cib) -> list[Candidate]:
 
 
 def _members(cib: Cib) -> list[Candidate]:
-    """Resources and nodes; a remote node has the name of its connection, and is what people mean by it."""
+    """Return resource and node candidates. A remote node hides its connection resource of the same name."""
     found = _objects(cib, "primitive", "group", "clone", "master", "bundle") + _nodes(cib)
     return list({candidate.text: candidate for candidate in found}.values())
 

@@ -1,4 +1,4 @@
-"""The text of an object, as it is and as it would be, in one list of lines."""
+"""Line diffs between two versions of a configuration object."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from hashell.grammar.configuration import Configuration
 
 
 def changed_lines(old: Sequence[str], new: Sequence[str]) -> list[str]:
-    """All lines, with what is new and what is gone marked by the first character of each; [] when nothing differs."""
+    """Return a unified diff with full context and no header, or [] if nothing differs."""
     return list(difflib.unified_diff(old, new, lineterm="", n=99))[3:]
 
 
 def lines_of(config: Configuration, name: str) -> list[str]:
-    """The statement of an object; [] when there is none of that name."""
+    """Return the lines of an object's crm statement, or [] if it does not exist."""
     element = config.find(name)
     return config.text_of(element).splitlines() if element is not None else []

@@ -1,4 +1,4 @@
-"""What is said when a configuration that was written is not committed."""
+"""The diagnostic for a refused configuration commit."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ class NotCommitted(Diagnostic):
     code: ClassVar[str] = "H107"
     errors: int = 0
     forcible: bool = True
-    missing: str = ""  #: what a script defines and was refused, so that the rest would be half a configuration
+    missing: str = ""  # a rejected object of a script, without which the configuration would be incomplete
 
     def text(self) -> str:
         if self.missing:

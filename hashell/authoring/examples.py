@@ -1,7 +1,7 @@
-"""The example configurations that come with hashell, and how they are named where there is no checkout.
+"""Lookup of the example configurations bundled with hashell.
 
-They lie in the package, so that every installation has them. Documentation calls them `examples/NAME.crm`, which is a
-link to them in the source tree; elsewhere such a name means the same file, unless there is one of that name.
+They ship inside the package. The documentation calls them `examples/NAME.crm`, after a link in the source tree, so that
+path resolves to the bundled file unless a local one exists.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ EXAMPLES = Path(__file__).resolve().parents[1] / "examples"
 
 
 def readable_path(path: str) -> Path:
-    """The file that a name given by the user stands for: itself, or the example when only that is there."""
+    """Return the given path, or the bundled example if it names one and does not exist locally."""
     given = Path(path)
     if len(given.parts) == 2 and given.parts[0] == "examples" and not given.exists():
         example = EXAMPLES / given.parts[1]

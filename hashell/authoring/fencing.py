@@ -1,4 +1,4 @@
-"""What a change takes away from fencing: told before the commit, as nothing else in a cluster notices it."""
+"""Pre-commit warnings for changes that weaken fencing, which the cluster itself would not report."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ _HARM = "a node that is lost can hold its services for ever"
 
 
 def lost_fencing(before: Cib, after: Cib) -> Iterator[Diagnostic]:
-    """Fencing that is switched off, the last device that goes, and nodes that are left without one."""
+    """Yield warnings if a change disables fencing, removes the last device, or leaves a node without one."""
     gone = sorted(_devices(before) - _devices(after))
     if is_fencing_enabled(after.query):
-        if gone and not _devices(after) and _devices(after, stopped=True):  # without any it is an error
+        if gone and not _devices(after) and _devices(after, stopped=True):  # having none at all is an error
             message = f"{', '.join(gone)} is the last fencing device that is not stopped: without one {_HARM}"
             yield CheckWarning(owner=gone[0], message=message, hint="start another one first")
         else:
@@ -35,7 +35,7 @@ def lost_fencing(before: Cib, after: Cib) -> Iterator[Diagnostic]:
 
 
 def idle_devices(before: Cib, after: Cib) -> Iterator[CheckWarning]:
-    """Devices that come while fencing stays off: whoever adds one believes that nodes are fenced from then on."""
+    """Yield a warning if a device is added while fencing stays disabled, since the user will expect it to work."""
     new = sorted(_devices(after) - _devices(before, stopped=True))
     if new and not is_fencing_enabled(before.query) and not is_fencing_enabled(after.query):
         message = f"fences nobody, as fencing stays switched off (stonith-enabled): {_HARM}"
@@ -43,5 +43,5 @@ def idle_devices(before: Cib, after: Cib) -> Iterator[CheckWarning]:
 
 
 def _devices(cib: Cib, *, stopped: bool = False) -> set[str]:
-    """Those that can fence; or with the stopped ones, too."""
+    """Return the ids of the fence devices, including stopped ones only with `stopped`."""
     return {each.id for each in find_fence_devices(cib.query) if stopped or not each.stopped}

@@ -1,4 +1,4 @@
-"""What a change of the configuration takes away although it is in use: resources that run, nodes that are there."""
+"""Checks for deleting objects that are in use: running resources and active nodes."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ _COPYING = ("clone", "master")
 
 
 def taken_away(before: Element, after: Element) -> list[str]:
-    """Ids of the resources that a change of the CIB takes away and that would stop with it, what is inside first.
+    """Return the ids of the resources that a change deletes and thereby stops, children first.
 
-    Members of a group run on without it, and those of a clone if another clone has them.
+    Deleting only a group does not stop its members; nor does deleting a clone whose members join another clone.
     """
     left = {e.get("id", ""): e for e in resources_of(after)}
     gone = []
@@ -35,7 +35,7 @@ def taken_away(before: Element, after: Element) -> list[str]:
 
 
 def refuse_members(cib: Element, names: Collection[str]) -> None:
-    """Raise HashellError when one of the objects to delete is a node in the ring, whose services would go on unseen."""
+    """Raise HashellError if `names` includes an active member node, whose services would keep running untracked."""
     for state in cib.iterfind("status/node_state"):
         name = state.get("uname", "")
         if name in names and is_member(state) and not is_true(state.get("remote_node")):
@@ -47,7 +47,7 @@ def refuse_members(cib: Element, names: Collection[str]) -> None:
 
 
 def resources_of(cib: Element) -> list[Element]:
-    """Every resource of a CIB, containers and members alike."""
+    """Return all resource elements of a CIB, both containers and their members."""
     return [e for e in cib.iterfind("configuration/resources//*") if e.tag in RESOURCES]
 
 

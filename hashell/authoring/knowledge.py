@@ -1,7 +1,7 @@
-"""What a face that edits a configuration knows of the cluster, kept in memory and renewed behind the user's back.
+"""An in-memory cache of cluster data for completion and highlighting, refreshed in the background.
 
-Completion, marks and colours look only here, so no key waits for a daemon, an agent or a disk. A thread of its own
-has a `Reader` look at the CIB, the state, agents and folders, and swaps in what it found.
+Front ends read only this cache while the user types, so no key waits for a daemon, an agent or a disk. A separate
+thread fills it through a `Reader`.
 """
 
 from __future__ import annotations
@@ -19,14 +19,14 @@ from hashell.grammar.parser import CrmParser
 from hashell.lightclass import dataclass
 
 _SECONDS = 5.0
-#: Kinds of candidates that commands change, so that they are asked for anew after each.
+# Candidate kinds that commands can change, which are reloaded after each command.
 _CHANGING = ("changes", "files", "shadows", "templates", "sessions")
 _AT_ONCE = ("agents", "shadows", "templates", "options")
 
 
 @dataclass(frozen=True)
 class Snapshot:
-    """One look at the cluster. `problem` says why there is nothing to see."""
+    """The cluster's configuration and status summary. `problem` gives the reason if they are unavailable."""
 
     config: Configuration | None = None
     cluster: str = ""
@@ -38,28 +38,28 @@ class Snapshot:
     problems: int = 0
     problem: str = ""
     notices: int = 0
-    unseen: str = ""  #: the nodes that may serve while this part has no quorum
+    unseen: str = ""  # nodes that may be serving while this partition has no quorum
 
 
 class Reader(Protocol):
-    """Reads what is known next. Used by one thread, which may have to wait for it."""
+    """The blocking data source of the cache, used only by its background thread."""
 
     def look(self) -> Snapshot:
-        """The CIB and the state."""
+        """Read the CIB and the cluster status."""
 
     def values(self, name: str, word: str) -> list[Candidate]:
-        """Candidates of a kind that come from a disk or from agents."""
+        """Return the candidates of a kind that requires reading the disk or running agents."""
 
     def info(self, standard: str, provider: str, agent: str) -> AgentInfo | None:
-        """What an agent says of itself."""
+        """Return an agent's metadata, or None if it is unknown."""
 
     def close(self) -> None: ...
 
 
 class Knowledge:
-    """The present snapshot, and what agents and folders have told so far: a source of candidates and of marks.
+    """A cache of the cluster snapshot, agent metadata and file names, for completion and highlighting.
 
-    working: the working copy, if there is one; open_reader: called in the thread.
+    `working` returns the working copy, if any. `open_reader` is called in the background thread.
     """
 
     def __init__(
@@ -69,9 +69,9 @@ class Knowledge:
         on_change: Callable[[bool], None] = lambda asked: None,
     ) -> None:
         self._open_reader, self._working = open_reader, working
-        self._on_change = on_change  #: called in the thread; its argument: whether something that was asked for came
+        self._on_change = on_change  # called in the thread, with True for requested data and False for a CIB refresh
         self.snapshot = Snapshot()
-        self.version = 0  #: counts changes, so that what was painted with older knowledge is painted anew
+        self.version = 0  # incremented on each update, to invalidate earlier highlighting
         self._empty = Configuration(_no_cib())
         self._parser = CrmParser()
         self._disk: dict[tuple[str, str], list[Candidate]] = {}
@@ -84,16 +84,16 @@ class Knowledge:
 
     @property
     def agents(self) -> Knowledge:
-        """The directory of agents."""
+        """The agent directory, which this cache implements itself."""
         return self
 
     @property
     def config(self) -> Configuration:
-        """The working copy if there is one, else the CIB as it was seen last."""
+        """The working copy if there is one, otherwise the last CIB read."""
         return self._working() or self.snapshot.config or self._empty
 
     def values(self, name: str, word: str = "") -> list[Candidate]:
-        """Candidates of a kind, as far as they are known; the others are asked for."""
+        """Return the cached candidates of a kind, requesting them in the background if they are missing."""
         found = configured(self.config, name)
         if found is not None:
             return found
@@ -123,14 +123,14 @@ class Knowledge:
         return self._infos.get(name)
 
     def holders(self, standard: str, provider: str, agent: str) -> list[str] | None:
-        """Nobody is asked while a line is typed."""
+        """Return None (unknown), because nodes are not queried for agents during typing."""
         return None
 
     def near(self, standard: str, agent: str) -> str:
         return nearest(standard, agent, [candidate.text for candidate in self._remembered("agents")])
 
     def has_network(self, address: str) -> bool | None:
-        """Nobody is asked while a line is typed."""
+        """Return None (unknown), because nodes are not queried for subnets during typing."""
         return None
 
     def owner_of(self, address: str) -> str:
@@ -162,7 +162,7 @@ class Knowledge:
         return found.parameters if found is not None and not found.partial else None
 
     def misspelt(self, agent: str) -> str:
-        """What was meant by the name of an agent that is not known; "" when it is, or nothing is like it."""
+        """Return the closest match for an unknown agent name, or "" if the agent exists or nothing is similar."""
         if agent.startswith("@") or not self._disk.get(("agents", "")):
             return ""
         standard, provider, kind = named_agent(self, agent)
@@ -170,7 +170,7 @@ class Knowledge:
         unknown = self.info(standard, provider, kind) is None and name in self._infos
         return self.near(standard, kind) if unknown else ""
 
-    # -- behind the prompt ---------------------------------------------------------------------------------
+    # -- background refresh --------------------------------------------------------------------------------
 
     def start(self) -> None:
         self._thread.start()
@@ -182,7 +182,7 @@ class Knowledge:
         self._thread.join(timeout=2.0)
 
     def renew(self) -> None:
-        """After a command: everything may be different."""
+        """Drop the data that a command may have changed, and reload the CIB."""
         for key in [k for k in self._disk if k[0] in _CHANGING]:
             self._asked.discard(key)
             del self._disk[key]
@@ -210,7 +210,7 @@ class Knowledge:
         reader.close()
 
     def learn(self, reader: Reader, name: str, about: str = "") -> None:
-        """Have one thing read, and swap it in: `cib`, the `info` of an agent, or the candidates of a kind."""
+        """Read and cache one item: the `cib`, an agent's `info`, or the candidates of a kind."""
         if name == "cib":
             self.snapshot = reader.look()
         elif name == "info":

@@ -1,7 +1,6 @@
-"""What the words of a statement being typed are, and which of them cannot be right: for colours and live marking.
+"""Syntax highlighting and live error marking for crm statements (pure).
 
-Pure: it looks at what is known of the cluster, in memory. Statements are read by the language's own parser, so what is
-marked here is what would be refused.
+It reads only cached cluster data. It uses the real parser, so the marked errors are those that would be rejected.
 """
 
 from __future__ import annotations
@@ -32,24 +31,24 @@ _REFERENCES = ("rsc", "with-rsc", "first", "then")
 
 
 class Known(Protocol):
-    """What is known of the cluster without asking it."""
+    """The cached cluster data that highlighting needs. No method may block."""
 
     def has(self, kind: str, name: str) -> bool | None:
-        """Whether there is an object of that kind (a completer's name); None if that is not known."""
+        """Return whether an object of a completion kind such as `nodes` exists, or None if unknown."""
 
     def parse(self, words: list[Word]) -> Any:
-        """The statement of words. Raises HashellError."""
+        """Parse words into a statement. Raises HashellError."""
 
     def parameters(self, agent: str) -> Mapping[str, Parameter] | None:
-        """The parameters of an agent, None if they are not known."""
+        """Return an agent's parameters, or None if they are unknown."""
 
     def misspelt(self, agent: str) -> str:
-        """What was meant by the name of an agent that is not known; "" when it is, or nothing is like it."""
+        """Return the closest match for an unknown agent name, or "" if the agent exists or nothing is similar."""
 
 
 @dataclass(frozen=True)
 class Span:
-    """A piece of the text, from `start` to `end`; kind is a style, message says what is wrong with it."""
+    """A highlighted range of text. `kind` selects its style, and `message` describes its error, if any."""
 
     start: int
     end: int
@@ -58,9 +57,9 @@ class Span:
 
 
 class Marks:
-    """The marks of one logical line.
+    """A collector of the highlighting spans of one logical line.
 
-    starts: where each line of the text begins. finished: whether the last word can no longer become another one.
+    `starts` holds the offset of each physical line. `finished` is whether the last word is complete.
     """
 
     def __init__(self, line: LogicalLine, starts: list[int], known: Known, finished: bool) -> None:
@@ -84,7 +83,7 @@ class Marks:
         return "reference" if self._known.has("ids", word.text.split(":")[0]) else ""
 
     def statement(self, words: list[Word]) -> None:
-        """Mark the words of a statement; the first is its keyword, which is the caller's to mark."""
+        """Highlight the words of a statement, except its leading keyword, which the caller handles."""
         for position, word in enumerate(words[1:]):
             if position == 0 and "=" not in word.text:
                 self.add(word, "id")
@@ -105,7 +104,7 @@ class Marks:
         self.found += [Span(start, cut, "name"), Span(cut + 1, end, "value")]
 
     def _faults(self, words: list[Word]) -> Iterator[tuple[Word, str]]:
-        """Words that make the statement wrong; what is merely not there yet is no fault."""
+        """Yield each invalid word with its error. Words that have not been typed yet are not errors."""
         keyword = KEYWORDS.get(words[0].text.lower(), words[0].text)
         if keyword in ("primitive", "rsc_template"):
             if len(words) > 2 and (meant := self._known.misspelt(words[2].text)):
@@ -131,7 +130,7 @@ class Marks:
         yield from self._unusable_values(words, keyword, statement.element)
 
     def _unusable_values(self, words: list[Word], keyword: str, element: Any) -> Iterator[tuple[Word, str]]:
-        """Values that the cluster or the agent could not read."""
+        """Yield the words whose values are invalid for the cluster or the agent, with their errors."""
         faults = [*attribute_faults(element), *default_faults(element, keyword)]
         if keyword in ("primitive", "rsc_template") and len(words) > 2:
             faults += parameter_faults(element, self._known.parameters(words[2].text) or {})
@@ -153,7 +152,7 @@ class Marks:
                 yield word, f"{strange.text} ({strange.hint})"
 
     def _missing(self, words: list[Word], statement: Any) -> Iterator[tuple[Word, str]]:
-        """Words that refer to what is not there."""
+        """Yield the words that refer to nonexistent objects or nodes, with their errors."""
         element = statement.element
         names = [e.get("id", "") for e in element.iter(CHILD_REF, "resource_ref", "obj_ref")]
         names += [element.get(name, "") for name in _REFERENCES if element.tag.startswith("rsc_")]
@@ -167,7 +166,7 @@ class Marks:
             yield next((w for w in words if w.text == node), words[-1]), f"there is no node {node}"
 
     def _unknown_parameters(self, words: list[Word]) -> Iterator[tuple[Word, str]]:
-        """Parameters that the agent does not have."""
+        """Yield the words that set a parameter unknown to the agent, with their errors."""
         named = len(words) > 3 or (len(words) == 3 and self._finished)
         parameters = self._known.parameters(words[2].text) if named else None
         if parameters is None:
@@ -192,7 +191,7 @@ class Marks:
 
 
 def marked_lines(text: str, known: Known, look: Callable[[Marks, list[Word], bool], None]) -> list[Span]:
-    """The pieces of a text, in order. look: marks the words of one line; told whether the last one is finished."""
+    """Return a text's spans in order. `look` highlights one line's words, given whether the last one is complete."""
     starts = [0]
     for raw in text.split("\n"):
         starts.append(starts[-1] + len(raw) + 1)
@@ -211,7 +210,7 @@ def marked_lines(text: str, known: Known, look: Callable[[Marks, list[Word], boo
 
 
 def statement_spans(text: str, known: Known) -> list[Span]:
-    """The pieces of a text of statements."""
+    """Return the highlighting spans for a text of crm statements."""
 
     def look(marks: Marks, words: list[Word], finished: bool) -> None:
         if words:
@@ -228,7 +227,7 @@ def first_fault(found: list[Span]) -> Span | None:
 
 
 def paint(text: str, found: list[Span], style: Callable[[str], str]) -> list[tuple[str, str]]:
-    """(style, piece) of a whole text: marks over kinds, everything else plain."""
+    """Split a text into (style, text) runs. Error spans take precedence over others."""
     kinds = [""] * len(text)
     for span in sorted(found, key=lambda s: s.kind == "wrong"):
         for index in range(span.start, min(span.end, len(text))):

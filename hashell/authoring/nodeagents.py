@@ -1,4 +1,4 @@
-"""The agents of the other nodes of a cluster: who has which, and what they say."""
+"""Lookup of the agents installed on the other cluster nodes, and of their metadata."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _SECONDS = 15.0
 
 @dataclass(frozen=True)
 class Answer:
-    """What a command printed on one node. said: None where it failed. silent: the node did not answer."""
+    """A command's result on one node. `said` is its output, or None if it failed; `silent` means no response."""
 
     node: str
     said: str | None = None
@@ -28,18 +28,18 @@ class Answer:
 
 
 class NodeAgents:
-    """Each agent is asked for once. environ: what points to the cluster. root: the folder of OCF agents there."""
+    """A cached lookup of other nodes' agents. `environ` selects the cluster, and `root` is their OCF root."""
 
     def __init__(self, environ: Mapping[str, str], root: Path) -> None:
         self._environ, self._root = environ, root
         self._known: dict[tuple[str, str, str], list[Answer] | None] = {}
 
     def forget(self, standard: str, provider: str, agent: str) -> None:
-        """The nodes are asked for it again when somebody wants to know."""
+        """Drop an agent from the cache, so that the next lookup queries the nodes again."""
         self._known.pop((standard, provider, agent), None)
 
     def holders(self, standard: str, provider: str, agent: str) -> list[str] | None:
-        """The nodes that have an agent; None when nobody has it of those that answer, but not all do."""
+        """Return the nodes that have an agent, or None if none was found and some did not respond."""
         answers = self._asked(standard, provider, agent)
         if answers is None:
             return None
@@ -47,7 +47,7 @@ class NodeAgents:
         return found if found or not any(answer.silent for answer in answers) else None
 
     def metadata(self, standard: str, provider: str, agent: str) -> AgentMetadata | None:
-        """What the agent says on the first node on which it says something of use."""
+        """Return the agent's metadata from the first node that prints a valid document."""
         for answer in self._asked(standard, provider, agent) or ():
             if answer.said:
                 try:
@@ -57,7 +57,7 @@ class NodeAgents:
         return None
 
     def names(self) -> list[str]:
-        """The full names of the OCF and fence agents that any of them has."""
+        """Return the full names of the OCF and fence agents installed on any other node."""
         folder = shlex.quote(str(self._root / "resource.d"))
         command = (
             f"(cd {folder} && ls -d */* | sed 's|/|:|; s|^|ocf:|'); "
@@ -73,7 +73,7 @@ class NodeAgents:
         return self._known[key]
 
     def _command(self, standard: str, provider: str, agent: str) -> str:
-        """Fails where the agent is not there; prints its metadata where that has any."""
+        """Return a shell command that fails if the agent is missing, and otherwise prints its metadata, if any."""
         if is_fence_agent(standard) and not agent.startswith("fence_"):  # a cluster-glue plugin
             return " || ".join(f"test -e {shlex.quote(str(path))}" for path in candidate_paths(agent, ""))
         name = shlex.quote(agent)
@@ -89,7 +89,7 @@ class NodeAgents:
 
 
 def ask_others(environ: Mapping[str, str], command: str) -> list[Answer] | None:
-    """What the other nodes answer to a command; None where it is not known which they are."""
+    """Run a shell command on all other nodes in parallel. Return their results, or None if the nodes are unknown."""
     try:
         hosts = [host for host in all_hosts(environ) if not host.local]
     except HashellError:

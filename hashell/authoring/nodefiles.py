@@ -1,4 +1,4 @@
-"""Which files and folders the nodes of a running cluster have."""
+"""Checks whether a file or directory exists on any node of a running cluster."""
 
 from __future__ import annotations
 
@@ -10,19 +10,19 @@ from hashell.authoring.nodeagents import ask_others
 from hashell.client.hosts import this_host
 from hashell.model.diagnostics import HashellError
 
-#: Somebody may make one meanwhile.
+# Cache lifetime; the user may create the file in the meantime.
 _KNOWN_SECONDS = 30.0
 
 
 class NodeFiles:
-    """environ: what points to the cluster."""
+    """A cached lookup of paths on the cluster's nodes. `environ` selects the cluster."""
 
     def __init__(self, environ: Mapping[str, str], clock: Callable[[], float] = time.monotonic) -> None:
         self._environ, self._clock = environ, clock
         self._known: dict[str, tuple[float, bool | None]] = {}
 
     def has(self, path: str, runs: bool = False) -> bool | None:
-        """Whether a node has it, and can run it if asked; None where one does not say. The others are asked last."""
+        """Return whether any node has the path (executable, with `runs`), or None if unknown. Tries locally first."""
         command = f"test {'-x' if runs else '-e'} {shlex.quote(path)}"
         known = self._known.get(command)
         if known is None or self._clock() - known[0] > _KNOWN_SECONDS:

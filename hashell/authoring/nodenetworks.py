@@ -1,4 +1,4 @@
-"""The networks in which the nodes of a running cluster are: a floating address has to belong to one of them."""
+"""Lookup of the cluster nodes' subnets, to check that a virtual IP belongs to one of them."""
 
 from __future__ import annotations
 
@@ -16,20 +16,20 @@ from hashell.stack.localfiles import read_text
 
 Network = IPv4Network | IPv6Network
 
-#: Somebody may repair a node's network meanwhile.
+# Cache lifetime; the user may repair a node's network in the meantime.
 _KNOWN_SECONDS = 30.0
 _ROUTES = "PATH=$PATH:/usr/sbin:/sbin; ip -o -4 route show && { ip -o -6 route show; true; }"
 
 
 class NodeNetworks:
-    """environ: what points to the cluster."""
+    """A cached lookup of the nodes' routing tables. `environ` selects the cluster."""
 
     def __init__(self, environ: Mapping[str, str], clock: Callable[[], float] = time.monotonic) -> None:
         self._environ, self._clock = environ, clock
         self._known: dict[bool, tuple[float, list[str] | None]] = {}  #: routes of this node, and (True) of the others
 
     def hold(self, address: str) -> bool | None:
-        """Whether an address belongs to one of them; None where a node does not say. The others are asked last."""
+        """Return whether the address is in any node's subnet, or None if unknown. Checks this node first."""
         for others in (False, True):
             routes = self._routes(others)
             if routes is None:
@@ -39,7 +39,7 @@ class NodeNetworks:
         return False
 
     def owner_of(self, address: str) -> str:
-        """The node that has an address for itself: of this one all are known, of the others those of the ring."""
+        """Return the node that owns an address, or "". For other nodes, only their Corosync addresses are known."""
         if any(f" src {address} " in f"{line} " for each in self._routes(False) or () for line in each.splitlines()):
             return this_host().name
         with suppress(OSError):
@@ -70,11 +70,11 @@ class NodeNetworks:
 
 
 def networks_in(routes: str) -> list[Network]:
-    """Those on a card itself, from what `ip route` prints."""
+    """Return the directly connected networks in the output of `ip route`."""
     found = []
     for line in routes.splitlines():
         words = line.split()
         if words and "via" not in words and "dev" in words:
-            with suppress(ValueError):  # `default`, or a kind of route before its network
+            with suppress(ValueError):  # `default`, or a route type before the network
                 found.append(ip_network(words[0]))
     return found

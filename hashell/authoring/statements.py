@@ -17,7 +17,7 @@ _RESOURCE_KEYWORDS = (
     ("description=", "free text"),
 )
 _CONTAINER_KEYWORDS = (("meta", "how the cluster treats it"), ("params", "parameters"), ("description=", "free text"))
-#: The words that begin a statement, most needed first.
+# Statement keywords, most common first.
 _STATEMENTS = {
     "primitive": "a service, an address, a file system, a fencing device: whatever an agent runs",
     "group": "resources that run together, one after the other",
@@ -44,7 +44,7 @@ _OP_WORDS = ("interval=", "timeout=", "role=", "on-fail=", "enabled=", "start-de
 
 
 def complete_statement(source: Source, words: list[str], current: str) -> list[Candidate]:
-    """Candidates for the word after `words`, the first of which is the statement."""
+    """Return completions for the partial word `current`. `words` precede it and start with the statement keyword."""
     keyword, given = words[0], words[1:]
     try:
         if "=" in current and (found := _values_of(source, keyword, given, current.partition("=")[0])):
@@ -86,7 +86,7 @@ _VALUES = {"on-fail": ("restart", "ignore", "block", "stop", "standby", "fence",
 
 
 def _values_of(source: Source, keyword: str, given: list[str], name: str) -> list[Candidate]:
-    """`name=value` words for an attribute of known values, or a parameter by what its agent says of it."""
+    """Return `name=value` completions from an attribute's known values or from the agent's metadata."""
     words, about = _VALUES.get(name, ()), ""
     if keyword == "property" and name in PROPERTIES:
         option = PROPERTIES[name]
@@ -134,13 +134,13 @@ def _primitive(source: Source, given: list[str]) -> list[Candidate]:
 
 
 def _about(parameter: Parameter) -> str:
-    """A parameter's short text, type and default."""
+    """Format a parameter's short description, type and default."""
     kind = parameter.kind + (f", default {parameter.default}" if parameter.default else "")
     return f"{'required: ' if parameter.required else ''}{parameter.short} ({kind})"
 
 
 def _section(words: list[str]) -> tuple[str, list[str]]:
-    """The keyword in force after `words`, and the words since."""
+    """Return the last section keyword in `words`, such as params or op, and the words after it."""
     section = ""
     after: list[str] = []
     for word in words:
@@ -230,5 +230,5 @@ def _options(source: Source, keyword: str) -> list[Candidate]:
 
 
 def statement_words() -> list[Candidate]:
-    """What a statement can begin with."""
+    """Return the statement keywords as completion candidates."""
     return [Candidate(word, about) for word, about in _STATEMENTS.items()]

@@ -1,4 +1,4 @@
-"""Text as far as it is typed: its words with open quotes closed, the word that is being typed, whether it goes on."""
+"""Tokenizing of partly typed input, which may have open quotes or continuation lines."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ def split_partial(text: str) -> tuple[list[str], str]: ...
 @overload
 def split_partial(text: str, *, strict: bool) -> tuple[list[str], str] | None: ...
 def split_partial(text: str, *, strict: bool = False) -> tuple[list[str], str] | None:
-    """The finished words of a line and the word being typed ('' after a blank); open quotes are closed.
+    """Return a line's complete words and the word being typed ('' after a space).
 
-    strict: None for an open quote.
+    An open quote is treated as closed; with `strict`, it makes the result None.
     """
     line = LogicalLine(text, [(0, 1, 1)])
     for closing in ("",) if strict else ("", '"', "'"):
@@ -33,7 +33,7 @@ def split_partial(text: str, *, strict: bool = False) -> tuple[list[str], str] |
 
 
 def joined(text: str) -> str:
-    """Typed text with its continuation lines joined as the language does; the last line as it is typed."""
+    """Return the last logical line of `text`, joining backslash continuations as the crm parser does."""
     *before, last = text.split("\n")
     out = ""
     for line in before:
@@ -46,12 +46,12 @@ def joined(text: str) -> str:
 
 
 def unfinished(text: str) -> bool:
-    """Whether a line goes on in the next: after a trailing backslash, or with a quote still open."""
+    """Return whether the input continues on the next line, after a trailing backslash or an open quote."""
     return text.rstrip(" ").endswith("\\") or split_partial(joined(text), strict=True) is None
 
 
 def words_of(line: LogicalLine, text: str) -> tuple[list[Word], bool]:
-    """The words of a line at the end of `text`, and whether the last one is finished; open quotes count as closed."""
+    """Return the words of the last line of `text`, and whether the final one is complete. Tolerates open quotes."""
     finished = not text or text[-1].isspace()
     for closing in ("", '"', "'"):
         try:

@@ -1,8 +1,10 @@
-"""Wizards: descriptions of common set-ups with parameters, and the generator that makes configure text of them.
+"""Configuration wizards: parameterized templates for common setups, and their expansion into crm statements.
 
-A wizard is a TOML file of `library/`. Its text is configure statements, one a line: `${name}` is a value, a word
-`x=${name}` without a value vanishes; a line that begins with `?name ` is kept if the parameter has a value, `!name ` if
-not; `*name ` repeats the line for each item of a list, with `${item}`, and `${other.item}` the item of another list.
+A wizard is a TOML file in `library/` whose text has one statement per line:
+
+- `${name}` is replaced with a value. A word `x=${name}` is dropped if the value is empty.
+- A line starting with `?name ` is kept only if the parameter is set, and one with `!name ` only if it is not.
+- `*name ` repeats a line for each `${item}` of a list. `${other.item}` is the matching item of another list.
 """
 
 from __future__ import annotations
@@ -29,10 +31,9 @@ _ID = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*\Z")
 
 @dataclass(frozen=True)
 class WizardParameter:
-    """One parameter. kind: string, id, ip, netmask, number, node, resource or list; `like` names a list that must have
-    as many items.
+    """A wizard parameter. `kind` is string, id, ip, netmask, number, node, resource or list.
 
-    names: what crmsh's script calls it.
+    `like` names a list parameter that must have the same length. `names` are its aliases in crmsh's script.
     """
 
     name: str
@@ -44,7 +45,7 @@ class WizardParameter:
     names: tuple[str, ...] | list[str] = ()
 
     def problem(self, value: str) -> str:
-        """What is wrong with a value, '' if nothing is."""
+        """Return the validation error for a value, or '' if it is valid."""
         if self.kind == "number" and not re.fullmatch(r"[+-]?\d+|[+-]?INFINITY", value):
             return "is not a number"
         if self.kind == "id" and not _ID.match(value):
@@ -63,7 +64,7 @@ class WizardParameter:
 
 @dataclass(frozen=True)
 class Wizard:
-    """One set-up."""
+    """A wizard: a template of crm statements, with its description and parameters."""
 
     name: str
     summary: str
@@ -75,7 +76,7 @@ class Wizard:
         return any(name == p.name or name in p.names for p in self.parameters)
 
     def parameter(self, name: str) -> WizardParameter:
-        """Raises HashellError with the nearest name."""
+        """Return a parameter by name or alias. Raises HashellError, suggesting the closest name, if it is unknown."""
         names = [p.name for p in self.parameters]
         for parameter in self.parameters:
             if name == parameter.name or name in parameter.names:
@@ -88,7 +89,7 @@ class Wizard:
         )
 
     def values(self, given: Mapping[str, str]) -> dict[str, str]:
-        """Every parameter's value, defaults filled in. Raises HashellError naming all faults."""
+        """Return all parameter values, with defaults filled in. Raises HashellError if any is missing or invalid."""
         given = {self.parameter(name).name: value for name, value in given.items()}
         found = {p.name: given.get(p.name, "") or p.default for p in self.parameters}
         missing = [p.name for p in self.parameters if p.required and not found[p.name]]
@@ -114,7 +115,7 @@ class Wizard:
         return found
 
     def generate(self, given: Mapping[str, str]) -> str:
-        """The configure text for these values. Raises HashellError."""
+        """Return the crm statements for these parameter values. Raises HashellError."""
         values = self.values(given)
         lines: list[str] = []
         for line in self.text.strip().splitlines():
@@ -125,7 +126,7 @@ class Wizard:
 
 
 def items(value: str) -> list[str]:
-    """The items of a list value: separated by commas or blanks."""
+    """Split a list value at commas and whitespace."""
     return [item for item in re.split(r"[,\s]+", value) if item]
 
 
@@ -158,18 +159,18 @@ def _filled(line: str, values: Mapping[str, str]) -> str:
     return " ".join(words)
 
 
-#: What crmsh's scripts do that are none here, and what does it instead.
+# crmsh scripts that have no wizard, and the commands that replace them.
 _ELSEWHERE = {"health": "cluster health", "check-uptime": "cluster run uptime"}
 
 
 def _files() -> dict[str, Path]:
-    """The wizards' files by name: of the folders that --scriptdir names, then of the library."""
+    """Return the wizard files by name. Directories given with --scriptdir take precedence over the library."""
     own = [Path(name) for name in os.environ.get("HASHELL_SCRIPTS", "").split(";") if name]
     return {path.stem: path for folder in (LIBRARY, *reversed(own)) for path in folder.glob("*.toml")}
 
 
 def _also_called(name: str) -> str:
-    """The wizard that does what crmsh's script of that name does, '' if none does."""
+    """Return the wizard that has this crmsh script name as an alias, or ''."""
     for stem, path in sorted(_files().items()):
         first = path.read_text(encoding="utf-8", errors="replace").partition("\n")[0]
         if re.match(r"names = .*" + re.escape(json.dumps(name)), first):
@@ -178,12 +179,12 @@ def _also_called(name: str) -> str:
 
 
 def is_wizard(name: str) -> bool:
-    """Whether there is a wizard of that name, or one that crmsh calls so."""
+    """Return whether `name` is a wizard or a crmsh alias for one."""
     return name in _files() or bool(_also_called(name))
 
 
 def load_wizard(name: str) -> Wizard:
-    """The wizard of that name, or of the name that crmsh has for it. Raises HashellError."""
+    """Load a wizard by its name or crmsh alias. Raises HashellError."""
     files = _files()
     if name not in files:
         name = _also_called(name) or name

@@ -38,44 +38,44 @@ _LATER = "`node show` lists the nodes; `configure commit force` takes one that j
 
 
 class Dialogue(Protocol):
-    """What a face gives, so that its user is told and asked."""
+    """The interface through which a front end shows messages and asks questions."""
 
     def tell(self, *diagnostics: Diagnostic) -> None:
-        """Errors, warnings and notes."""
+        """Show errors, warnings and notes."""
 
     def out(self, text: str) -> None:
-        """A line of plain text."""
+        """Print a line of plain text."""
 
     def insist(self, question: str) -> bool:
-        """Whether something is wanted although it is wrong."""
+        """Ask whether to proceed despite errors, and return the answer."""
 
 
 @dataclass(frozen=True)
 class Choices:
-    """How a user wants configurations shown and checked."""
+    """The user's preferences for displaying and validating configurations."""
 
-    sort: bool = True  #: show objects by id, not in the order of the document
+    sort: bool = True  # show objects sorted by id instead of in document order
     hidden: tuple[str, ...] = ("passw*",)  #: globs for names whose values are not shown
-    checked: bool = True  #: a commit looks for semantic errors
+    checked: bool = True  # check for semantic errors on commit
     relaxed: bool = False  #: semantic errors are warnings
-    forced: bool = False  #: semantic errors hold no commit up
-    at_once: bool = False  #: what is wrong with an object is said when it is changed, and not again by the commit
+    forced: bool = False  # semantic errors do not block a commit
+    at_once: bool = False  # report an object's errors when it is changed, and not again on commit
 
 
 @dataclass(frozen=True)
 class _Step:
-    """A working copy of before, and the CIB that it was made from."""
+    """An undo step: an earlier working copy and the CIB on which it was based."""
 
     base: Element
     root: Element
 
     def after(self, base: Element) -> Element:
-        """The same changes to the CIB as it is known now. Raises HashellError when others changed the same things."""
+        """Return this step's working copy rebased onto `base`. Raises HashellError on a conflict."""
         return self.root if base is self.base else _merged(self.base, self.root, base)
 
 
 class Workspace:
-    """A CIB as read, and the copy being changed."""
+    """A working copy of the CIB, with undo, validation, merging and commit."""
 
     def __init__(self, connection: Connection, dialogue: Dialogue, choices: Choices | None = None) -> None:
         self._connection, self._dialogue = connection, dialogue
@@ -84,16 +84,16 @@ class Workspace:
         self.agents = ClusterAgents(connection)
         self.config: Configuration
         self._original: Configuration | None = None
-        self._start: bytes | None = None  #: the text of the working copy when it was read; made when first compared
+        self._start: bytes | None = None  # canonical text of the base CIB, computed on first use
         self._base: Element
         self._earlier: list[_Step] = []
-        self._later: list[_Step] = []  #: what was undone and can be done again
-        self._said: list[CheckError] = []  #: what was found wrong with changed objects, and still is
+        self._later: list[_Step] = []  # redo stack
+        self._said: list[CheckError] = []  # errors already reported that still apply
         self._refused = b""
-        self._planned: tuple[bytes, object] = (b"", None)  #: what was pending when a plan was shown, and the plan
-        self.loaded: set[str] = set()  #: objects out of a file: it may be loaded before its nodes join
-        self._read_by: Cluster | None = None  #: the connection that read the CIB; None for one that does not run
-        #: A container that a script wanted and that was refused: what depends on it would be half a configuration.
+        self._planned: tuple[bytes, object] = (b"", None)  # the working copy last previewed, and that plan
+        self.loaded: set[str] = set()  # ids loaded from a file, which may name nodes that have not joined yet
+        self._read_by: Cluster | None = None  # the connection that read the CIB; None if the cluster is stopped
+        # A container that a script defined and that was rejected. Without it, the configuration would be incomplete.
         self.incomplete = ""
         self.reload()
 
@@ -112,39 +112,39 @@ class Workspace:
         self._prefer(self.config)
 
     def follow(self, current: Element, settled: Mapping[str, bool] | None = None) -> None:
-        """Go on from the CIB as it is now: what others changed is in the working copy, and what is pending stays so.
+        """Rebase the working copy onto the `current` CIB, keeping the pending changes.
 
-        settled: whether our version is taken of what both have changed, by owner. Raises HashellError with Conflict,
-        nothing changed, when they changed the same things and nobody has decided.
+        `settled` maps conflicting object ids to whether our version wins. An unresolved conflict raises HashellError
+        with Conflict and changes nothing.
         """
         theirs = [name for name, is_ours in (settled or {}).items() if not is_ours]
         ours = without_changes_of(theirs, self._base, self.config.root) if theirs else self.config.root
         self.config.root = _merged(self._base, ours, current, settled)
         self._base, self._original, self._start = current, None, None
-        if settled:  # a step back does not ask again
+        if settled:  # resolve the undo history too, so that undo does not ask again
             for steps in (self._earlier, self._later):
                 merged = [merge(step.base, step.root, current, settled) for step in steps]
                 steps[:] = [_Step(current, one.root) for one in merged if not one.clashes]
 
     def clashes(self, current: Element) -> tuple[Clash, ...]:
-        """What others have changed that is changed here, too."""
+        """Return the conflicts between the pending changes and the `current` CIB."""
         return merge(self._base, self.config.root, current).clashes
 
     def ours(self, current: Element) -> Element:
-        """A CIB with what is pending, which wins where others have changed the same."""
+        """Return `current` merged with the pending changes, which win all conflicts."""
         settled = {clash.owner: True for clash in self.clashes(current)}
         return merge(self._base, self.config.root, current, settled).root
 
     @property
     def original(self) -> Configuration:
-        """The CIB as read, made when somebody compares with it."""
+        """The unmodified configuration, built on first use."""
         if self._original is None:
             self._original = Configuration(self._base, self.agents, self.parser)
             self._prefer(self._original)
         return self._original
 
     def choose(self, choices: Choices) -> None:
-        """The user changed his mind."""
+        """Apply new user preferences."""
         self._choices = choices
         for config in (self.config, *([self._original] if self._original is not None else [])):
             self._prefer(config)
@@ -162,25 +162,25 @@ class Workspace:
         return self._start != text
 
     def mark_planned(self, plan: object) -> None:
-        """Note that this was shown as the plan of what is pending."""
+        """Record that `plan` was shown as the preview of the pending changes."""
         self._planned = _text(self.config), plan
 
     @property
     def only_planned(self) -> bool:
-        """Whether nothing was changed or committed since the plan was shown."""
+        """Whether the working copy is unchanged since the last preview."""
         return bool(self._planned[0]) and self._planned[0] == _text(self.config)
 
     def knows(self, plan: object) -> bool:
-        """Whether this very plan of what is pending was shown last."""
+        """Return whether exactly this plan was last shown for the current working copy."""
         return self.only_planned and self._planned[1] == plan
 
-    # -- the present -----------------------------------------------------------------------------------------
+    # -- current CIB -----------------------------------------------------------------------------------------
 
     def present(self) -> Element:
-        """The CIB as it is now, not to be changed. Raises HashellError.
+        """Return the cluster's current CIB, which must not be modified. Raises HashellError.
 
-        The working copy may be hours old, and what runs where is another thing now. The CIB is not read again for the
-        command line that has just read it, nor while its cluster does not run.
+        The working copy's status may be hours old. The CIB is not read again if this command has just read it, or if
+        the cluster is stopped.
         """
         try:
             cluster = self._connection.cluster()
@@ -193,7 +193,7 @@ class Workspace:
         return self._connection.cib().root
 
     def outcome(self, *, replace: bool = False) -> Element:
-        """The present with what is pending, as a commit would make it; not to be changed. Raises HashellError."""
+        """Return the CIB that a commit would produce now, which must not be modified. Raises HashellError."""
         current = self.present()
         if current is self._base:
             return self.config.root
@@ -208,9 +208,9 @@ class Workspace:
 
     @contextmanager
     def change(self) -> Iterator[Element]:
-        """One change of the working copy, whole or not at all, which `undo` takes back. Gives the document before it.
+        """Wrap one atomic, undoable change of the working copy, and yield the document from before it.
 
-        Its side effects are told at the end.
+        Side effects of the change are reported at the end.
         """
         with self.config.attempt() as before:
             yield before
@@ -230,7 +230,7 @@ class Workspace:
             apply_statements(self.config, statements, mode)
 
     def _warn(self, before: Element) -> None:
-        """Say what is wrong with the objects that were just changed."""
+        """Warn about errors in the objects that were just changed."""
         from hashell.grammar.check import check
         from hashell.grammar.selection import changed
 
@@ -246,15 +246,15 @@ class Workspace:
         self._dialogue.tell(*(CheckWarning(message=f.text(), hint=f.remedy()) for f in new))
 
     def undo(self) -> bool:
-        """Take the last change of the working copy back; False if there is none."""
+        """Undo the last change of the working copy. Return False if there is none."""
         return self._step(self._earlier, self._later)
 
     def redo(self) -> bool:
-        """Make the change again that was taken back last; False if there is none."""
+        """Redo the last undone change. Return False if there is none."""
         return self._step(self._later, self._earlier)
 
     def _step(self, source: list[_Step], target: list[_Step]) -> bool:
-        """Go to the last step of `source` that makes a difference, and note in `target` what was there."""
+        """Restore the latest differing step from `source`, and push the current state onto `target`."""
         self._said.clear()
         current, now = _text(self.config), _Step(self._base, self.config.root)
         while source:
@@ -266,7 +266,7 @@ class Workspace:
         return False
 
     def keep_order(self, before: Element) -> None:
-        """Leave objects in the order they had, when they were shown and given back in another one."""
+        """Restore the document order of objects that were edited in sorted order."""
         if self.config.sort:
             from hashell.grammar.edit.objects import keep_order
 
@@ -275,20 +275,20 @@ class Workspace:
     # -- differences and findings --------------------------------------------------------------------------
 
     def diff(self) -> list[str]:
-        """Unified difference of the text forms, without the file lines; [] only if nothing is pending.
+        """Return a unified diff of the pending changes, without file headers. It is empty only if nothing is pending.
 
-        Secrets are stars. Where one has changed, its line is among the differences all the same.
+        Secrets are redacted, but a line whose secret has changed is still included.
         """
         import difflib
 
         texts = [config.show(reveal=True) for config in (self.original, self.config)]
-        if texts[0] == texts[1] and self.pending:  # what statements do not tell, such as the schema or an order
+        if texts[0] == texts[1] and self.pending:  # invisible in crm syntax, such as the schema or element order
             texts = [_xml_text(config) for config in (self.original, self.config)]
         before, after = (text.splitlines() for text in texts)
         return masked_lines(difflib.unified_diff(before, after, lineterm=""), *texts)[2:]
 
     def diff_of(self, names: Iterable[str]) -> list[str]:
-        """The same for some objects, one after the other and each as a whole, without the lines that say where."""
+        """Return redacted diffs of the named objects, each with full context and no hunk headers."""
         from hashell.authoring.changedlines import changed_lines
 
         found: list[str] = []
@@ -299,16 +299,16 @@ class Workspace:
         return found
 
     def findings(self, everything: bool = False) -> tuple[list[Diagnostic], list[Diagnostic]]:
-        """What `faults` finds, each with a command to type next."""
+        """Return the result of `faults`, with a suggested command added to each error."""
         refused, found = self.faults(everything)
         there = self.config if everything or self._choices.at_once else self.original
         names = {object_id(element) for element in there.objects()} if refused or found else set()
         return [_with_command(f, names) for f in refused], [_with_command(f, names) for f in found]
 
     def faults(self, everything: bool = False) -> tuple[list[Diagnostic], list[Diagnostic]]:
-        """What the schema refuses; and what the semantic check finds in changed (or all) objects, and lost fencing.
+        """Return the schema errors, and the semantic and fencing findings for changed (or all) objects.
 
-        Nothing is found in what access rules show in part: it would look wrong for what is missing.
+        Nothing is checked if ACLs hide part of the CIB, because the missing parts would cause false errors.
         """
         if self._hidden():
             self._note("you may see a part of the configuration only: the cluster alone checks it")
@@ -331,7 +331,7 @@ class Workspace:
         return schema_faults(self.config), found
 
     def _new_beside(self, found: Collection[Diagnostic]) -> list[Diagnostic]:
-        """What is wrong from now on with resources that did not change, as what held them together is gone."""
+        """Return new findings for unchanged resources whose container or constraints were changed or deleted."""
         from hashell.grammar.check import check_objects
         from hashell.grammar.selection import left_alone
 
@@ -343,7 +343,7 @@ class Workspace:
         return [each for each in check_objects(self.config, beside) if each not in old and each not in found]
 
     def _with_old_ones_allowed(self, found: list[Diagnostic]) -> list[Diagnostic]:
-        """The findings, with what the cluster lives with already as a warning: it holds no change up."""
+        """Downgrade errors that the cluster already has to warnings, so that they do not block other changes."""
         from hashell.grammar.check import unusable_values
         from hashell.grammar.checkclones import doubled
 
@@ -383,7 +383,7 @@ class Workspace:
         return True
 
     def _with_strange_nodes_refused(self, found: list[Diagnostic]) -> list[Diagnostic]:
-        """The findings, with a node that does not exist as an error where it is first named, by hand."""
+        """Upgrade new references to unknown nodes to errors, unless they were loaded from a file."""
         from hashell.grammar.check import unknown_nodes
 
         if not any(isinstance(f, UnknownNode) for f in found):
@@ -407,11 +407,10 @@ class Workspace:
         known: Collection[Diagnostic] = (),
         shown: Element | None = None,
     ) -> bool:
-        """Check and make the changes real. False: there was nothing to do. Raises HashellError.
+        """Validate and commit the pending changes. Return False if there are none. Raises HashellError.
 
-        last: the working copy is not used any more, so it need not be read again. known: findings that held before the
-        changes as well, and hold nobody up. shown: the CIB that the user has agreed to; another configuration than
-        that is a Conflict, even if others have changed other parts.
+        `last` skips reloading the working copy afterwards. `known` lists pre-existing findings to ignore. `shown` is
+        the CIB that the user approved: any other result is a Conflict, even if only unrelated objects differ.
         """
         text = _text(self.config)
         if not self._differs(text):
@@ -419,7 +418,7 @@ class Workspace:
         if shown is not None:
             _agree(shown, self.config.root)
         self._refused = text
-        cluster = self._connection.cluster()  # one that does not run is no place for a change
+        cluster = self._connection.cluster()  # fails early if the cluster is not running
         self._approve(force, known)
         self._warn_of_unsafe_timing(cluster)
         self._connection.approve_change()
@@ -447,11 +446,11 @@ class Workspace:
 
     @property
     def was_refused(self) -> bool:
-        """Whether these very changes were to be committed before, in vain."""
+        """Whether a commit of exactly these changes has already failed."""
         return bool(self._refused) and self._refused == _text(self.config)
 
     def _commit(self, shown: Element | None) -> None:
-        """Commit; changes that others made meanwhile survive if they do not touch ours. Raises HashellError."""
+        """Send the changes, merging them with non-conflicting concurrent commits. Raises HashellError."""
         base, mine = self._base, self.config.root
         meanwhile: list[Element] = []
 
@@ -471,11 +470,12 @@ class Workspace:
             if meanwhile and isinstance(error.diagnostics[0], Conflict):
                 self._tell_overlap(base, mine, meanwhile[-1])
             raise
-        if meanwhile and not same(base.find("configuration"), meanwhile[-1].find("configuration")):  # or a new term
+        # not just a version bump
+        if meanwhile and not same(base.find("configuration"), meanwhile[-1].find("configuration")):
             self._note("somebody else changed other parts of the configuration meanwhile; both are kept")
 
     def _tell_overlap(self, base: Element, mine: Element, current: Element) -> None:
-        """Show what was changed meanwhile in the objects that are changed here too."""
+        """Print a diff for each object that was changed both here and by a concurrent commit."""
         from hashell.authoring.changedlines import changed_lines, lines_of
         from hashell.grammar.selection import changed
 
@@ -532,13 +532,13 @@ class Workspace:
 
 
 def _agree(shown: Element, wanted: Element) -> None:
-    """Raises HashellError with Conflict when two CIBs have different configurations."""
+    """Raise HashellError with Conflict if the two CIBs have different configurations."""
     if not same(shown.find("configuration"), wanted.find("configuration")):
         raise HashellError(Conflict(expected=str(CibVersion.of(shown)), found=str(CibVersion.of(wanted))))
 
 
 def _merged(base: Element, mine: Element, current: Element, settled: Mapping[str, bool] | None = None) -> Element:
-    """`current` with the changes from `base` to `mine`. Raises HashellError with Conflict when they clash."""
+    """Return `current` with the changes from `base` to `mine`. Raises HashellError with Conflict if they clash."""
     merged = merge(base, mine, current, settled)
     if merged.clashes:
         raise HashellError(Conflict(expected=str(CibVersion.of(base)), found=str(CibVersion.of(current))))
@@ -546,9 +546,9 @@ def _merged(base: Element, mine: Element, current: Element, settled: Mapping[str
 
 
 def _with_command(finding: Diagnostic, names: Collection[str]) -> Diagnostic:
-    """The finding with a command to type next: the one that opens its object, unless its hint has a better one.
+    """Add a `configure edit` hint to a finding, unless it already suggests a command.
 
-    names: the objects that are still there to be opened after this command.
+    `names` are the objects that will still exist after the current command.
     """
     if not isinstance(finding, CheckError) or finding.owner not in names or commands_in(finding.hint):
         return finding
@@ -557,12 +557,12 @@ def _with_command(finding: Diagnostic, names: Collection[str]) -> Diagnostic:
 
 
 def is_fatal(finding: Diagnostic) -> bool:
-    """Whether it cannot be committed by force either."""
+    """Return whether a finding blocks even a forced commit."""
     return isinstance(finding, CheckError) and finding.fatal
 
 
 def _as_warning(finding: Diagnostic) -> Diagnostic:
-    """A semantic error as the warning it is in relaxed mode; fatal ones stay."""
+    """Downgrade a non-fatal error to a warning, as in relaxed mode."""
     if finding.severity is not Severity.ERROR or is_fatal(finding):
         return finding
     return CheckWarning(message=finding.text(), hint=finding.remedy())
@@ -575,9 +575,9 @@ def _xml_text(config: Configuration) -> str:
 
 
 def _text(config: Configuration) -> bytes:
-    """The CIB without its counters and status, for telling whether two are equal.
+    """Return the canonical configuration and schema name, for comparing two CIBs.
 
-    Canonical, because others write the same attributes in another order.
+    Canonical XML is needed because other tools write attributes in a different order.
     """
     from hashell.model.xmltext import canonical
 

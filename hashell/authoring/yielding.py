@@ -1,4 +1,4 @@
-"""Taking back what a draft changes of single resources, for whoever lets others have their way with them."""
+"""Reverting a draft's changes to individual resources, when a conflict is resolved in favour of the other side."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _ALONE = ("primitive", "template")
 
 
 def without_changes_of(names: Iterable[str], base: Element, mine: Element) -> Element:
-    """`mine` with these resources as they are in `base`. What it has put into a group is where it was before."""
+    """Return a copy of `mine` with the named resources reset to `base`. Members added to a group move back out."""
     root, known = copy.deepcopy(mine), _by_name(base)
     for name in names:
         here = _by_name(root)
@@ -38,7 +38,7 @@ def _by_name(cib: Element) -> dict[str, Element]:
 
 
 def _with_members(group: Element, here: dict[str, Element]) -> Element:
-    """The group as it was, each member as it is now."""
+    """Return a copy of the original group that holds the current version of each member."""
     result = etree.Element(group.tag, {str(name): str(value) for name, value in group.items()})
     for child in group:
         member = here.get(child.get("id", "")) if child.tag == "primitive" else None
@@ -47,7 +47,7 @@ def _with_members(group: Element, here: dict[str, Element]) -> Element:
 
 
 def _put_back(resource: Element, old: Element | None, here: dict[str, Element], root: Element) -> None:
-    """Where it was, or by itself if it is new."""
+    """Move a resource back to its original position, or to the top level if it is new."""
     for after in old.itersiblings() if old is not None else ():
         neighbour = here.get(after.get("id", ""))
         if neighbour is not None and _home(neighbour) == _home(after):

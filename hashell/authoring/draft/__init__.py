@@ -1,1 +1,1 @@
-"""A configuration that is being drawn: what was changed in it, what is wrong with it, and how it becomes real."""
+"""Drafts: uncommitted configurations edited in the monitor, with their diff, validation, storage and commit."""

@@ -1,4 +1,4 @@
-"""Which objects of a configuration are new, changed or gone."""
+"""Classification of configuration objects as added, changed or deleted."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ NEW, CHANGED, GONE = "+", "~", "-"
 
 
 def differences(before: Cib, after: Cib) -> dict[str, str]:
-    """The mark of each object that differs, by id, in the order of the newer one, what is gone last."""
+    """Map the id of each differing object to +, ~ or -, in the order of `after` with deleted objects last."""
     old, new = _contents(before), _contents(after)
     marks = {name: NEW if name not in old else CHANGED for name in new if new[name] != old.get(name)}
     return marks | {name: GONE for name in old if name not in new}
 
 
 def _contents(cib: Cib) -> dict[str, bytes]:
-    """What each object says itself. Of its members a container says only which they are."""
+    """Return each object's canonical XML by id. A container's members are reduced to their ids."""
     return {object_id(element): _content(element) for element in cib.objects()}
 
 

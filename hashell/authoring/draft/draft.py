@@ -1,8 +1,7 @@
-"""The draft: one working copy of a configuration, for a face that shows it while it changes.
+"""The draft: a working copy of the configuration for an interactive editor.
 
-It stands on `authoring.workspace` and adds what a screen needs: marks, findings with the object they are about, the
-commands that would do the same, and a look at what a text would change before it is taken. Its methods may wait for the
-cluster or for agents, so they belong into a thread of their own.
+It extends `authoring.workspace` with change markers, findings per object, a log of equivalent commands, and trial
+application of statements. Methods may block on the cluster or on agents, so call them from a worker thread.
 """
 
 from __future__ import annotations
@@ -43,17 +42,17 @@ if TYPE_CHECKING:
     from hashell.grammar.tree import Statement
 
 Element = etree._Element
-#: What is noted as the command of a commit.
+# The command recorded in the change history for a committed draft.
 OF_DRAFT = "monitor: configuration"
 
 
 @dataclass(frozen=True)
 class Finding:
-    """Something that is wrong, and the id of the object it is about; '' for the configuration as a whole."""
+    """A validation error or warning, and the id of its object ('' for the configuration as a whole)."""
 
     about: str
     diagnostic: Diagnostic
-    is_fatal: bool = False  #: no cluster would take it
+    is_fatal: bool = False  # cannot be committed, even by force
 
     @property
     def is_error(self) -> bool:
@@ -61,7 +60,7 @@ class Finding:
 
 
 class Notes:
-    """What was told on the way. Whoever commits a draft has read its findings, so nothing is asked again."""
+    """A non-interactive Dialogue that collects messages. It never prompts, since the user has seen the review."""
 
     def __init__(self) -> None:
         self.lines: list[str] = []
@@ -76,15 +75,15 @@ class Notes:
         return False
 
     def taken(self) -> list[str]:
-        """The lines since the last call."""
+        """Return and clear the collected lines."""
         lines, self.lines = self.lines, []
         return lines
 
 
 class Draft:
-    """The draft of one cluster. Every method may raise HashellError, and has changed nothing then.
+    """The draft of one cluster. Any method may raise HashellError, which leaves the draft unchanged.
 
-    active: the ids of the resources that run according to a CIB.
+    `active` returns the ids of the resources that are running according to a CIB.
     """
 
     def __init__(
@@ -104,7 +103,7 @@ class Draft:
 
     @property
     def original(self) -> Configuration:
-        """The configuration of the cluster."""
+        """The committed configuration on which the draft is based."""
         return self._space.original
 
     @property
@@ -116,11 +115,10 @@ class Draft:
     def put(
         self, text: str, instead: str = "", written: Element | None = None, *, settled: bool = False
     ) -> Overlap | None:
-        """Apply statements of the crm language. instead: the id of the object whose place they take.
+        """Apply crm statements, replacing the object `instead` if given.
 
-        written: the CIB for which they were written, when others may have changed that object since. What they changed
-        in other parts of it stays. Where both changed the same, nothing is done and both versions are returned, unless
-        it is settled that the statements hold.
+        `written` is the CIB on which the text was based; later changes to the object are merged. On a conflict, change
+        nothing and return both versions, unless `settled` lets the statements win.
         """
         statements = self._statements(text)
         trial, renamed, clashes = self._as_put(statements, instead, written)
@@ -140,9 +138,9 @@ class Draft:
     def _as_put(
         self, statements: Sequence[Statement], instead: str, written: Element | None
     ) -> tuple[Configuration, bool, tuple[Clash, ...]]:
-        """The configuration with statements in it, whether `instead` is renamed by them, and what others changed, too.
+        """Apply statements to a copy. Return it, whether `instead` was renamed, and any conflicts.
 
-        Where both changed the same the statements hold.
+        The statements win all conflicts.
         """
         now = self.config.root
         if written is None or not instead:
@@ -157,7 +155,7 @@ class Draft:
         return trial, renamed, clashes
 
     def delete(self, *ids: str, force: bool = False) -> None:
-        """Delete objects and what would hang in the air without them. force: also resources that run."""
+        """Delete objects and those that depend on them. Running resources are deleted only with `force`."""
         refuse_members(self._space.present(), ids)
         with self._space.change() as before:
             objects.delete(self.config, list(ids))
@@ -170,13 +168,13 @@ class Draft:
         self._note(f"configure delete {'--force ' if force else ''}{' '.join(ids)}")
 
     def switch_fencing_on(self) -> None:
-        """Where it was switched off, and by the same name: another option might not count."""
+        """Enable fencing in the same property set and under the same option name, so that it cannot be overridden."""
         pair = self.config.query.options().source("stonith-enabled")
         if pair is not None and (options := pair.getparent()) is not None:
             self.put(f"property {object_id(options)}: {pair.get('name')}=true")
 
     def discard(self) -> None:
-        """Go back to the configuration of the cluster, in one step that can be undone."""
+        """Reset the draft to the cluster's configuration, as one undoable step."""
         with self._space.change():
             self.config.root = self.original.root
         self._note(DISCARD)
@@ -187,7 +185,7 @@ class Draft:
         return [name for name in gone if name in active]
 
     def undo(self) -> bool:
-        """Take the last change back; False if there is none."""
+        """Undo the last change. Return False if there is none."""
         if not self._space.undo():
             return False
         if self._done:
@@ -195,7 +193,7 @@ class Draft:
         return True
 
     def redo(self) -> bool:
-        """Make the change again that was undone last; False if there is none."""
+        """Redo the last undone change. Return False if there is none."""
         if not self._space.redo():
             return False
         if self._undone:
@@ -212,10 +210,10 @@ class Draft:
             raise HashellError(ObjectFault(message="nothing is written here", hint="Esc leaves it as it was"))
         return found
 
-    # -- what came of it -----------------------------------------------------------------------------------
+    # -- differences and findings --------------------------------------------------------------------------
 
     def marks(self) -> dict[str, str]:
-        """`+` new, `~` changed, `-` deleted, by id; what is as committed is not in it."""
+        """Map the id of each modified object to `+` (added), `~` (changed) or `-` (deleted)."""
         now, before = self.config.root, self.original.root
         if self._marks is None or self._marks[0] is not now or self._marks[1] is not before:
             self._marks = now, before, differences(self.original, self.config)
@@ -226,7 +224,7 @@ class Draft:
 
     @property
     def changed(self) -> int:
-        """How many objects differ from those of the cluster."""
+        """The number of objects that differ from the committed configuration."""
         return len(self.marks())
 
     @property
@@ -235,16 +233,16 @@ class Draft:
 
     @property
     def commands(self) -> tuple[str, ...]:
-        """What was done, as commands of the shell that do the same."""
+        """The edits so far, as equivalent hashell commands."""
         return tuple(one.command for one in self._done)
 
     @property
     def done(self) -> tuple[Done, ...]:
-        """The same with their times, in one piece for each commit."""
+        """The timestamped command log, with one entry per commit."""
         return tuple(by_commit(self._done))
 
     def findings(self) -> list[Finding]:
-        """What is wrong with what was changed, errors first."""
+        """Return the validation findings for the changed objects, errors first."""
         refused, found = self._space.faults()
         return [
             replace(one, is_fatal=one.diagnostic in refused or is_fatal(one.diagnostic))
@@ -252,11 +250,11 @@ class Draft:
         ]
 
     def difference(self) -> list[str]:
-        """What differs, object by object, as lines that begin with +, - or a blank."""
+        """Return the draft's diff, object by object, as lines that start with +, - or a space."""
         return self._space.diff_of(self.marks()) or self._space.diff()
 
     def look_ahead(self, text: str, instead: str = "", written: Element | None = None) -> tuple[Element, list[Finding]]:
-        """The CIB as `put` would make it, and what would be wrong with what that changes."""
+        """Return the CIB that `put` would produce and the findings for the objects it changes, without applying it."""
         trial, _, _ = self._as_put(self._statements(text), instead, written)
         touched = [trial.find(name) for name, mark in differences(self.config, trial).items() if mark != GONE]
         found = check(trial, [element for element in touched if element is not None])
@@ -265,15 +263,14 @@ class Draft:
     # -- the cluster ---------------------------------------------------------------------------------------
 
     def follow(self, current: Element, settled: Mapping[str, bool] | None = None) -> None:
-        """Take in what others changed meanwhile: the CIB as it is now, which stays the caller's.
+        """Rebase the draft onto the `current` CIB, which is not modified.
 
-        settled: whether the draft's version is taken, by the names of overlaps. Raises HashellError when they changed
-        what is changed here, and that is not settled.
+        `settled` maps conflicting object ids to whether the draft wins. Raises HashellError on an unresolved conflict.
         """
         self._space.follow(current, settled)
 
     def overlaps(self, current: Element) -> tuple[Overlap, ...]:
-        """What others have changed that is changed here, too."""
+        """Return the objects on which the draft conflicts with the `current` CIB, with both versions."""
         found = self._clashes(current)
         if not found:
             return ()
@@ -289,32 +286,32 @@ class Draft:
         return found
 
     def present(self) -> Element:
-        """The CIB as it is now, not to be changed."""
+        """Return the cluster's current CIB, which must not be modified."""
         return self._space.present()
 
     def go_on(self) -> None:
-        """Ask the node that is the place now: the one that was asked so far may be lost."""
+        """Drop the connection if the monitor has switched to another node, because the old one may be lost."""
         opened = self._connection.opened
         if opened is not None and opened.source != self._connection.place():
             self._connection.end()
 
     def break_off(self) -> None:
-        """End what waits for the cluster in another thread: it fails as if the connection were lost."""
+        """Close the connection, so that an operation blocked on it in another thread fails."""
         self._connection.end()
 
     def commit(self, *, force: bool = False, shown: Element | None = None) -> list[str]:
-        """Make it real; what there is to say about it.
+        """Commit the draft and return the resulting messages.
 
-        force: in spite of errors that the cluster would take. shown: what the user has agreed to, and nothing else.
+        `force` overrides non-fatal errors. `shown` is the CIB that the user approved; any other result is refused.
         """
-        self._connection.end()  # what is done over one connection is one change, which is taken back as a whole
+        self._connection.end()  # everything done over one connection is rolled back as a single change
         self._connection.purpose = OF_DRAFT
         self.notes.taken()
         began = time.time()
         try:
             self._space.commit(force=force, shown=shown)
         except HashellError:
-            self._connection.end()  # it may be the connection that is to blame: the next try has a new one
+            self._connection.end()  # the connection may be broken, so retry with a new one
             raise
         self._undone.clear()
         self._done.append(Done(began, COMMIT, ended=time.time()))
@@ -328,7 +325,7 @@ class Draft:
             raise HashellError(UnwritableCib(path=str(path), reason=error.strerror or str(error))) from None
 
     def load(self, path: Path) -> None:
-        """Put what a file defines into the draft, in place of objects of the same name."""
+        """Load a crm file into the draft, replacing objects of the same name."""
         try:
             text = read_text(path)
         except OSError as error:
@@ -339,7 +336,7 @@ class Draft:
         self._note(f"configure load update {shlex.quote(str(path))}")
 
     def keep(self) -> None:
-        """Have it wait for the next session. Raises HashellError."""
+        """Save the draft for the next session. Raises HashellError."""
         kept = Kept(self._connection.place())
         if self.pending:
             kept.add(self.original.root, self.config.root, self._drawn())
@@ -347,7 +344,7 @@ class Draft:
             kept.release()
 
     def write_down(self) -> None:
-        """Have the next session find it, should this one die. Raises HashellError."""
+        """Autosave the draft, so that the next session can recover it after a crash. Raises HashellError."""
         kept = Kept(self._connection.place())
         if self.pending:
             kept.hold(self.original.root, self.config.root, self._drawn())
@@ -355,12 +352,12 @@ class Draft:
             kept.release()
 
     def _drawn(self) -> str:
-        """What was done since the last commit."""
+        """Return the commands since the last commit, as one shell script."""
         since = max((number for number, one in enumerate(self._done, 1) if one.command == COMMIT), default=0)
         return in_one(self._done[since:])
 
     def resume(self) -> Resumed | None:
-        """Go on with the draft that waits. None: none waits."""
+        """Restore the draft saved by an earlier session. Return None if there is none."""
         found = Kept(self._connection.place()).take(self.original.root)
         if found is None:
             return None
@@ -374,6 +371,6 @@ class Draft:
 
 
 def _listed(found: Iterable[Diagnostic]) -> list[Finding]:
-    """Each once, errors first."""
+    """Convert diagnostics into findings without duplicates, errors first."""
     listed = [Finding(getattr(one, "owner", ""), one) for one in dict.fromkeys(found)]
     return sorted(listed, key=lambda finding: not finding.is_error)

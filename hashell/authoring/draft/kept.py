@@ -1,7 +1,7 @@
-"""A draft that was left and waits for the next session: what it changed, not the configuration it was made from.
+"""Storage of uncommitted drafts between sessions, as changes instead of whole configurations.
 
-It is kept as the record of changes keeps its own, for its owner only, and for each cluster and CIB file one. What is
-being drawn is written down beside it, under the name of its process. When that dies, its draft is the one that waits.
+Each user has one private file per cluster or CIB file, in the format of the change history. An open draft is autosaved
+next to it under its process id, and becomes the saved draft if that process dies.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ Element = etree._Element
 
 @dataclass(frozen=True)
 class Resumed:
-    """`root` is the CIB with the draft in it. lost: the objects that others have changed since, which stayed theirs.
+    """A restored draft. `root` is the current CIB with the draft applied.
 
-    whose: the people who have left it here; several may work as one user.
+    `lost` lists the objects for which a later commit won. `whose` lists the authors, who may share one account.
     """
 
     root: Element
@@ -43,23 +43,23 @@ class Resumed:
 
 
 class Kept:
-    """The place where the draft of one cluster waits."""
+    """The on-disk store for one cluster's draft."""
 
     def __init__(self, place: Source, environ: Mapping[str, str] | None = None) -> None:
         self._environ = os.environ if environ is None else environ
         self._path = record_folder(self._environ).parent / "drafts" / record_name(place)
 
     def write(self, before: Element, after: Element, command: str, others: tuple[str, ...] = ()) -> None:
-        """others: who has a part in it besides the user. Raises HashellError."""
+        """Save the draft and delete the autosave. `others` are its co-authors. Raises HashellError."""
         self._write(self._path, before, after, command, others)
         self.release()
 
     def hold(self, before: Element, after: Element, command: str) -> None:
-        """Write down what is being drawn, so that it outlives this process. Raises HashellError."""
+        """Write this process's autosave file. Raises HashellError."""
         self._write(self._held, before, after, command)
 
     def release(self) -> None:
-        """Nothing is being drawn any more."""
+        """Delete this process's autosave file."""
         with suppress(OSError):
             self._held.unlink()
 
@@ -75,7 +75,7 @@ class Kept:
             ) from None
 
     def add(self, before: Element, after: Element, command: str) -> None:
-        """The same beside what another monitor has left here meanwhile; of what both change this is the later word.
+        """Save the draft, merged with any that another monitor has saved meanwhile. This one wins conflicts.
 
         Raises HashellError.
         """
@@ -87,15 +87,15 @@ class Kept:
         self.write(before, after, command, other.whose if other is not None else ())
 
     def waiting(self, current: Element) -> int:
-        """How many objects the draft changes that waits here."""
+        """Return the number of objects that the saved draft changes."""
         self._inherit()
         found = self._read(current)
         return len(differences(Cib(current), Cib(found.root))) if found is not None else 0
 
     def take(self, current: Element) -> Resumed | None:
-        """The draft, which is this process's from now on.
+        """Claim the saved draft for this process and return it.
 
-        None if there is none, or it is of an earlier cluster in the same place.
+        Return None if there is none, or if it belongs to an earlier cluster at the same location.
         """
         self._inherit()
         found = self._read(current)
@@ -107,11 +107,11 @@ class Kept:
 
     @property
     def _held(self) -> Path:
-        """Where this process writes down what it draws."""
+        """The path of this process's autosave file."""
         return self._path.with_name(f"{self._path.name}.{os.getpid()}.{_birth_of(os.getpid())}")
 
     def _inherit(self) -> None:
-        """Where none waits, take one whose process has died."""
+        """If there is no saved draft, adopt the autosave of a process that has died."""
         with suppress(OSError):
             for path in sorted(self._path.parent.iterdir()):
                 pid, _, birth = path.name.removeprefix(f"{self._path.name}.").partition(".")
@@ -131,7 +131,7 @@ class Kept:
 
 
 def _birth_of(pid: int) -> str:
-    """When a process began, in the kernel's ticks: a later one may have its number. '' for none."""
+    """Return a process's start time in clock ticks, which detects pid reuse, or '' if it does not exist."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[19]
     except (OSError, IndexError):

@@ -1,4 +1,4 @@
-"""What was done to a draft, as commands of the shell that do the same. They are looked at, so secrets are stars."""
+"""The log of a session's changes as equivalent hashell commands. It is displayed, so secrets are redacted."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _NEXT = "\nhashell "
 
 @dataclass(frozen=True)
 class Done:
-    """One command, from `when` to `ended` in epoch seconds; `remark` is what else there is to know of it."""
+    """A logged command, which ran from `when` to `ended` (epoch seconds), with an optional remark."""
 
     when: float
     command: str
@@ -27,10 +27,9 @@ class Done:
 
 
 def script_of(done: Iterable[Done], undone: Iterable[float] = ()) -> Iterator[str]:
-    """Lines that can be given to any shell, in order of time. undone: when what was taken back had been changed.
+    """Yield the log as a shell script in time order. `undone` holds the times of changes that were rolled back.
 
-    Such a command is a comment, and so is the one that took it back: at another time it would take back what was
-    changed last then, by whomever.
+    Those commands are commented out, and so are the rollbacks: on replay, they could undo another user's change.
     """
     ordered = sorted(done, key=lambda each: each.when)
     gone = {_latest(ordered, moment) for moment in undone}
@@ -43,17 +42,17 @@ def script_of(done: Iterable[Done], undone: Iterable[float] = ()) -> Iterator[st
 
 
 def _latest(ordered: Sequence[Done], moment: float) -> int:
-    """The number of the command that was at work at that time, the last one to begin; -1 for none."""
+    """Return the index of the last command that was running at `moment`, or -1."""
     return max((number for number, one in enumerate(ordered) if one.when <= moment <= one.ended), default=-1)
 
 
 def in_one(done: Iterable[Done]) -> str:
-    """Several commands as one text, for a shell."""
+    """Join logged commands into one shell script."""
     return _NEXT.join(one.command for one in done)
 
 
 def by_commit(done: Iterable[Done]) -> Iterator[Done]:
-    """What was done to a draft, as one entry for each commit, and one for what is not committed yet."""
+    """Yield one log entry per commit of a draft, and one for its uncommitted edits."""
     drawn: list[Done] = []
     for one in done:
         if one.command == COMMIT:
@@ -66,8 +65,8 @@ def by_commit(done: Iterable[Done]) -> Iterator[Done]:
 
 
 def _at_once(drawn: Sequence[Done], *, is_committed: bool) -> str:
-    """Each command of its own would be a commit, so several go into a shadow CIB first; if one fails, all do."""
-    commands = in_one(drawn).split(_NEXT)  # one that had waited is several
+    """Return a script that applies edits atomically. Several use a shadow CIB, or each would be its own commit."""
+    commands = in_one(drawn).split(_NEXT)  # a resumed draft's entry holds several commands
     last = max((number for number, command in enumerate(commands, 1) if command == DISCARD), default=0)
     commands = commands[last:]
     if len(commands) == 1 and is_committed:
@@ -78,13 +77,13 @@ def _at_once(drawn: Sequence[Done], *, is_committed: bool) -> str:
 
 
 def _then(step: str) -> str:
-    """The command, with the next one only if it succeeds; the lines that it reads come behind that."""
+    """Append `&&` to a command's first line, before any here-document."""
     first, *read = step.splitlines()
     return "\n".join([f"{first} &&", *read])
 
 
 def command_of(statements: Sequence[Statement], replaces: bool) -> str:
-    """The command that applies statements: as they would be typed, or loaded where they replace what is there."""
+    """Return the redacted command that applies statements: `configure …` for one new object, else `load update`."""
     texts = [
         " ".join(shlex.quote(_told(word.text)) for word in statement.words) or without_secrets(statement.source)
         for statement in statements
@@ -95,7 +94,7 @@ def command_of(statements: Sequence[Statement], replaces: bool) -> str:
 
 
 def told(command: str) -> str:
-    """A typed command as it may be looked at: a secret is stars, also where only the word before it says so."""
+    """Return a command with its secrets redacted, including values in the form `set NAME VALUE`."""
     command = cover_secret_argument(command)
     try:
         words = shlex.split(command)

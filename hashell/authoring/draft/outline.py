@@ -1,4 +1,4 @@
-"""A configuration as a tree of what people look for: services, fencing, rules, and the cluster itself."""
+"""The outline of a configuration for the editor's tree: services, fencing, constraints and cluster settings."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _TITLES = {
 
 @dataclass(frozen=True)
 class Entry:
-    """One object. `depth` grows with the containers that it is in; `about` says in a few words what it is."""
+    """An object in the outline. `depth` is its nesting level, and `about` its agent or statement keyword."""
 
     section: str
     id: str
@@ -39,7 +39,7 @@ class Entry:
 
 
 def outline(before: Cib, after: Cib, marks: Mapping[str, str]) -> list[Entry]:
-    """Every object by section, in the order of the configuration; what was deleted stays where it was."""
+    """Return all objects by section, in configuration order. Deleted objects keep their former position."""
     found = [_entry(after.query, element, marks) for element in after.objects()]
     places = {entry.id: entry for entry in found}
     previous: Entry | None = None
@@ -53,7 +53,7 @@ def outline(before: Cib, after: Cib, marks: Mapping[str, str]) -> list[Entry]:
 
 
 def parts_of(entry: Entry, entries: Sequence[Entry]) -> list[str]:
-    """The ids of what is in a container."""
+    """Return the ids of a container's descendants, excluding deleted ones."""
     behind = entries[entries.index(entry) + 1 :]
     return [each.id for each in takewhile(lambda each: each.depth > entry.depth, behind) if each.mark != GONE]
 

@@ -1,4 +1,4 @@
-"""What somebody else has changed in a cluster that a draft changes, too: both versions, for whoever has to choose."""
+"""Conflicts between a draft and another user's commit, as diffs from which the user chooses."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from hashell.lightclass import dataclass
 
 @dataclass(frozen=True)
 class Overlap:
-    """`name` is the object that both have changed. lines: from theirs (-) to that of the draft (+)."""
+    """A conflict on the object `name`. `lines` is the diff from the cluster's version (-) to the draft's (+)."""
 
     name: str
     lines: tuple[str, ...]
 
 
 def overlap_of(name: str, clashes: Sequence[str], theirs: Configuration, mine: Configuration) -> Overlap:
-    """clashes: what is changed on both sides, in words, for what no statement tells."""
+    """Return the conflict for an object, falling back to the descriptions in `clashes` if the crm text is equal."""
     return Overlap(name, tuple(changed_lines(lines_of(theirs, name), lines_of(mine, name)) or clashes))

@@ -1,4 +1,4 @@
-"""What the text of a draft may name, for colours and proposals: read in the thread of `authoring.knowledge`."""
+"""The data source of the editor's completion cache, used from the cache's thread."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from hashell.ra.catalogue import known_names
 
 
 class DraftReader:
-    """Reads agents over a connection of its own. The configuration is that of the draft, which needs no reading."""
+    """Reads agent names and metadata over its own connection. The configuration comes from the draft instead."""
 
     def __init__(self, connect: Callable[[], Connection]) -> None:
         self._connection = connect()

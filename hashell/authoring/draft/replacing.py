@@ -1,4 +1,4 @@
-"""Statements that take the place of an object of a configuration, or stand beside what is there."""
+"""Application of crm statements that replace an existing object or add new ones."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from hashell.grammar.tree import Statement, keyword_of
 
 
 def put_statements(config: Configuration, statements: Sequence[Statement], instead: str = "") -> bool:
-    """Apply statements; with `instead` they replace that object. Whether it was renamed by that.
+    """Apply statements, replacing the object `instead` if given. Return whether that object was renamed.
 
-    An object that is given another name keeps all that refers to it. Raises HashellError, nothing changed then.
+    References follow a renamed object. Raises HashellError, leaving the configuration unchanged.
     """
     if not instead:
         apply_statements(config, statements, Mode.CREATE)
@@ -36,7 +36,7 @@ def put_statements(config: Configuration, statements: Sequence[Statement], inste
 
 
 def _name(statement: Statement) -> str:
-    """What an object is called; '' for a set whose id is chosen when it is applied."""
+    """Return the id of a statement's object, or '' for an attribute set whose id is assigned later."""
     return object_id(statement.element) if statement.keyword == "fencing_topology" else statement.id
 
 

@@ -1,4 +1,4 @@
-"""What of a draft cannot start although it is to, and why."""
+"""Detection of a draft's resources that cannot start because an agent, a file or a network is missing."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def cannot_start(findings: Iterable[Finding], cib: Cib) -> dict[str, str]:
-    """The reasons, by the ids of resources: what was found of them, or of what they need."""
+    """Map each resource that cannot start to the reason: its own finding, or a dependency that cannot start."""
     found: dict[str, str] = {}
     for finding in findings:
         if isinstance(finding.diagnostic, (AbsentAgent, AbsentFile, NoNetwork)):
@@ -39,7 +39,7 @@ def cannot_start(findings: Iterable[Finding], cib: Cib) -> dict[str, str]:
 
 
 def as_it_would_run(findings: Iterable[Finding], cib: Cib) -> _Element:
-    """A copy of the CIB in which everything is stopped that cannot start: the policy engine does not know that."""
+    """Return a copy of the CIB with unstartable resources stopped, because the scheduler would assume they start."""
     known = Cib(deepcopy(cib.root))
     for name in cannot_start(findings, cib):
         if any(element.get("id") == name for element in known.configuration.iterfind("resources//primitive")):
@@ -48,7 +48,7 @@ def as_it_would_run(findings: Iterable[Finding], cib: Cib) -> _Element:
 
 
 def _later(cib: Cib, name: str) -> Iterator[str]:
-    """What comes after a resource in its group."""
+    """Yield the members that follow a resource in its group."""
     element = cib.find(name)
     holder = cib.container_of(element) if element is not None else None
     if element is not None and holder is not None and holder.tag == "group":
@@ -56,6 +56,6 @@ def _later(cib: Cib, name: str) -> Iterator[str]:
 
 
 def _inside(cib: Cib, name: str) -> list[str]:
-    """The resources that a name stands for."""
+    """Return the ids of the primitives in a resource, or the name itself if it is unknown."""
     element = cib.find(name)
     return [name] if element is None else [object_id(each) for each in element.iter("primitive")]

@@ -1,1 +1,1 @@
-"""Forms: what one fills in instead of typing a statement; each gives the statement that it stands for."""
+"""Form models for configuration objects. Each form turns its field values into crm statements."""

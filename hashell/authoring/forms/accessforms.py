@@ -1,4 +1,4 @@
-"""Forms of access rules: roles with what they allow, and the users and groups that have them."""
+"""Forms for ACLs: roles with their permissions, and the users and groups that hold them."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _ABOUT = {
 
 @dataclass(frozen=True)
 class Permission:
-    """One right of a role as the language has it; `ident` '' is a new one."""
+    """A field binding for one permission of a role, in crm syntax. An empty `ident` adds a new one."""
 
     parser: CrmParser
     ident: str = ""
@@ -38,7 +38,7 @@ class Permission:
         return permission_text(found) if found is not None else ""
 
     def write(self, element: Element, value: str) -> None:
-        """Raises HashellError for what is none."""
+        """Replace the permission, or remove it if `value` is empty. Raises HashellError for invalid syntax."""
         found = self._find(element)
         rights = self.parser.parse_line(logical_lines(f"role r {value}")[0]).element if value else ()
         place = element.index(found) if found is not None else len(element)
@@ -53,7 +53,7 @@ class Permission:
 
 
 def role_form(config: Configuration, element: Element | None = None) -> ElementForm:
-    """The form of a role, or of a new one."""
+    """Return the form for an existing or new ACL role."""
     made = etree.Element("acl_role", id="") if element is None else element
     choices = tuple(_rights(config))
     idents = [right.get("id", "") for right in made.findall("acl_permission")]
@@ -72,7 +72,7 @@ def _rights(config: Configuration) -> Iterator[Choice]:
     yield Choice("read cib", "see everything")
     for element in config.resources():
         name = object_id(element)
-        if element.tag == "primitive":  # the language has no short word for others
+        if element.tag == "primitive":  # crm syntax has this shortcut only for primitives
             yield Choice(f"write meta:{name}:target-role", f"start and stop {name}")
         yield Choice(f"write location:{name}", f"move {name}")
     yield Choice("write nodeattr", "set attributes of nodes, standby among them")
@@ -80,7 +80,7 @@ def _rights(config: Configuration) -> Iterator[Choice]:
 
 
 def member_form(config: Configuration, element: Element | None = None, keyword: str = "acl_target") -> ElementForm:
-    """The form of a user or group with its roles, or of a new one."""
+    """Return the form for an existing or new ACL user or group."""
     made = etree.Element(keyword, id="") if element is None else element
     keyword = keyword_of(made) or keyword
     roles = tuple(Choice(object_id(e), e.get("description", "")) for e in config.objects() if e.tag == "acl_role")

@@ -1,4 +1,4 @@
-"""What can be added to a configuration, found by what it is for: `postgres`, `floating address`, `power switch`."""
+"""The catalogue of objects that can be added, searchable by purpose, such as `postgres` or `power switch`."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.query.agents import is_fence_agent, read_agent
 from hashell.ra.catalogue import known_names, purposes, summary_of
 
-#: What is no form: a statement, typed.
+# The entry that opens the text editor instead of a form.
 AS_TEXT = "text"
 _MOST = 200
 _AGENT = re.compile(r"\b(?:ocf|stonith|systemd):[\w:.@-]+")
-#: Fence agents that come with the cluster itself, and that nobody should take for a power switch.
+# Built-in fence agents that must not be mistaken for power switches.
 _NO_DEVICES = {
     "stonith:fence_embedded": "only for the nodes of an embedded cluster",
     "stonith:fence_lease": "cuts no power: waits until the lease of a lost node is over",
     "stonith:fence_watchdog": "no device: names the nodes that reset themselves",
 }
-#: Other things than services, with the words that people look for.
+# Object types other than primitives, with their search keywords.
 _OTHERS = (
     ("group", "group", "resources that run together on one node", "together order"),
     ("clone", "clone", "a resource that runs on several nodes at once", "everywhere all nodes promotable"),
@@ -46,20 +46,20 @@ _OTHERS = (
 
 @dataclass(frozen=True)
 class Addable:
-    """One thing to add. `what` is for `new_form`; `words` are found as well as its name."""
+    """A catalogue entry. `what` is the argument for `new_form`, and `words` are extra search keywords."""
 
     what: str
     name: str
     about: str
     words: str = ""
-    place: int = 0  #: among equals, the lower the earlier
-    absent: bool = False  #: no node can run it as it is
+    place: int = 0  # tie-breaker for sorting; lower comes first
+    absent: bool = False  # its agent is not installed on any node
 
 
 def addables(config: Configuration, installed: Iterable[str] = (), *, only: bool = False) -> list[Addable]:
-    """Everything there is: set-ups, agents (those that are known, and those installed somewhere), and the rest.
+    """Return all catalogue entries: wizards, well-known and installed agents, and other object types.
 
-    only: the cluster is there, and has no other agents than the installed ones.
+    `only` means that the cluster is running, so entries whose agents are not installed are marked as absent.
     """
     known, there = purposes(), set(installed)
     places = {name: place for place, name in enumerate(known)}
@@ -67,7 +67,7 @@ def addables(config: Configuration, installed: Iterable[str] = (), *, only: bool
     found = []
     for name in wizard_names():
         what = f"{WIZARD}{name}"
-        with suppress(HashellError):  # one of the user's own that cannot be read
+        with suppress(HashellError):  # skip a user's wizard that cannot be loaded
             wizard = load_wizard(name)
             absent = only and not _agents_of(wizard) <= there
             found.append(_addable(what, name, wizard.summary, known.get(what, ""), places.get(what, 0), absent))
@@ -76,11 +76,11 @@ def addables(config: Configuration, installed: Iterable[str] = (), *, only: bool
             name = object_id(element)
             found.append(Addable(f"@{name}", f"@{name}", "one more of this template", read_agent(element).type))
     found += [Addable(what, name, about, words, last) for what, name, about, words in _OTHERS]
-    if not only:  # a machine joins a running cluster by `cluster join`, not by its name
+    if not only:  # nodes are added to a running cluster with `cluster join`
         found.append(Addable("node", "node", "a machine of the cluster: its name", "add machine computer", last))
     set_ups = wizard_names()
     for name in dict.fromkeys([*known_names(), *installed]):
-        if not name.endswith("@"):  # a template of systemd
+        if not name.endswith("@"):  # a systemd template unit
             about = summary_of(name) or _NO_DEVICES.get(name) or _kind(name)
             short = _short(name)
             title = name.removeprefix("ocf:") if short in set_ups else short
@@ -96,18 +96,18 @@ def _addable(what: str, name: str, about: str, words: str, place: int, absent: b
 
 
 def _agents_of(wizard: Wizard) -> set[str]:
-    """Those that a set-up needs whatever is filled in."""
+    """Return the agents that a wizard needs regardless of its parameters."""
     always = (line for line in wizard.text.splitlines() if not line.startswith(("?", "!")))
     return {agent for line in always for agent in _AGENT.findall(line)}
 
 
 def _short(name: str) -> str:
-    """An agent's name as people say it."""
+    """Return an agent's name without the usual class and provider prefix."""
     return name.removeprefix("ocf:heartbeat:").removeprefix("ocf:").removeprefix("stonith:")
 
 
 def _is_old_plugin(name: str) -> bool:
-    """Whether it is of cluster-glue, which comes with Debian's Pacemaker whatever devices there are."""
+    """Return whether an agent is a cluster-glue plugin. Debian installs these with Pacemaker on any hardware."""
     return name == "stonith:fence_legacy" or (is_fence_agent(name) and not name.startswith("stonith:fence_"))
 
 
@@ -121,10 +121,9 @@ def _kind(name: str) -> str:
 
 
 def fitting(things: Sequence[Addable], text: str) -> list[Addable]:
-    """Those that every word of the text fits, the best first; all of them, set-ups first, without a text.
+    """Return the entries that match every word of `text`, best first. An empty text lists all, wizards first.
 
-    What no node has stands last, and with it old plug-ins that nobody has asked for. Where nothing fits, words
-    count that are written nearly so.
+    Missing agents come last, as do legacy plugins unless searched for. If nothing matches, typos are tolerated.
     """
     words = text.lower().split()
     scored = _scored(things, words, _fit) or _scored(things, words, _near)
@@ -143,7 +142,7 @@ def _scored(
 
 
 def _fit(thing: Addable, word: str) -> int:
-    """How well a word fits a thing; 0 is not at all."""
+    """Return how well a search word matches an entry, from 0 (no match) to 100."""
     own = thing.name.lower().rpartition(":")[2]
     purposes, about = thing.words.lower().split(), thing.about.lower().split()
     if word in (own, thing.name.lower()):
@@ -158,7 +157,7 @@ def _fit(thing: Addable, word: str) -> int:
 
 
 def _near(thing: Addable, word: str) -> int:
-    """The same for a word with a mistake in it."""
+    """Return the match score of a search word, tolerating a typo."""
     names = [thing.name.lower().rpartition(":")[2], *thing.words.lower().split()]
     near = len(word) > 3 and difflib.get_close_matches(word, names, 1, 0.8)
     return _fit(thing, word) or (20 if near else 0)

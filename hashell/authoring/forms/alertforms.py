@@ -1,4 +1,4 @@
-"""The form of an alert: a program that every node runs when something happens."""
+"""The form for an alert, a program that the nodes run on cluster events."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _EVENTS = (
 
 @dataclass(frozen=True)
 class Selection:
-    """The kinds of events that an alert is told of; what is said of one of them stays."""
+    """A field binding for an alert's event types. Types that stay selected keep their sub-elements."""
 
     def read(self, element: Element) -> str:
         found = element.find("select")
@@ -47,7 +47,7 @@ class Selection:
 
 @dataclass(frozen=True)
 class Recipient:
-    """Somebody who is told: what the program gets as its recipient. `ident` '' is a new one."""
+    """A field binding for one alert recipient. An empty `ident` adds a new one."""
 
     ident: str = ""
 
@@ -71,7 +71,7 @@ class Recipient:
 
 
 def alert_form(config: Configuration, element: Element | None = None) -> ElementForm:
-    """The form of an alert, or of a new one."""
+    """Return the form for an existing or new alert."""
     made = etree.Element("alert", id="") if element is None else element
     slots = [
         id_slot("" if element is not None else free_id(config, "my-alert")),

@@ -1,4 +1,4 @@
-"""Forms of what concerns the cluster as a whole: its options, the defaults, its nodes, tags, and order of fencing."""
+"""Forms for cluster options, resource and operation defaults, nodes, tags and the fencing topology."""
 
 from __future__ import annotations
 
@@ -42,14 +42,14 @@ _ABOUT = {
 
 
 def options_form(config: Configuration, element: Element) -> ElementForm:
-    """The form of a set of cluster options or of defaults."""
+    """Return the form for a set of cluster options or defaults."""
     keyword = keyword_of(element)
     slots = list(_option_slots(element, keyword))
     return ElementForm(config, element, keyword, slots, title=_title(element, keyword), about=_ABOUT[keyword])
 
 
 def new_options_form(config: Configuration, keyword: str) -> ElementForm:
-    """The form of the set that `property`, `rsc_defaults` or `op_defaults` changes; a new one if there is none."""
+    """Return the form for the default `property`, `rsc_defaults` or `op_defaults` set, or for a new one."""
     tag, section = SECTIONS[keyword]
     ident = DEFAULT_SET_IDS[keyword]
     held = config.configuration.findall(f"{section}/{tag}")
@@ -61,7 +61,7 @@ def new_options_form(config: Configuration, keyword: str) -> ElementForm:
 
 
 def _title(element: Element, keyword: str) -> str:
-    """The keyword, and the set's id where it is not the usual one."""
+    """Return the form title: the keyword, plus the set's id if that is not the default."""
     ident = element.get("id", "")
     return keyword if ident == DEFAULT_SET_IDS[keyword] else f"{keyword} {ident}"
 
@@ -99,7 +99,7 @@ _NEW_NODE = Slot(
 
 
 def node_form(config: Configuration, name: str = "") -> ElementForm:
-    """The form of a node's attributes and capacity, or of a new one. Raises HashellError when there is no such node."""
+    """Return the form for a node's attributes and utilization, or for a new node. Raises HashellError if unknown."""
     element = config.node(name) if name else etree.Element("node")
     attributes, utilization = "instance_attributes", "utilization"
     held = {p.get("name", ""): p for p in element.findall(f"{attributes}/nvpair") if p.get("value") is not None}
@@ -129,7 +129,7 @@ def node_form(config: Configuration, name: str = "") -> ElementForm:
 
 
 def tag_form(config: Configuration, element: Element | None = None) -> ElementForm:
-    """The form of a tag, or of a new one: a name for several objects."""
+    """Return the form for an existing or new tag."""
     made = etree.Element("tag", id="") if element is None else element
     others = [Choice(object_id(e), keyword_of(e)) for e in config.objects() if e.tag not in ("tag", "node")]
     members = Field(
@@ -147,7 +147,7 @@ def tag_form(config: Configuration, element: Element | None = None) -> ElementFo
 
 @dataclass(frozen=True)
 class Levels:
-    """The devices that fence one target, as the language has them: `,` joins those of a level, a blank parts levels."""
+    """A field binding for one target's fencing levels. Spaces separate levels, and commas join devices in a level."""
 
     target: tuple[tuple[str, str], ...]
 
@@ -173,7 +173,7 @@ def _target(level: Element) -> tuple[tuple[str, str], ...]:
 
 
 def topology_form(config: Configuration) -> ElementForm:
-    """The form of the order in which devices are tried: a field a node, and one for each other target there is."""
+    """Return the fencing topology form, with a field for each node and for each other configured target."""
     found = config.find("fencing_topology")
     element = etree.Element("fencing-topology") if found is None else found
     alone = [(("target", name),) for name in config.node_names()]

@@ -1,4 +1,4 @@
-"""Forms of what consists of resources: groups, clones and bundles."""
+"""Forms for groups, clones and bundles."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from hashell.model.resourceoptions import CLONE_OPTIONS
 
 Element = etree._Element
 
-#: What each consists of, in words, and the tags that may be in it.
+# Each container type's description and allowed child tags.
 _KINDS = {
     "group": ("resources that run together on one node, and start in this order", ("primitive",)),
     "clone": ("a resource or group that runs on several nodes at once", ("primitive", "group")),
@@ -28,7 +28,7 @@ _KINDS = {
 _FIRST_IN_GROUPS = ("LVM-activate", "Filesystem", "IPaddr2", "IPaddr")
 _CLONE_FIRST = ("promotable", "clone-max", "clone-node-max", "interleave")
 _RUNTIMES = ("podman", "docker")
-#: name, text and kind of what is said of the containers, the network and the storage of a bundle.
+# Name, help text and kind of a bundle's container and network fields.
 _RUNTIME = (
     ("image", "the image that the containers are made of", "string"),
     ("replicas", "how many containers run", "integer"),
@@ -48,25 +48,25 @@ _NETWORK = (
 
 
 def container_form(config: Configuration, element: Element) -> ElementForm:
-    """The form of a group, clone or bundle that exists."""
+    """Return the form for an existing group, clone or bundle."""
     about = _KINDS[element.tag][0]
     slots = [id_slot(), *_slots(config, element)]
     return ElementForm(config, element, keyword_of(element), slots, title=object_id(element), about=about)
 
 
 def new_container_form(config: Configuration, tag: str) -> ElementForm:
-    """A form for a new `group`, `clone` or `bundle`."""
+    """Return the form for a new `group`, `clone` or `bundle`."""
     element = etree.Element(tag, id="")
     if tag == "bundle":
         etree.SubElement(element, _RUNTIMES[0])
     elif tag == "clone":
-        Pair("meta_attributes", "interleave").write(element, "true")  # as for one that is typed
+        Pair("meta_attributes", "interleave").write(element, "true")  # same default as `configure clone`
     slots = [id_slot(free_id(config, f"my-{tag}")), *_slots(config, element)]
     return ElementForm(config, element, tag, slots, title=f"new: {tag}", about=_KINDS[tag][0])
 
 
 def as_they_start(config: Configuration, names: Iterable[str]) -> list[str]:
-    """Resources in the order that is usual in a group: storage, addresses, then what needs them."""
+    """Sort resources into the usual group order: storage, addresses, then services."""
 
     def rank(name: str) -> int:
         element = config.find(name)
@@ -91,7 +91,7 @@ def _slots(config: Configuration, element: Element) -> list[Slot]:
 
 
 def _members(config: Configuration, element: Element) -> Slot:
-    """What it consists of: what is free, and what it has already."""
+    """Return a container's members field, which offers its current members and all top-level resources."""
     several, tags = element.tag == "group", _KINDS[element.tag][1]
     held = Members(config.find).read(element).split()
     free = [
@@ -118,7 +118,7 @@ def _members(config: Configuration, element: Element) -> Slot:
 
 @dataclass(frozen=True)
 class Runtime:
-    """The program that runs the containers: the name of the element with what is said of them."""
+    """A field binding for a bundle's container runtime, which is stored as an element name."""
 
     def read(self, element: Element) -> str:
         return next((tag for tag in (*_RUNTIMES, "rkt") if element.find(tag) is not None), "")
@@ -136,7 +136,7 @@ def _bundle(element: Element) -> Iterator[Slot]:
             name, about, "containers", kind=kind, required=name == "image", first=name in ("image", "replicas")
         )
         yield Slot(field, Attribute(name, runtime))
-    choices = tuple(map(Choice, _RUNTIMES))  # written last, as the others stand inside
+    choices = tuple(map(Choice, _RUNTIMES))  # written last, because it renames the other fields' element
     yield Slot(Field("program", "what runs the containers", "containers", kind="choice", choices=choices), Runtime())
     for name, about, kind in _NETWORK:
         field = Field(name, about, "network", kind=kind, first=name == "ip-range-start")
@@ -148,7 +148,7 @@ def _bundle(element: Element) -> Iterator[Slot]:
 
 
 def _parts(element: Element, inside: str, tag: str, about: str) -> Iterator[Slot]:
-    """Those that there are, and one more."""
+    """Yield a field for each existing port or storage mapping, and an empty one for adding another."""
     there = [part.get("id", "") for part in element.findall(f"{inside}/{tag}")]
     for number, ident in enumerate([*there, ""], 1):
         name = f"{tag} {number}" if ident or there else tag

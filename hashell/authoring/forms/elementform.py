@@ -1,4 +1,4 @@
-"""A form over one object of the configuration: what it has no field for stays as it is."""
+"""The generic form for one configuration object. Content without a field is preserved."""
 
 from __future__ import annotations
 
@@ -23,16 +23,16 @@ Element = etree._Element
 
 @dataclass(frozen=True)
 class Slot:
-    """A field, and where its value stands."""
+    """A form field and the binding that locates its value in the XML."""
 
     field: Field
     place: Place
 
 
 class ElementForm:
-    """`element` is the object as it is, or a beginning of a new one, which is in no document.
+    """A form that edits an XML element: an existing object, or the detached skeleton of a new one.
 
-    keyword: the statement word.
+    `keyword` is the object's crm statement keyword.
     """
 
     def __init__(
@@ -53,7 +53,7 @@ class ElementForm:
         self.values: Mapping[str, str] = {slot.field.key: slot.place.read(element) for slot in slots}
 
     def statement(self, values: Mapping[str, str]) -> str:
-        """See `Form`."""
+        """Return the object's crm statement with the changed values applied. Raises HashellError if any is invalid."""
         refuse_faults(self, values)
         changed = [
             s for s in self._slots if values.get(s.field.key, "") != self.values[s.field.key] and s.field.key in values
@@ -70,7 +70,7 @@ class ElementForm:
         return self._text(made)
 
     def _text(self, made: Element) -> str:
-        """The statement of an object that is in no document: the grammar has to see where it would stand."""
+        """Render a detached element as a statement, inside a temporary CIB because rendering depends on its section."""
         root = etree.Element("cib", {str(name): str(value) for name, value in self._config.root.items()})
         configuration = etree.SubElement(root, "configuration")
         configuration.append(copy.deepcopy(self._config.section("nodes")))
@@ -88,18 +88,18 @@ class ElementForm:
 
     @cached_property
     def _ids(self) -> IdStore:
-        """The ids of everything: gathered once, since a statement is made at each key."""
+        """All ids in the configuration. Cached, because the statement is rebuilt on every key press."""
         return self._config.ids()
 
 
 def free_id(config: Configuration, wanted: str) -> str:
-    """The id, or with the first number that makes it a new one."""
+    """Return `wanted` if it is unused, otherwise with the first numeric suffix that makes it unique."""
     names = (wanted, *(f"{wanted}-{number}" for number in range(2, 1000)))
     return next((name for name in names if config.find(name) is None), wanted)
 
 
 def id_slot(proposed: str = "") -> Slot:
-    """The id: of a new object the proposed one if nothing is typed; another one renames an object."""
+    """Return the id field. A new object defaults to `proposed`; changing an existing object's id renames it."""
     about = "what the cluster calls it" if proposed else "another id renames it, wherever it is named"
     return Slot(Field("id", about, "", kind="id", required=not proposed, default=proposed), Attribute("id"))
 

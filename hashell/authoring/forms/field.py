@@ -1,4 +1,4 @@
-"""One field of a form: what it is called, what it takes, and what is wrong with a value."""
+"""Form fields: their names, types and validation."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from hashell.lightclass import dataclass
 #: Kinds whose value has to be one of the choices.
 _LISTED = ("choice", "resource")
 _OF_ADDRESSES = set("0123456789abcdef.:")
-#: What objects have themselves, so that a parameter of that name has to be told from it.
+# Built-in field names. An agent parameter of the same name needs a qualified key.
 _OWN = ("id", "description", "members")
 
 
@@ -24,13 +24,17 @@ class Choice:
 
 @dataclass(frozen=True)
 class Field:
-    """`section` is the part of the object that it belongs to, as the language calls it: params, meta, attributes, …;
-    '' for what the object has itself, such as its id.
+    """A form field. `section` is its crm section, such as params or meta, or '' for the id and similar attributes.
 
-    about: one line. text: all there is to say, for the foot of the screen. kind: what it takes, a word of `KINDS`, or:
-    choice, resource (one of the choices), resources (several, parted by blanks), levels (the same, where one may stand
-    twice), node, nodes (others as well, for they may join later), secret (not to be shown), string.
-    default: what holds when it is empty. first: shown at once, others on demand.
+    `about` is a one-line summary and `text` the full description. `default` applies while the field is empty. `first`
+    fields are always visible; the others are folded. `kind` is a key of `KINDS` or one of:
+
+    - choice, resource: one of the choices
+    - resources: several choices, separated by spaces
+    - levels: like resources, but repeats are allowed
+    - node, nodes: unlisted names are allowed too, because nodes may join later
+    - secret: masked text
+    - string: any text
     """
 
     name: str
@@ -45,12 +49,12 @@ class Field:
 
     @property
     def key(self) -> str:
-        """What its value is found by in the values of a form."""
+        """The key of this field in a form's values."""
         alone = not self.section or (self.section == "params" and self.name not in _OWN)
         return self.name if alone else f"{self.section}.{self.name}"
 
     def problem(self, value: str) -> str:
-        """What is wrong with a value, in words that go on after its name; '' if nothing is."""
+        """Return the validation error for a value, phrased to follow the field name, or '' if it is valid."""
         if not value:
             return "is missing" if self.required else ""
         if self.kind in _LISTED:
@@ -62,7 +66,7 @@ class Field:
         return f"cannot be '{value}': {wanted.wanted}" if wanted is not None and not wanted.test(value) else ""
 
     def may_become(self, value: str) -> bool:
-        """Whether more letters could make a value right that is none yet."""
+        """Return whether an invalid value could become valid with more characters."""
         return self.kind == "ip" and set(value.lower()) <= _OF_ADDRESSES
 
     def _strange(self, given: list[str]) -> str:

@@ -1,4 +1,4 @@
-"""What every form has, and how it is found out whether it can be said yet."""
+"""The interface of all forms, and validation of their values."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from hashell.model.diagnostics import HashellError
 
 
 class Form(Protocol):
-    """A form of one object, or of something that makes several."""
+    """A form that edits one object or, for a wizard, creates several."""
 
     @property
     def title(self) -> str: ...
 
     @property
     def about(self) -> str:
-        """What it is, in a line or two."""
+        """A short description of the form's subject."""
 
     @property
     def subject(self) -> str:
@@ -29,19 +29,19 @@ class Form(Protocol):
 
     @property
     def values(self) -> Mapping[str, str]:
-        """What stands in the fields at first, by their keys."""
+        """The initial values by field key."""
 
     def statement(self, values: Mapping[str, str]) -> str:
-        """One or several statements of the language; what `values` does not name is as at first. Raises HashellError.
+        """Return the crm statements for `values`; omitted fields keep their initial value. Raises HashellError.
 
-        Nothing is lost: what the form has no field for stays as it is in the object.
+        Parts of the object that have no field are preserved.
         """
 
 
 def faults_in(form: Form, values: Mapping[str, str]) -> dict[str, str]:
-    """What is wrong with the values, by the keys of their fields.
+    """Return the validation errors by field key.
 
-    What an object has already is no fault of who edits something else in it.
+    Unchanged values of an existing object are not checked, so they cannot block other edits.
     """
     found = {}
     for field in form.fields:
@@ -55,7 +55,7 @@ def faults_in(form: Form, values: Mapping[str, str]) -> dict[str, str]:
 
 
 def refuse_faults(form: Form, values: Mapping[str, str]) -> None:
-    """Raises HashellError with every value that cannot be."""
+    """Raise HashellError listing all invalid values, if there are any."""
     found = faults_in(form, values)
     names = {field.key: field.name for field in form.fields}
     if found:

@@ -1,4 +1,4 @@
-"""Which form an object has, and which one makes a new one."""
+"""Selection of the right form for an existing or new configuration object."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from hashell.grammar.cib import fault
 from hashell.grammar.configuration import Configuration
 from hashell.grammar.tree import CONTAINERS, PROPERTY_LIKE, keyword_of
 
-#: What `new_form` is asked for a set-up begins so.
+# Prefix of the `new_form` argument that selects a wizard.
 WIZARD = "wizard:"
 
 
 def form_of(config: Configuration, agents: AgentDirectory, name: str) -> Form:
-    """The form of an object that exists. Raises HashellError for one that has none, such as a rule."""
+    """Return the form for an existing object. Raises HashellError if its type has none, as for a constraint."""
     element = config.get(name)
     keyword = keyword_of(element)
     if element.tag in ("primitive", "template"):
@@ -41,11 +41,11 @@ def form_of(config: Configuration, agents: AgentDirectory, name: str) -> Form:
 
 
 def new_form(config: Configuration, agents: AgentDirectory, what: str) -> Form:
-    """A form that makes something new. Raises HashellError for what cannot be made.
+    """Return a form that creates an object. Raises HashellError if `what` is unknown.
 
-    what: an agent (ocf:heartbeat:IPaddr2, stonith:fence_ipmilan), @TEMPLATE, `wizard:NAME`, `template AGENT`,
-    `node NAME`, or the word for a kind of object (group, node, tag, property, user …). Of what there is one only, such
-    as the options of the cluster, it is the form of that one: then it has a subject.
+    `what` is an agent (ocf:heartbeat:IPaddr2, stonith:fence_ipmilan), @TEMPLATE, `wizard:NAME`, `template AGENT`, `node
+    NAME`, or an object type (group, node, tag, property, user …). For a singleton such as the cluster options, the form
+    edits the existing object and has a `subject`.
     """
     kind, _, name = what.partition(" ")
     if what.startswith(WIZARD):

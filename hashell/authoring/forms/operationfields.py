@@ -1,4 +1,4 @@
-"""Fields for the operations of a resource: those it has, and those that its agent advises."""
+"""Form fields for a resource's configured operations, and for those that its agent recommends."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ _FENCE_EVERY = "60s"
 
 
 def advised_operations(info: AgentInfo, *, fence: bool = False) -> list[dict[str, str]]:
-    """The operations that a new resource gets, as attributes of `op`, in the order of a resource's life.
+    """Return the `op` attributes of a new resource's default operations, in lifecycle order.
 
-    Monitors differ in their intervals, as they have to. fence: a device that is rarely needed is rarely asked.
+    Monitors get distinct intervals, as the cluster requires. A `fence` device gets only an infrequent monitor.
     """
     actions = [a for name in (("monitor",) if fence else _NAMES) for a in info.actions if a.name == name]
     if not any(action.name == "monitor" for action in actions):
@@ -39,7 +39,7 @@ def advised_operations(info: AgentInfo, *, fence: bool = False) -> list[dict[str
     for action in actions:
         role = _FORMER_ROLES.get(action.role, action.role)
         if (action.name, role) in seen:
-            continue  # the same with more depth
+            continue  # the same monitor at another depth
         seen.append((action.name, role))
         often = _interval(action.interval, found) if not fence else _FENCE_EVERY
         interval = often if action.name == "monitor" else "0s"
@@ -67,7 +67,7 @@ def _span(text: str, otherwise: str) -> str:
 
 
 def operation_slots(element: Element, info: AgentInfo, *, fence: bool = False) -> Iterator[Slot]:
-    """Fields for the operations that the resource has, and for advised ones that it has not."""
+    """Yield fields for the resource's operations, and for recommended ones that it lacks."""
     held = element.findall("operations/op")
     names = [op.get("name", "") for op in held]
     for op, name in zip(held, names):

@@ -1,4 +1,4 @@
-"""Fields for the options that the model knows: of the cluster, of resources and of operations."""
+"""Form fields for the known cluster, resource and operation options."""
 
 from __future__ import annotations
 
@@ -33,12 +33,12 @@ def option_field(option: Option, section: str, *, first: bool = False) -> Field:
 
 
 def option_slots(options: Iterable[Option], section: str, tag: str, first: Collection[str] = ()) -> list[Slot]:
-    """A slot for each option, which stands in a set of attributes."""
+    """Return a field for each option, bound to an nvpair in the attribute set `tag`."""
     return [Slot(option_field(o, section, first=o.name in first), Pair(tag, o.name)) for o in options]
 
 
 def resource_options(config: Configuration) -> list[Option]:
-    """The options of resources, each with the default that this configuration gives it."""
+    """Return the resource meta attributes, with defaults taken from this configuration's rsc_defaults."""
     given = config.query.defaults("rsc_defaults")
     return [replace(option, default=given.unconditional(option.name) or option.default) for option in RESOURCE_OPTIONS]
 
@@ -46,5 +46,5 @@ def resource_options(config: Configuration) -> list[Option]:
 def pairs_slot(
     name: str, about: str, section: str, tag: str, known: Collection[str] = (), *, first: bool = False
 ) -> Slot:
-    """One for all pairs that have no slot of their own."""
+    """Return a catch-all `name=value` field for the nvpairs that have no field of their own."""
     return Slot(Field(name, about, section, kind="pairs", first=first), OtherPairs(tag, known))

@@ -1,4 +1,4 @@
-"""Where the values of a form stand in the XML of an object, so that everything else in it stays as it is."""
+"""Field bindings, which read and write one form value in an object's XML and leave the rest untouched."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from hashell.lightclass import dataclass
 from hashell.model.scores import score
 
 Element = etree._Element
-#: The parts of a resource in the order in which people write them.
+# The conventional order of a resource's child elements.
 _ORDER = ("instance_attributes", "meta_attributes", "utilization", "operations")
 
 
 class Place(Protocol):
-    """Where one value stands. An empty value is the same as none."""
+    """Reads and writes one field's value in an XML element. An empty value means unset."""
 
     def read(self, element: Element) -> str: ...
 
@@ -29,7 +29,7 @@ class Place(Protocol):
 
 @dataclass(frozen=True)
 class Attribute:
-    """An attribute of the object, or of a child of it, which is made when it is needed."""
+    """A binding to an XML attribute of the object, or of a child element that is created on demand."""
 
     name: str
     inside: str = ""
@@ -51,7 +51,7 @@ class Attribute:
 
 
 def own_sets(element: Element, tag: str) -> list[Element]:
-    """The sets of attributes that always hold and are the object's own, the one that counts most first."""
+    """Return an object's attribute sets that have no rule or id-ref, highest precedence first."""
     found = [s for s in element.findall(tag) if s.get("id-ref") is None and s.find("rule") is None]
     found.reverse()
     return sorted(found, key=lambda one: -score(one.get("score")))
@@ -59,7 +59,7 @@ def own_sets(element: Element, tag: str) -> list[Element]:
 
 @dataclass(frozen=True)
 class Pair:
-    """A name and value in a set of attributes; `also` are other names of the same thing."""
+    """A binding to an nvpair in an attribute set. `also` lists aliases of its name."""
 
     tag: str
     name: str
@@ -85,7 +85,7 @@ class Pair:
 
 
 def _take_out(part: Element) -> None:
-    """Remove a pair or operation, and the set or list that held nothing else."""
+    """Remove an nvpair or operation, and its parent element if that becomes empty."""
     holder = part.getparent()
     detach(part)
     if holder is not None and holder.getparent() is not None and not len(holder):
@@ -93,7 +93,7 @@ def _take_out(part: Element) -> None:
 
 
 def _set_for(element: Element, tag: str) -> Element:
-    """The set that a new pair belongs to, made behind the others: so it counts more than they do."""
+    """Return the attribute set for a new nvpair. If one must be created, it goes last so that it takes precedence."""
     if element.tag == tag:
         return element
     own = own_sets(element, tag)
@@ -107,13 +107,13 @@ def _set_for(element: Element, tag: str) -> Element:
 
 
 def _pairs_in(value: str) -> dict[str, str]:
-    """`name=value name=value` as a mapping."""
+    """Parse `name=value name=value` into a dict."""
     return {name: text for name, _, text in (word.partition("=") for word in shlex.split(value))}
 
 
 @dataclass(frozen=True)
 class OtherPairs:
-    """All pairs of a kind of set that have no field of their own, as `name=value name=value`."""
+    """A binding to all nvpairs of a set type that have no field of their own, as `name=value name=value`."""
 
     tag: str
     known: Collection[str] = ()
@@ -138,9 +138,9 @@ class OtherPairs:
 
 @dataclass(frozen=True)
 class Operation:
-    """An attribute of an operation, which has the id `ident`; a new one has none, and the attributes `advised`.
+    """A binding to an attribute of the operation `ident`, or of a new one created from `advised`.
 
-    The operation goes when one that is `essential` is emptied, such as the interval of a monitor.
+    Clearing an `essential` attribute, such as a monitor's interval, removes the operation.
     """
 
     name: str
@@ -186,7 +186,7 @@ class Operation:
 
 @dataclass(frozen=True)
 class Members:
-    """What a group, clone or bundle consists of, by ids in their order. `find` gives the resource of an id."""
+    """A binding to the ordered member ids of a group, clone or bundle. `find` looks up a resource by id."""
 
     find: Callable[[str], Element | None]
 
@@ -203,7 +203,7 @@ class Members:
 
 @dataclass(frozen=True)
 class Part:
-    """All attributes of one child of `inside`, as `name=value name=value`: the one with that id, or a new one."""
+    """A binding to all attributes of the child `ident` of `inside` (a new child if empty), as `name=value` words."""
 
     inside: str
     tag: str
@@ -237,7 +237,7 @@ class Part:
 
 @dataclass(frozen=True)
 class References:
-    """Children that only name something: the objects of a tag, the roles of a user."""
+    """A binding to a list of id references, such as a tag's objects or a user's roles."""
 
     tag: str
 

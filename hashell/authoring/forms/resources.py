@@ -1,4 +1,4 @@
-"""Forms of primitives and templates: what their agent says of its parameters and operations, and their options."""
+"""Forms for primitives and resource templates, generated from agent metadata."""
 
 from __future__ import annotations
 
@@ -25,17 +25,17 @@ from hashell.model.secrets import HIDDEN, is_secret, without_login
 
 Element = etree._Element
 
-#: Of a fence agent, which the fencer gives it.
+# Fence agent parameters that the fencer supplies itself.
 _GIVEN = ("action", "port", "plug", "method", "nodename")
 _FENCE_FIRST = ("pcmk_host_list", "pcmk_host_map")
-#: Agents whose resource may be a node itself, in which others run.
+# Agents whose resources can be guest nodes.
 _MACHINES = ("VirtualDomain", "Xen", "lxc")
 _NEEDS = "what it takes of a node's capacity: cpu=2 memory=4096"
-_SHOWN = 6  #: of an agent that requires nothing
+_SHOWN = 6  # parameters shown initially if none is required or common
 
 
 def resource_form(config: Configuration, agents: AgentDirectory, element: Element) -> ElementForm:
-    """The form of a primitive or template that exists."""
+    """Return the form for an existing primitive or template."""
     agent = config.query.agent(element)
     info = agents.info(*agent) or AgentInfo(partial=True)
     slots = [id_slot(), *_slots(config, element, agent, info)]
@@ -45,7 +45,7 @@ def resource_form(config: Configuration, agents: AgentDirectory, element: Elemen
 
 
 def _where_ruled(config: Configuration, element: Element) -> str:
-    """The parameters for which the fields do not tell all: rules give them other values at times, or on some nodes."""
+    """Return a note on parameters that also have rule-dependent values, which the form does not show."""
     names = config.query.parameters(element).conditional_names()
     return f"; where a rule holds, it has another {', '.join(names)}: key v has all of them" if names else ""
 
@@ -57,7 +57,7 @@ def _about(agent: Agent, info: AgentInfo) -> str:
 def new_resource_form(
     config: Configuration, agents: AgentDirectory, what: str, keyword: str = "primitive"
 ) -> ElementForm:
-    """A form for a new resource of an agent, or of a template (@NAME). Raises HashellError when there is none."""
+    """Return the form for a new resource of an agent or a template (@NAME). Raises HashellError if it is unknown."""
     element = etree.Element("template" if keyword == "rsc_template" else "primitive", id="")
     if what.startswith("@"):
         element.set("template", object_id(config.get(what[1:])))
@@ -80,7 +80,7 @@ def new_resource_form(
 
 
 def _propose_address(config: Configuration, element: Element) -> None:
-    """Have a new server listen where people reach it, if there is one floating address and nobody listens there."""
+    """Preset a new server's listen address if there is exactly one virtual IP and no other server uses it."""
     query = config.query
     parameter, addresses = listens_by(query.agent(element).type), list(brought_addresses(config).values())
     if not parameter or parameter in query.parameters(element):
@@ -153,14 +153,14 @@ def _find_inherited(query: CibQuery, element: Element) -> dict[str, str]:
 
 
 def _concealed(field: Field, given: Mapping[str, str]) -> Field:
-    """The field, not to be shown if its value is a secret or has one in it."""
+    """Return the field, masked if its value is a secret or contains credentials."""
     value = given.get(field.name, "")
     is_one = field.kind == "string" and (is_secret(field.name) or without_login(value) != value)
     return replace(field, kind="secret") if is_one else field
 
 
 def _given(element: Element, tag: str) -> dict[str, str]:
-    """The values that an object has itself."""
+    """Return the unconditional nvpair values set directly on an object."""
     pairs = [p for one in reversed(own_sets(element, tag)) for p in one.findall("nvpair")]
     return {p.get("name", ""): p.get("value", "") for p in pairs if p.get("name") and p.get("value") is not None}
 

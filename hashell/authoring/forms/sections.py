@@ -1,4 +1,4 @@
-"""The parts of a form: what is asked at once, and what is there on demand."""
+"""Grouping of form fields into an always-visible section and folded ones."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ _TITLES = {
 
 @dataclass(frozen=True)
 class Section:
-    """`title` '' is what stands first, always open."""
+    """A group of form fields. The section with an empty `title` comes first and is never folded."""
 
     title: str
     fields: tuple[Field, ...]
 
     def summary(self, values: Mapping[str, str]) -> str:
-        """What is set in it, in short."""
+        """Return a one-line summary of the values set in this section, with secrets redacted."""
         given = [(field, values.get(field.key, "")) for field in self.fields if field.key != "id"]
         return ", ".join(
             f"{label(field)} {HIDDEN if field.kind == 'secret' else value}" for field, value in given if value
@@ -39,7 +39,7 @@ class Section:
 
 
 def sections(fields: Iterable[Field]) -> list[Section]:
-    """The fields by part, in the order in which the parts first appear."""
+    """Group fields into sections, in order of first appearance."""
     parts: dict[str, list[Field]] = {"": []}
     for field in fields:
         title = "" if field.first else _TITLES.get(field.section.partition(" ")[0], field.section)
@@ -48,6 +48,6 @@ def sections(fields: Iterable[Field]) -> list[Section]:
 
 
 def label(field: Field) -> str:
-    """How a field is called beside its value: an operation's with the operation."""
+    """Return a field's display label, prefixed with its operation if it belongs to one."""
     kind, _, operation = field.section.partition(" ")
     return f"{operation} {field.name}" if kind == "op" else field.name

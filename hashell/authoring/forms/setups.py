@@ -1,4 +1,4 @@
-"""Forms of set-ups: one form that makes several statements, by a wizard."""
+"""Forms for wizards, which generate several statements from one set of values."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _KINDS = {"number": "score", "list": "string"}
 
 
 class SetupForm:
-    """What a wizard asks. Everything that it makes has an id that begins with the one that is given here."""
+    """The form for a wizard's parameters. The ids of the generated objects start with its `id` value."""
 
     subject = ""
 
@@ -26,7 +26,7 @@ class SetupForm:
         self.values: Mapping[str, str] = {field.key: "" for field in self.fields}
 
     def statement(self, values: Mapping[str, str]) -> str:
-        """See `Form`."""
+        """Return the wizard's statements for these values. Raises HashellError if any is invalid."""
         refuse_faults(self, values)
         given = {field.name: values.get(field.key, "") or field.default for field in self.fields}
         return self._wizard.generate({name: value for name, value in given.items() if value})
@@ -51,5 +51,5 @@ class SetupForm:
 
 
 def setup_form(config: Configuration, name: str) -> SetupForm:
-    """The form of the wizard of that name. Raises HashellError when there is none."""
+    """Return the form for the named wizard. Raises HashellError if it does not exist."""
     return SetupForm(config, load_wizard(name))

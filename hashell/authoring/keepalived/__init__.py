@@ -1,1 +1,1 @@
-"""Configurations of keepalived as statements of the configure language."""
+"""Import of keepalived configurations as crm statements."""

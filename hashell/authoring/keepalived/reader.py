@@ -1,4 +1,4 @@
-"""A keepalived.conf as a tree: each line's words, where they stand, and what is in braces behind them."""
+"""The parser that turns keepalived.conf into a tree of lines and blocks, with source positions."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _TOKEN = re.compile(r'"((?:[^"\\]|\\.)*)"|([{}])|([^\s{}"]+)')
 
 @dataclass
 class Item:
-    """`vrrp_instance web { … }` has the word `web`; its lines are inside."""
+    """A line or block of keepalived.conf. For `vrrp_instance web { … }`, `words` is [web] and `inside` the body."""
 
     name: str
     words: list[str]
@@ -35,13 +35,13 @@ class Item:
         return next((item for item in self.inside if item.name == name), None)
 
     def value(self, name: str, default: str = "") -> str:
-        """The first word behind a name."""
+        """Return the first argument of the named child item, or `default`."""
         found = self.find(name)
         return found.words[0] if found is not None and found.words else default
 
 
 class _Tree:
-    """The items read so far, and those whose braces are open."""
+    """Parser state: the items read so far, and the stack of open blocks."""
 
     def __init__(self) -> None:
         self.top: list[Item] = []
@@ -53,7 +53,7 @@ class _Tree:
         return self.open[-1].inside if self.open else self.top
 
     def add(self, words: list[str], place: Place) -> None:
-        """The words of a line, or of a part of it before a brace."""
+        """Add an item for the words of a line, or of its part before a brace."""
         if words:
             self._around.append(Item(words[0], words[1:], place))
             self._stray += not self.open
@@ -63,7 +63,7 @@ class _Tree:
             )
 
     def begin(self, place: Place) -> None:
-        """What stands before a brace is what it belongs to, be it on the line before."""
+        """Open a block for the preceding item, which may be on the previous line."""
         if not self._around:
             raise _wrong(place, "a { without a name before it")
         if len(self.open) == MAX_NESTING:

@@ -1,1 +1,1 @@
-"""Rules as sentences whose slots are the fields of a form: where things run, with what, after what, and when."""
+"""Editing of location, colocation, order and ticket constraints as English sentences with fillable slots."""

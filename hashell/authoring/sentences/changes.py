@@ -1,4 +1,4 @@
-"""What a new value in one slot of a sentence makes of the others."""
+"""Updates to the slot values of a constraint sentence, which keep dependent slots consistent."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ from hashell.grammar.sentences.reading import (
     WITH,
 )
 
-#: Which statement says it.
+# The statement keyword for each relation.
 KEYWORDS: Mapping[str, str] = {
     **dict.fromkeys((PREFERS, AVOIDS, NEVER, MAY, BY_RULE), "location"),
     **dict.fromkeys((WITH, APART), "colocation"),
     AFTER: "order",
     NEEDS: "rsc_ticket",
 }
-#: What a condition begins with, by its test.
+# Initial values for scores and for each type of date condition.
 _CALENDAR, _SOME_POINTS = "hours=9-16", "100"
 _BEGINNINGS = {"spec": _CALENDAR, "in": "start=2026-01-01 end=2026-02-01", "lt": "2026-01-01", "gt": "2026-01-01"}
 _ALONE = ("defined", "not_defined")
@@ -36,7 +36,7 @@ ANOTHER, OTHERWISE, OTHERS, AT_TIMES = "and", "or", "others", "times"
 
 
 def fresh(relation: str, subject: str, other: str = "") -> dict[str, str]:
-    """A new rule about a resource, or several parted by blanks."""
+    """Return the initial slot values of a constraint on `subject`, one or more resources separated by spaces."""
     values = {"keyword": KEYWORDS[relation], "id": "", "relation": relation}
     match KEYWORDS[relation]:
         case "location":
@@ -53,32 +53,32 @@ def fresh(relation: str, subject: str, other: str = "") -> dict[str, str]:
 
 
 def subject_of(values: Values) -> str:
-    """The resources that a rule is about, parted by blanks."""
+    """Return the resources that a constraint applies to, separated by spaces."""
     if values["keyword"] == "location":
         return " ".join(word for word in values["resources"].split() if word not in ("{", "}"))
     return values.get("2.resources" if values["keyword"] == "order" else "1.resources", "")
 
 
 def _other(values: Values) -> str:
-    """What its subject is tied to."""
+    """Return the resources on the other side of a two-sided colocation or order, else ''."""
     if values["keyword"] not in ("colocation", "order") or not is_pair(values):
         return ""
     return values.get("1.resources" if values["keyword"] == "order" else "2.resources", "")
 
 
 def _target(names: str) -> str:
-    """Several resources as a location names them."""
+    """Wrap several resource names in braces, as a location constraint requires."""
     return f"{{ {names} }}" if " " in names.strip() and names[0] not in "{/" else names
 
 
 def changed(values: Values, slot: str, value: str) -> dict[str, str]:
-    """The values after one was changed, and those that have to follow it."""
+    """Return the slot values with one changed and its dependent slots adjusted."""
     new = _changed(values, slot, value)
     return new if slot == "2.action" else _doing_the_same(values, new)
 
 
 def _doing_the_same(old: Values, new: dict[str, str]) -> dict[str, str]:
-    """What waits in an order goes on doing what it did, also where another action would be the usual one now."""
+    """Preserve an order's then-action if the edit has changed its implicit default."""
     if old["keyword"] != "order" or new["keyword"] != "order" or len(parts_of(new)) < 2:
         return new
     then = then_action(old) if len(parts_of(old)) == len(parts_of(new)) else new.get("2.action") or "start"
@@ -113,7 +113,7 @@ def _related(values: Values, slot: str, relation: str) -> dict[str, str]:
     if relation in (PREFERS, AVOIDS) and not new.get(f"{head}points", "").strip("0"):
         new[f"{head}points"] = _SOME_POINTS
     if relation == AVOIDS and new[f"{head}points"] == INFINITY:
-        new[f"{head}points"] = _SOME_POINTS  # all of them are never
+        new[f"{head}points"] = _SOME_POINTS  # avoiding with INFINITY would mean "never"
     return new
 
 
@@ -121,7 +121,7 @@ def _related(values: Values, slot: str, relation: str) -> dict[str, str]:
 
 
 def _placed(new: dict[str, str], head: str, where: str) -> dict[str, str]:
-    """A rule needs a condition, and a node has none."""
+    """Add a default condition if the location is rule-based, or remove the conditions if it names a node."""
     if where != NODES_WHERE:
         return _without_conditions(new, head)
     if key(part_of(head, 1), "attribute") in new:
@@ -145,7 +145,7 @@ def _without_conditions(values: Values, head: str) -> dict[str, str]:
 
 
 def _about_another(old: Values, new: dict[str, str], part: str, attribute: str) -> dict[str, str]:
-    """An empty attribute takes the condition away; time has other tests than the rest."""
+    """Change a condition's attribute. An empty one removes it, and a switch to or from `date` resets its test."""
     head = part[: part.rindex("if")]
     if not attribute:
         kept = [found for found, each in zip(_conditions(old, head), parts_in(old, head)) if each != part]
@@ -166,11 +166,11 @@ def _tested(old: Values, new: dict[str, str], part: str, test: str) -> dict[str,
     return new | {key(part, "value"): ""} if test in _ALONE else new
 
 
-# -- more of it ----------------------------------------------------------------------------------------------------
+# -- optional clauses ----------------------------------------------------------------------------------------------
 
 
 def _without_party(values: Values, gone: int) -> dict[str, str]:
-    """Without one of the parts that are tied together; those after it take its place."""
+    """Remove one resource set from the values and renumber the following ones."""
     kept: dict[str, str] = {}
     for name, value in values.items():
         number, dot, rest = name.partition(".")
@@ -182,7 +182,7 @@ def _without_party(values: Values, gone: int) -> dict[str, str]:
 
 
 def additions(values: Values) -> Iterator[tuple[str, str]]:
-    """What a sentence may go on with: a word for `added`, and what it means."""
+    """Yield the optional clauses that a sentence can take, as (argument for `added`, description)."""
     if values.get("where") == NODES_WHERE:
         yield ANOTHER, "another condition, and all of them hold"
         yield OTHERWISE, "another condition, and one of them is enough"
@@ -193,7 +193,7 @@ def additions(values: Values) -> Iterator[tuple[str, str]]:
 
 
 def added(values: Values, what: str) -> dict[str, str]:
-    """The values with one of the additions."""
+    """Return the slot values with an optional clause appended."""
     if what == OTHERS:
         part, qualifier = str(len(parts_of(values)) + 1), "action" if values["keyword"] == "order" else "role"
         new = {**values, key(part, "resources"): "", key(part, qualifier): "", key(part, "how"): ""}
@@ -209,7 +209,7 @@ def added(values: Values, what: str) -> dict[str, str]:
 
 
 def about(values: Values) -> list[str]:
-    """All resources that a rule names."""
+    """Return all resources that a constraint refers to."""
     if values["keyword"] == "location":
         return subject_of(values).split()
     return [name for part in parts_of(values) for name in names_in(values, part)]

@@ -1,4 +1,4 @@
-"""A rule as a form whose fields stand in a sentence."""
+"""The model of a constraint that is edited as an English sentence with fillable slots."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ from hashell.lightclass import dataclass, field, replace
 from hashell.model.diagnostics import HashellError
 from hashell.model.query.agents import is_fence_agent
 
-#: The slot at the end that lets a sentence go on.
+# The final slot, which adds optional clauses.
 MORE = "more"
-#: Slots that are shown only once they say something unusual, or are asked for.
+# Slots that are hidden unless they have a non-default value or the user adds them.
 _RARE = {
     "resource-discovery": "where the cluster looks whether it runs",
     "node-attribute": "which nodes are as one",
@@ -35,10 +35,10 @@ _MAY_BE_PROMOTED = (".role", "role")
 
 @dataclass(frozen=True)
 class Sentence:
-    """`values` are those of `hashell.grammar.sentences`. subject: the id of the rule that is edited, '' for a new one.
+    """A constraint as a sentence with slot `values`. `subject` is the id being edited, or '' for a new constraint.
 
-    comments: the lines that stand above its statement. before: the values it had at first. opened: rare slots that were
-    asked for. named: whether the user has chosen the id himself.
+    `comments` are the comment lines above its statement, and `before` its initial values. `opened` lists the hidden
+    slots that the user added, and `named` is whether the user chose the id.
     """
 
     config: Configuration
@@ -59,7 +59,7 @@ class Sentence:
 
     @property
     def pieces(self) -> tuple[Piece, ...]:
-        """What is shown: words, and slots with what they say now."""
+        """The visible parts of the sentence: fixed words, and slots with their current text."""
         shown = [piece for piece in pieces_of(self.values) if not self._is_hidden(piece)]
         more = [Piece("+", MORE)] if self._additions() else []
         return (*shown, *more)
@@ -70,7 +70,7 @@ class Sentence:
 
     @property
     def fields(self) -> tuple[Field, ...]:
-        """Those that have a value: the slots of the sentence, and the name of the rule."""
+        """The fields for the sentence's slots and for the constraint id."""
         slots = dict.fromkeys(piece.slot for piece in pieces_of(self.values) if piece.slot)
         return (*(self.slot(slot) for slot in slots), self.slot("id"))
 
@@ -82,7 +82,7 @@ class Sentence:
         return slot_field(self.config, self.values, slot)
 
     def offered(self, slot: str) -> tuple[Choice, ...]:
-        """The choices of a slot: nothing that belongs to what the rule names elsewhere, and fencing devices last."""
+        """Return a slot's choices, without resources related to those in other slots, and with fence devices last."""
         field = self.slot(slot)
         if field.kind != "resources":
             return field.choices
@@ -93,7 +93,7 @@ class Sentence:
         return tuple(sorted(found, key=lambda choice: is_fence_agent(choice.about)))
 
     def having(self, slot: str, value: str) -> Sentence:
-        """The sentence with another value in a slot, which may change its shape."""
+        """Return a copy with a new value in one slot, which may add or remove other slots."""
         if slot == "id":
             return replace(self, values={**self.values, "id": value}, named=True)
         if slot == MORE and value in _RARE:
@@ -104,7 +104,7 @@ class Sentence:
         return replace(self, values=values)
 
     def statement(self, values: Mapping[str, str] | None = None) -> str:
-        """The rule as the language has it. Raises HashellError."""
+        """Return the constraint as a crm statement. Raises HashellError if it is invalid."""
         whole = {**self.values, **(values or {})}
         if faults := replace(self, values=whole).faults():
             raise HashellError(*(ObjectFault(message=fault) for fault in faults.values()))
@@ -113,7 +113,7 @@ class Sentence:
         return text
 
     def faults(self) -> dict[str, str]:
-        """What is wrong with the values, by slot. What the rule has had before is no fault of who changes the rest."""
+        """Return the validation errors by slot. Unchanged values are not checked, so they cannot block other edits."""
         found = {}
         for each in self.fields:
             value = self.values.get(each.key, "")
@@ -130,7 +130,7 @@ class Sentence:
         return tuple(Choice(*one) for one in found)
 
     def _is_hidden(self, piece: Piece) -> bool:
-        """What goes without saying is shown where people may want something else."""
+        """Return whether to hide a slot at its default value: a rare option, or a non-promotable resource's role."""
         if not piece.usual:
             return False
         if piece.slot in _RARE:
@@ -144,7 +144,7 @@ class Sentence:
 
 
 def _around_and_inside(config: Configuration, name: str) -> Iterator[str]:
-    """The ids of a resource, of what it is in, and of what is in it."""
+    """Yield the ids of a resource, its parents and its children."""
     yield name
     element = config.find(name)
     if element is not None and element.tag in (*CONTAINERS, "primitive"):
@@ -157,7 +157,7 @@ def _promotable(config: Configuration, name: str) -> bool:
 
 
 def _proposed(config: Configuration, values: Mapping[str, str]) -> str:
-    """An id that tells what the rule is about, and is free."""
+    """Return an unused constraint id derived from its resources and relation."""
     first, *others = changes.about(values) or ["rule"]
     if values["keyword"] == "order" and others:
         first, others = others[-1], [first]
@@ -168,7 +168,7 @@ def _proposed(config: Configuration, values: Mapping[str, str]) -> str:
 
 
 def rule_of(config: Configuration, name: str) -> Sentence | None:
-    """The rule of that id as a sentence; None where the sentence would lose something, or it is no rule."""
+    """Return a constraint as an editable sentence, or None if it is not a constraint or the conversion is lossy."""
     element = config.find(name)
     if element is None or element.tag not in CONSTRAINTS:
         return None
@@ -181,12 +181,12 @@ def rule_of(config: Configuration, name: str) -> Sentence | None:
 
 
 def new_rule(config: Configuration, resource: str, relation: str = changes.WITH) -> Sentence:
-    """A rule about a resource that is still to be completed."""
+    """Return a new, incomplete constraint sentence for a resource."""
     values = changes.fresh(relation, resource)
     return Sentence(config, values | {"id": _proposed(config, values)})
 
 
 def sentence_of(config: Configuration, name: str) -> str:
-    """What the constraint of that id says, in words; '' if there is none."""
+    """Describe a constraint in words, or return '' if there is none with that id."""
     element = config.find(name)
     return sentence(element) if element is not None and element.tag in CONSTRAINTS else ""

@@ -1,4 +1,4 @@
-"""The field of each slot of a sentence: what may stand there, and what it would mean."""
+"""The form fields behind the slots of a constraint sentence: their help texts and choices."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ _KINDS_OF_NODES = {"cluster": "a full member", "remote": "a remote node", "conta
 
 @dataclass(frozen=True)
 class Targets(Field):
-    """Resources by name, with brackets, or all whose names are like /PATTERN/."""
+    """A field for the resources of a location constraint: names, bracketed sets or a /PATTERN/."""
 
     def problem(self, value: str) -> str:
         if value.startswith("/"):
@@ -65,7 +65,7 @@ class Targets(Field):
 
 @dataclass(frozen=True)
 class Points(Field):
-    """A number of points, or a node attribute that has it."""
+    """A field for a constraint score: a number, INFINITY, or a node attribute that holds the score."""
 
     def problem(self, value: str) -> str:
         number = value.removeprefix("+")
@@ -75,7 +75,7 @@ class Points(Field):
 
 
 def slot_field(config: Configuration, values: Values, slot: str) -> Field:
-    """The field of a slot."""
+    """Return the form field for a sentence slot, with choices taken from the configuration."""
     part, _, name = slot.rpartition(".")
     about, kind, choices = _MAKERS[name](config, values, part)
     make = {"resources": Targets if values["keyword"] == "location" else Field, "points": Points}.get(name, Field)
@@ -102,7 +102,7 @@ def _resources(config: Configuration, values: Values, part: str) -> tuple[str, s
 
 
 def _relation(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
-    later = part != ""  # a further rule of a location cannot become something else
+    later = part != ""  # an additional location rule cannot change the constraint type
     offered = {code: about for code, about in _RELATIONS.items() if not later or KEYWORDS[code] == "location"}
     return "what the rule says", "choice", offered.items()
 
@@ -121,7 +121,7 @@ def _points(config: Configuration, values: Values, part: str) -> tuple[str, str,
 
 
 def _stickiness(config: Configuration, name: str) -> str:
-    """How much a resource wants to stay where it runs, with all that is in it."""
+    """Return a resource's total stickiness, summed over its primitives."""
     usual = next(option.default for option in resource_options(config) if option.name == _STICKS)
     resource, total = config.find(name), 0
     members = list(resource.iter("primitive")) if resource is not None else []
@@ -213,7 +213,7 @@ def _loss(config: Configuration, values: Values, part: str) -> tuple[str, str, P
 
 
 def _attributes(config: Configuration) -> dict[str, dict[str, None]]:
-    """The attributes of nodes that are configured, with their values."""
+    """Return the configured node attributes, each with its distinct values."""
     found: dict[str, dict[str, None]] = {}
     for name, value in _pairs(config):
         found.setdefault(name, {})[value] = None

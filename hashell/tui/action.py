@@ -94,7 +94,7 @@ def without_change(change: Change) -> Callable[[Cib], None]:
     def edit(cib: Cib) -> None:
         if not change.is_of(cib.root):
             raise HashellError(
-                Refused(what=f"taking back {change.command}", reason="the configuration began anew since")
+                Refused(what=f"rolling back {change.command}", reason="the configuration has been reset since then")
             )
         cib.root = put_back([change], cib.root)
 

@@ -144,7 +144,7 @@ class Monitor(GoingActions):
                         columns, empty = COLUMNS[name]
                         yield Grid(f"{name}-grid", columns, empty=empty)
         yield Beside()
-        yield Input(placeholder="show only rows with …   (Enter keeps it, Esc ends it)", id="search", compact=True)
+        yield Input(placeholder="filter rows by text …   (Enter keeps it, Esc clears it)", id="search", compact=True)
         yield Static(id="footer", markup=False)
 
     def _boards(self) -> ComposeResult:
@@ -162,7 +162,7 @@ class Monitor(GoingActions):
         self._restyle(self.current_theme)
         if self.theme != self._wanted_theme:
             known = ", ".join(one.name for one in THEMES)
-            self.notify(f"there is no theme {self._wanted_theme}: t goes through {known}", markup=False)
+            self.notify(f"unknown theme {self._wanted_theme}: t cycles through {known}", markup=False)
         for view, feed in zip(self.views, self.feeds):
             self.run_worker(feed.run(), group="feed")
             if isinstance(view.watched.source, LiveSource) and not self.read_only:
@@ -308,7 +308,7 @@ class Monitor(GoingActions):
         """Return a hint on what to do next if there is an uncommitted draft or the cluster has no services."""
         if count := self.view.drafted:
             what = "1 change is" if count == 1 else f"{count} changes are"
-            return ["", f"{what} not committed: ^S reviews and commits, 0 goes on drawing."]
+            return ["", f"{what} not committed: ^S reviews and commits, 0 resumes editing."]
         if troubled:
             return []
         runs = any(not is_fence_agent(resource.agent) for resource in self.view.shown.board.resources)

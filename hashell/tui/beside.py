@@ -29,7 +29,7 @@ LEAST = 5
 _WIDE = 120
 # Seconds after which details that lag behind the table are marked as outdated.
 _PATIENCE = 0.7
-_OLD = "(a moment ago; looking again …)"
+_OLD = "(outdated; refreshing …)"
 # Seconds that the cursor must rest before details are computed, and the pause afterwards as a multiple of the CPU time
 # used.
 _CALM, _REST = 0.2, 2.0
@@ -143,7 +143,7 @@ def fitting(shown: list[Text], room: int) -> list[Text]:
     kept = shown[: max(room - 1, 0)]
     while len(kept) > 1 and (kept[-1].style or not kept[-1].plain):
         kept.pop()
-    return [*kept, Text(f"… {len(shown) - len(kept)} more lines: Enter tells all", "dim")]
+    return [*kept, Text(f"… {len(shown) - len(kept)} more lines: Enter shows all", "dim")]
 
 
 class Beside(Horizontal):
@@ -220,9 +220,9 @@ def event_lines(subject: str, names: Collection[str], events: Sequence[Event]) -
     """Format the events of `subject` (if any) and its children, then all other events, each newest first."""
     about = [event for event in events if subject and event.subject.partition(":")[0] in names]
     others = [event for event in events if event not in about]
-    told = [(f"What happened to {subject}", about)] if about else []
+    told = [(f"Events for {subject}", about)] if about else []
     lines: list[str] = []
-    for title, found in (*told, ("What else happened" if about else "What happened last", others)):
+    for title, found in (*told, ("Other events" if about else "Recent events", others)):
         if found or not lines:
             shown = [f"  {stamp(event.when)} {event.text}" for event in reversed(found)]
             lines += [*([""] if lines else []), title, *shown]

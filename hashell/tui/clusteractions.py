@@ -34,7 +34,7 @@ from hashell.tui.wayback import TOO_LATE, FromElsewhere, StillThere, WayBack
 
 # The hashell command that opens an external editor.
 _EDITOR = "configure edit"
-_NOBODY_SAYS = "nobody says whether that was in time: look whether the change is still there"
+_NOBODY_SAYS = "the confirmation got no reply: check whether the change is still in place"
 # Longer command output is shown on a page instead of in a notification.
 _TOAST_LINES = 4
 
@@ -51,7 +51,7 @@ class ClusterActions(MonitorBase):
         if self.read_only or self.view.watched.operator is None:
             self.warn("this view is read-only")
         elif not self.view.is_present:
-            self.warn("this is not the present: l goes back to it")
+            self.warn("this is not the live state: l returns to it")
         else:
             return True
         return False
@@ -92,7 +92,7 @@ class ClusterActions(MonitorBase):
         nodes = [node.name for node in view.shown.board.nodes]
         view.note(command_of(action, nodes), began, failed=reversible is None)
         if reversible is not None:
-            self.notify(f"done: {question.rstrip('?')}" + ("  (z takes it back)" if reversible else ""))
+            self.notify(f"done: {question.rstrip('?')}" + ("  (z undoes it)" if reversible else ""))
 
     async def _followed(
         self, what: str, work: Callable[[Tell], Awaitable[bool]], planned: Planned | None = None
@@ -148,7 +148,7 @@ class ClusterActions(MonitorBase):
         """Exit and print the changes still in progress, which the cluster continues."""
         changes = self.workers.cancel_group(self, "change")
         await asyncio.gather(*(change.wait() for change in changes), return_exceptions=True)
-        self.exit(message="\n".join(f"Left under way: {state}" for state in self._left))
+        self.exit(message="\n".join(f"Still in progress: {state}" for state in self._left))
 
     def ask_and_run(self, command: str) -> None:
         """Run a hashell command, asking for confirmation unless it is read-only."""
@@ -216,7 +216,7 @@ class ClusterActions(MonitorBase):
         else:
             self.view.note(command, began, failed=failed)
             if failed:  # the board has already covered its output
-                self.warn("the editing has failed: the same command in a shell tells why. Key e needs no editor")
+                self.warn("editing failed: run the command in a shell to see why, or press e to use a form")
         self.feeds[self.current].look_again()
 
     # -- resources ----------------------------------------------------------------------------------------------
@@ -226,7 +226,7 @@ class ClusterActions(MonitorBase):
             return None
         found = self.resource_here()
         if found is None:
-            self.warn("go to a resource first")
+            self.warn("select a resource first")
             return None
         return self.top_of(found) if top else found
 
@@ -249,7 +249,7 @@ class ClusterActions(MonitorBase):
         targets = [n for n in board.nodes if n.state == "online" and n.name not in (primaries or resource.nodes)]
         what = f"the primary of {resource.id}" if primaries else resource.id
         if not targets:
-            self.warn(f"no node is online that does not have {what} already")
+            self.warn(f"cannot move {what}: no other node is online")
             return
         self._choose_node(
             f"Move {what} to which node?", targets, lambda node: self.ask(Action("move", resource.id, node))
@@ -260,7 +260,7 @@ class ClusterActions(MonitorBase):
             return
         nodes = [n for n in self.view.shown.board.nodes if n.kind != "guest"]
         self._choose_node(
-            f"Keep {resource.id} away from which node?", nodes, lambda node: self.ask(Action("ban", resource.id, node))
+            f"Ban {resource.id} from which node?", nodes, lambda node: self.ask(Action("ban", resource.id, node))
         )
 
     def action_clear(self) -> None:
@@ -368,7 +368,7 @@ class ClusterActions(MonitorBase):
 
     def _fence(self, node: NodeView) -> None:
         if node.kind == "guest":
-            self.warn(f"{node.name} is no machine of its own: restart {node.within}, which it runs in")
+            self.warn(f"cannot fence guest node {node.name}: restart its resource {node.within} instead")
             return
         action = Action("fence", node.name, asked=time.time())
         question, effect = question_of(action)
@@ -393,7 +393,7 @@ class ClusterActions(MonitorBase):
             self.notify(str(error), severity="error", timeout=10)
             return
         if last is None:
-            self.warn("there is nothing to take back")
+            self.warn("there is nothing to undo")
             return
 
         def answered(yes: bool | None) -> None:
@@ -401,7 +401,7 @@ class ClusterActions(MonitorBase):
                 self.run_worker(self._take_back(last), group="change")
 
         effect, foresee = "\n".join(known_of(last, person())), self.foreseen(planned_undo(last))
-        self.push_screen(Confirm(f"Take back: {called(last)}?", effect, foresee), answered)
+        self.push_screen(Confirm(f"Undo: {called(last)}?", effect, foresee), answered)
 
     async def _take_back(self, change: Change) -> None:
         view = self.view
@@ -414,10 +414,10 @@ class ClusterActions(MonitorBase):
             return True
 
         began = time.time()
-        done = await self._followed(f"taking back {called(change)}", work, planned_undo(change))
+        done = await self._followed(f"undoing {called(change)}", work, planned_undo(change))
         view.note(ROLLBACK, began, failed=not done)
         if done:
-            self.notify(f"taken back: {called(change)}")
+            self.notify(f"undone: {called(change)}")
 
 
 async def _foretellings(planned: Planned, view: ClusterView) -> Foresee:
@@ -430,5 +430,5 @@ async def _foretellings(planned: Planned, view: ClusterView) -> Foresee:
             try:
                 yield await foretold(planned, cib, view.watched.source)
             except HashellError as error:
-                yield [f"what will happen cannot be told: {error}"]
+                yield [f"cannot predict the effects: {error}"]
         await asyncio.sleep(max(LOOK_SECONDS, 2 * (time.monotonic() - began)))

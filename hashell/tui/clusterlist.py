@@ -21,11 +21,11 @@ from hashell.tui.keys import Command
 from hashell.tui.view import ClusterView
 
 COMMANDS = (
-    Command("enter", "open", "Open", "look at this cluster", "Look", "Enter", footer=1),
-    Command("p", "next_problem", "Next problem", "go to the next cluster that needs somebody", "Look", footer=1),
-    Command("escape", "leave", "Back", "back to the board", "Look", "Esc", footer=1),
+    Command("enter", "open", "Open", "open this cluster", "View", "Enter", footer=1),
+    Command("p", "next_problem", "Next problem", "go to the next cluster that needs attention", "View", footer=1),
+    Command("escape", "leave", "Back", "back to the board", "View", "Esc", footer=1),
 )
-_COLUMNS = ("Cluster", "State", "DC", "Quorum", "Nodes", "Resources", "What is wrong")
+_COLUMNS = ("Cluster", "State", "DC", "Quorum", "Nodes", "Resources", "Problem")
 # Seconds between redraws.
 _PAUSE = 0.5
 
@@ -52,7 +52,7 @@ def state_of(view: ClusterView, age: float) -> Cell:
             return f"STALE {age:.0f} s", "loud"
         return ("connecting", "mark") if view.trouble == "connecting" else ("NO ANSWER", "loud")
     count, notices = len(view.problems()), len(view.notices())
-    return (count_of(count, notices), "bad" if count else "mark") if count or notices else ("well", "ok")
+    return (count_of(count, notices), "bad" if count else "mark") if count or notices else ("healthy", "ok")
 
 
 def names_of(views: Sequence[ClusterView]) -> list[str]:
@@ -141,7 +141,7 @@ class ClusterList(Screen[int | None]):
             if count:
                 line.append("   ").append(f"{count} {what}", self._styles.get(word, Style()))
         if not silent and not ill and not any(view.notices() for view in self._views):
-            line.append("   ").append("all well", self._styles.get("ok", Style()))
+            line.append("   ").append("all healthy", self._styles.get("ok", Style()))
         self.query_one("#clusters-header", Static).update(line)
 
     def on_grid_chosen(self) -> None:
@@ -155,7 +155,7 @@ class ClusterList(Screen[int | None]):
         order = [*range(grid.cursor + 1, len(self._views)), *range(grid.cursor + 1)]
         found = next((number for number in order if needs_somebody(self._views[number])), None)
         if found is None:
-            self.notify("all clusters are well")
+            self.notify("all clusters are healthy")
         else:
             grid.go_to(str(found))
 

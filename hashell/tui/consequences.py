@@ -124,7 +124,11 @@ async def foretold(planned: Planned, cib: _Element, source: Source | None) -> li
     cut = await cut_by(planned.leaves, cib, source)
     if cut is None:
         return said
-    back = "unless you then say that you are still there, it is taken back" if planned.returns else "come back by it"
+    back = (
+        "the change is rolled back unless you confirm it afterwards"
+        if planned.returns
+        else "you will have to reconnect"
+    )
     return [*said, f"{cut.words}: {back}"]
 
 
@@ -154,13 +158,13 @@ def forecast_command(
         case "site ticket", (verb, ticket) if verb in ("grant", "revoke", "standby", "activate"):
             return forecast(Action("ticket", ticket, verb), cib, silent)
         case "resource refresh", _:
-            return ["the cluster looks what runs, and starts what should run and does not"]
+            return ["the cluster probes the resources, and starts any that should be running"]
         case "cluster start", nodes if not _has_options(nodes):
             return effects(cib, as_if_up(cib, nodes)[0], silent=silent) or unmoved(cib)
     after = after_command(command, meant, cib)
     if after is None:
-        about = [f"it is there to {meant.summary}"] if meant.summary else []
-        return [*about, "what that does to the services cannot be tried beforehand"]
+        about = [f"the command will {meant.summary}"] if meant.summary else []
+        return [*about, "its effects on services cannot be simulated"]
     said = effects(cib, after, silent=silent)
     if meant.name == "resource cleanup":
         said = _if_repaired(said)

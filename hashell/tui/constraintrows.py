@@ -53,7 +53,7 @@ class _Tree:
 
     def draw_group(self, group: etree._Element) -> None:
         name = group.get("id", "")
-        self.draw_root(name, "group: on one node, one after the other")
+        self.draw_root(name, "group: same node, started in order")
         members = [member.get("id", "") for member in group.iterfind("primitive")]
         for number, member in enumerate(members, start=1):
             last = number == len(members) and name not in self.below

@@ -48,7 +48,7 @@ class Question(Asking, ModalScreen[bool]):
     def words(self) -> ComposeResult:
         yield Label(self._question, classes="question", markup=False)
         if self._foresee is not None:
-            yield Label("… working out what will happen", id="foreseen", markup=False)
+            yield Label("… predicting the effects", id="foreseen", markup=False)
         if self._effect:
             yield Label(self._effect, id="effect", markup=False)
 
@@ -135,7 +135,7 @@ class Choose(ModalScreen[str]):
             yield typed
             options = (Option(text, id=f"choice-{i}") for i, (_, text) in enumerate(self._options))
             yield OptionList(*options, markup=False)
-            yield KeyLine("type to find  ↑↓ Choose  Enter Take it  Esc Cancel")
+            yield KeyLine("type to find  ↑↓ Choose  Enter Select  Esc Cancel")
 
     def on_key(self, event: events.Key) -> None:
         if event.key != "backspace" and not (event.is_printable and event.character):

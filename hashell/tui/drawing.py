@@ -118,7 +118,7 @@ class DrawingActions(ViewActions):
             studio = Studio(still, view, can_edit=False, can_save=can_save, wanted=wanted, begin=begin)
             self.push_screen(studio, lambda _: still.close())
         else:
-            self.warn("nothing is known yet")
+            self.warn("no cluster data yet")
 
     def _names_here(self) -> tuple[str, ...]:
         """Return the ids under the cursor: the row's resource or constraint, and the column's node."""
@@ -139,8 +139,8 @@ class DrawingActions(ViewActions):
                 self.run_worker(self._keep_drafts(leave))
 
         what = "1 object is" if count == 1 else f"{count} objects are"
-        effect = f"{what} changed and not committed. The draft is kept, and is there again next time (0 opens it)."
-        self.push_screen(Confirm("Leave without a commit?", effect), answered)
+        effect = f"{what} changed and not committed. The draft is saved for next time (0 opens it)."
+        self.push_screen(Confirm("Quit without committing?", effect), answered)
 
     async def _keep_drafts(self, leave: Callable[[], Awaitable[None]]) -> None:
         """Save all drafts and exit. Stay open if one cannot be saved."""
@@ -148,7 +148,7 @@ class DrawingActions(ViewActions):
             for desk in self._desks.values():
                 await desk.keep()
         except HashellError as error:
-            self.warn(f"{error}\n0 opens it: W saves it as a file elsewhere, X throws it away")
+            self.warn(f"{error}\n0 opens the draft: W saves it to another file, X discards it")
         else:
             await leave()
 

@@ -48,8 +48,8 @@ class GoingActions(DrawingActions):
             self.notify(str(error), severity="error", timeout=10)
             return
         if view.drafted:
-            lines += ["", "# The draft is not committed yet: the cluster knows nothing of its last commands."]
-        self.push_screen(Page("What was done, as commands of the shell", lines or ["nothing yet"]))
+            lines += ["", "# The draft is not committed yet: its last commands have not been applied."]
+        self.push_screen(Page("Changes in this session, as shell commands", lines or ["nothing yet"]))
 
     # -- find box -----------------------------------------------------------------------------------------------
 

@@ -94,7 +94,7 @@ def _state(view: ClusterView) -> list[Piece]:
     shot, board = view.shown, view.shown.board
     name = board.cluster_name or view.watched.name
     if shot.cib is None:
-        return [Piece(name, "head"), Piece("nothing is known of it yet", "warn")]
+        return [Piece(name, "head"), Piece("no data yet", "warn")]
     votes = shot.ring.votes if shot.ring is not None else None
     counted = f" ({votes.total}/{votes.expected} votes)" if votes is not None else ""
     # Until a DC is elected, have-quorum is left over from when the CIB was last written.
@@ -104,7 +104,7 @@ def _state(view: ClusterView) -> list[Piece]:
     if board.partial:
         return [Piece(name, "head", 1)]
     if board.drawn:
-        return [Piece(name, "head", 1), Piece("a configuration that no cluster runs", "mark")]
+        return [Piece(name, "head", 1), Piece("offline configuration, no cluster", "mark")]
     trouble = any(r.problem for r in board.resources)
     unwatched = board.unwatched()
     doubts = ((unwatched, "unwatched"), (board.probed(), "being probed"), (board.unknown(), NOT_SEEN))
@@ -121,14 +121,14 @@ def _state(view: ClusterView) -> list[Piece]:
 def marks_of(board: Board) -> list[Piece]:
     """Return the cluster-wide warnings that must always be visible, such as maintenance mode or no fencing."""
     if board.partial:
-        return [Piece("YOU SEE A PART ONLY", "warn")]
+        return [Piece("PARTIAL VIEW", "warn")]
     maintained = sum(r.maintenance for r in board.resources if r.kind == "primitive")
     found = {
         "MAINTENANCE": (board.maintenance, "mark"),
         "ALL STOPPED BY OPTION": (board.stop_all, "loud"),
         f"{maintained} in maintenance": (bool(maintained) and not board.maintenance, "mark"),
         "NO FENCING": (not board.stonith_enabled, "warn"),
-        f"THIS HALF HAS NO QUORUM, {some(board.unseen)} may be serving": (
+        f"NO QUORUM ON THIS SIDE, {some(board.unseen)} may be serving": (
             bool(board.unseen) and not board.have_quorum,
             "loud",
         ),
@@ -147,7 +147,7 @@ def _marks(view: ClusterView, age: float, now: float) -> tuple[list[Piece], list
     if view.trouble:
         state = f" STALE {age:.0f} s " if view.live.cib is not None else " NO DATA "
         return [Piece(state, "loud"), *marks, Piece(view.trouble)], []
-    fresh = "live" if view.is_followed else "as it is now"
+    fresh = "live" if view.is_followed else "current"
     seen = Piece(f"data {age:.0f} s old" if age >= 1.5 else fresh, rank=1)
     return marks, [seen, Piece(view.watched.name, "dim", 3)]
 

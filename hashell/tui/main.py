@@ -19,8 +19,8 @@ from hashell.model.diagnostics import HashellError
 from hashell.status.crm_mon.options import add_options
 
 _EPILOG = """\
-Without options the cluster of this machine is followed: a running one, the file of CIB_file, or a running embedded
-node. Keys: `?` in the monitor. With --once the options of crm_mon choose what is printed.
+By default, the monitor shows this host's running cluster, the file in CIB_file, or a running embedded node.
+Press `?` in the monitor for its keys. With --once, crm_mon's options select what is printed.
 """
 
 
@@ -33,39 +33,41 @@ def _public_url(text: str) -> str:
 def build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="hashell monitor",
-        description="The cluster at a glance.",
+        description="Monitor and manage a cluster interactively.",
         epilog=_EPILOG,
         allow_abbrev=False,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    source = parser.add_argument_group("what to look at")
-    source.add_argument("-N", "--node", default="", help="the embedded node to talk to")
+    source = parser.add_argument_group("data source")
+    source.add_argument("-N", "--node", default="", help="the embedded node to connect to")
     source.add_argument("-x", "--file", metavar="FILE", default="", help="a CIB file")
-    source.add_argument("-p", "--inputs", metavar="FOLDER", default="", help="a folder of saved policy inputs")
+    source.add_argument("-p", "--inputs", metavar="FOLDER", default="", help="a directory of saved scheduler inputs")
     source.add_argument(
         "-C",
         "--cluster",
         metavar="WHAT",
         action="append",
         default=[],
-        help="ssh:HOST, a node name, a CIB file or a folder of policy inputs; several side by side",
+        help="ssh:HOST, a node name, a CIB file or a directory of scheduler inputs; repeat to show several clusters",
     )
     source.add_argument(
         "--new",
         metavar="FILE",
         nargs="?",
         const="cluster.crm",
-        help="draw a cluster that is not there yet, or go on with it; saved as text in FILE (cluster.crm)",
+        help="create or edit a configuration without a cluster, saved as text in FILE (cluster.crm)",
     )
-    look = parser.add_argument_group("how to look")
-    look.add_argument("--theme", default="", help="night, day (light), safe (for all colour vision) or mono")
+    look = parser.add_argument_group("display")
+    look.add_argument("--theme", default="", help="night, day (light), safe (for colour blindness) or mono")
     look.add_argument(
-        "--plain", action="store_true", help="for a screen reader: one thing a line, and typed words in place of keys"
+        "--plain",
+        action="store_true",
+        help="screen reader mode: line-by-line output, and typed commands instead of keys",
     )
-    look.add_argument("--read-only", action="store_true", help="no actions")
+    look.add_argument("--read-only", action="store_true", help="disable all changes")
     web = parser.add_argument_group("in the browser")
     web.add_argument("--web", action="store_true", help="serve the monitor to a browser")
-    web.add_argument("--host", default="127.0.0.1", help="the address to listen on (this machine only)")
+    web.add_argument("--host", default="127.0.0.1", help="the address to listen on (127.0.0.1)")
     web.add_argument("--port", type=int, default=8089, help="the port to listen on (8089)")
     web.add_argument("--actions", action="store_true", help="allow start, stop, move, standby, fence and the like")
     web.add_argument(
@@ -75,9 +77,11 @@ def build_parser() -> argparse.ArgumentParser:
     )
     web.add_argument("--public-url", metavar="URL", type=_public_url, help="the address of the page behind a proxy")
     once = parser.add_argument_group("print once")
-    once.add_argument("-1", "--once", action="store_true", help="print the status and end")
-    once.add_argument("--stream", action="store_true", help="print every change, for a monitor elsewhere (ssh:HOST)")
-    once.add_argument("--output-as", choices=("text", "json", "xml", "html"), default="text", help="its form")
+    once.add_argument("-1", "--once", action="store_true", help="print the status and exit")
+    once.add_argument(
+        "--stream", action="store_true", help="stream every change to a remote monitor (used by ssh:HOST)"
+    )
+    once.add_argument("--output-as", choices=("text", "json", "xml", "html"), default="text", help="output format")
     add_options(once.add_argument)
     parser.set_defaults(in_browser="TEXTUAL_DRIVER" in os.environ)
     return parser
@@ -89,7 +93,9 @@ def _options(argv: list[str]) -> argparse.Namespace:
     options, others = parser.parse_known_args(argv)
     if others and (path := Path(others[0])).exists():
         option = "-p" if path.is_dir() else "--new" if path.suffix == DRAWN else "-x"
-        print(f"error: {path} needs its option: hashell monitor {option} {shlex.quote(str(path))}", file=sys.stderr)
+        print(
+            f"error: {path} must follow an option: hashell monitor {option} {shlex.quote(str(path))}", file=sys.stderr
+        )
         raise SystemExit(ExitCode.USAGE)
     if others:
         parser.error(f"unrecognized arguments: {' '.join(others)}")
@@ -149,9 +155,7 @@ def main(argv: list[str]) -> int:
             return serve(options, argv, source)
         in_browser = options.in_browser
         if not options.plain and not in_browser and not (sys.stdin.isatty() and sys.stdout.isatty()):
-            print(
-                "error: the monitor needs a terminal (for one look in a pipe: hashell monitor --once)", file=sys.stderr
-            )
+            print("error: the monitor needs a terminal (to print the status: hashell monitor --once)", file=sys.stderr)
             return int(ExitCode.USAGE)
         if in_browser or sys.stdin.isatty():
             from hashell.tui.abandoned import end_with
@@ -167,5 +171,5 @@ def main(argv: list[str]) -> int:
     except HashellError as error:
         print(error, file=sys.stderr)
         if error.exit_code == ExitCode.DISCONNECT and not (options.once or options.stream):
-            print("To draw a cluster that is not there yet: hashell monitor --new", file=sys.stderr)
+            print("To design a configuration without a cluster: hashell monitor --new", file=sys.stderr)
         return int(error.exit_code)

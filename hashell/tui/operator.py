@@ -167,4 +167,4 @@ async def _ask_daemons(cluster: Cluster, action: Action) -> None:
     elif action.verb == "confirm":
         await cluster.confirm_fenced(action.subject, lambda: state_of(cluster, action.subject))
     else:
-        raise HashellError(Refused(what=action.verb, reason="it is not known"))
+        raise HashellError(Refused(what=action.verb, reason="unknown action"))

@@ -34,7 +34,7 @@ class Page(ModalScreen[bool]):
     """A modal page of scrollable text. Its result is True if it was closed with Enter."""
 
     DEFAULT_CSS = PAGE_CSS.format(name="Page")
-    BINDINGS = [Binding("escape,q", "close(False)", "Close"), Binding("enter", "close(True)", "Go on")]
+    BINDINGS = [Binding("escape,q", "close(False)", "Close"), Binding("enter", "close(True)", "Continue")]
 
     def __init__(self, title: str, lines: list[str], hint: str = "") -> None:
         super().__init__()

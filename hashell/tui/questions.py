@@ -15,32 +15,32 @@ from hashell.tui.keys import COMMANDS
 KEYS = {command.action: command.label for command in COMMANDS}
 
 _ASKED: Mapping[str, tuple[str, str]] = {
-    "move": (
-        "Move {it} to {to}?",
-        "The constraint that brings it there goes when it has arrived, unless {it} would return.",
-    ),
+    "move": ("Move {it} to {to}?", "The move constraint is removed afterwards, unless {it} would move back."),
     "ban": ("Ban {it} from {to}?", "A constraint keeps it away until it is removed with {clear} or {undo}."),
     "clear": ("Remove the move and ban constraints of {it}?", ""),
     "start": ("Start {it}?", "Its target-role becomes Started."),
     "stop": ("Stop {it}?", "It stays stopped until it is started with {start} or {undo}."),
     "promote": ("Promote {it}?", "Its target-role becomes Promoted."),
     "demote": ("Demote {it}?", "Its target-role becomes Unpromoted."),
-    "cleanup": ("Forget the failures of {it}?", "The cluster tries again what failed."),
-    "refresh": ("Forget the history of {it} and probe again?", "It is looked for on every node."),
-    "fence": ("Fence {it}?", "It goes down as if its power failed. This cannot be taken back."),
-    "standby on": ("Put {it} in standby?", "It takes nothing over until it is back online ({standby} or {undo})."),
+    "cleanup": ("Clear the failures of {it}?", "The cluster retries the failed operations."),
+    "refresh": ("Clear the history of {it} and probe again?", "It is probed on every node."),
+    "fence": ("Fence {it}?", "It goes down as if its power failed. This cannot be undone."),
+    "standby on": ("Put {it} in standby?", "It runs no resources until it is back online ({standby} or {undo})."),
     "standby off": ("Bring {it} back online?", ""),
     "ticket grant": (
         "Grant the ticket {it} to this site?",
-        "Only where no ticket manager does it: nobody looks whether another site still has it.",
+        "Use only without a ticket manager. There is no check whether another site still holds it.",
     ),
-    "ticket revoke": ("Take the ticket {it} from this site?", "Standby before that stops in good order what needs it."),
-    "ticket standby": ("Put the ticket {it} on standby?", "What needs it stops in good order; the ticket stays here."),
-    "ticket activate": ("Use the ticket {it} again?", ""),
-    "maintenance on": ("Leave {it} alone (maintenance)?", "Nothing is started, stopped or monitored there."),
+    "ticket revoke": (
+        "Revoke the ticket {it} from this site?",
+        "To stop its resources gracefully, put it on standby first.",
+    ),
+    "ticket standby": ("Put the ticket {it} on standby?", "Its resources stop gracefully; this site keeps the ticket."),
+    "ticket activate": ("Activate the ticket {it}?", ""),
+    "maintenance on": ("Put {it} in maintenance mode?", "Nothing is started, stopped or monitored there."),
     "maintenance off": (
-        "Manage {it} again?",
-        "The cluster looks after it again. What you stopped by hand counts as failed, unless you use {refresh} before.",
+        "End maintenance mode for {it}?",
+        "Monitoring resumes. Resources you stopped by hand count as failed, unless you use {refresh} first.",
     ),
 }
 
@@ -69,9 +69,9 @@ def called(change: Change) -> str:
 def known_of(change: Change, person: str) -> Iterator[str]:
     """Yield the facts to show before a rollback, including a warning if `person` did not make the change."""
     if stranger := change.stranger(person):
-        yield f"This is not yours: {stranger} made it."
+        yield f"This change was made by {stranger}, not by you."
     what = "" if change.words() == called(change) else f": {change.words()}"
     yield f"Made on {stamp(change.when)}{what}."
-    yield f"Back to: {change.words_back()}. What has moved may stay where it is."
+    yield f"Back to: {change.words_back()}. Moved resources may stay where they are."
     for failure in change.failed:
-        yield f"With that it had failed: {failure}"
+        yield f"Failed under that configuration: {failure}"

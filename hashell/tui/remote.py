@@ -67,7 +67,7 @@ class RemoteShots:
         """Wait for the first CIB. Raises HashellError with ssh's error output if the stream ends first."""
         while self._cib is None:
             if not await self._more():
-                raise HashellError(Refused(what=f"looking at {self._host}", reason=await self._reason()))
+                raise HashellError(Refused(what=f"connecting to {self._host}", reason=await self._reason()))
 
     async def snapshot(self) -> Snapshot:
         assert self._cib is not None
@@ -161,7 +161,7 @@ async def connect_by_ssh(host: str) -> RemoteShots:
             stderr=asyncio.subprocess.PIPE,
         )
     except FileNotFoundError:
-        raise HashellError(Refused(what=f"looking at {host}", reason="ssh is not installed here")) from None
+        raise HashellError(Refused(what=f"connecting to {host}", reason="ssh is not installed here")) from None
     shots = RemoteShots(host, process)
     try:
         await shots.first()

@@ -59,12 +59,14 @@ async def settle(cluster: Cluster, action: Action, tell: Tell) -> None:
         return is_done(action, board) and arrived
 
     if not await at_rest(cluster, tell, is_over):
-        raise failed(f"{action} is not done after {SECONDS:.0f} s", "the cluster goes on with it", reason="timed-out")
+        raise failed(
+            f"{action} did not complete within {SECONDS:.0f} s",
+            "the cluster is still working on it",
+            reason="timed-out",
+        )
     problem = await asyncio.to_thread(shortfall, action, await cluster.newest())
     if problem:
-        raise failed(
-            problem, "key z takes the change back" if edit_of(action) is not None else "", reason="action-failed"
-        )
+        raise failed(problem, "key z undoes the change" if edit_of(action) is not None else "", reason="action-failed")
 
 
 def _to_come(cib: _Element) -> dict[str, dict[str, bool]]:
@@ -111,7 +113,7 @@ def shortfall(action: Action, cib: _Element) -> str:
             )
         case "standby" if action.argument == "on" and not is_done(action, board):
             left = board.on(action.subject)
-            return f"{action.subject} is in standby, but this did not leave it: {', '.join(left)}" if left else ""
+            return f"{action.subject} is in standby, but still runs: {', '.join(left)}" if left else ""
         case "standby" if action.argument == "off" and any(n.name == action.subject and n.standby for n in board.nodes):
             failed_one = board.put_in_standby(action.subject)
             why = f", until the failure of {failed_one} is cleaned up" if failed_one else ""
@@ -123,7 +125,7 @@ def shortfall(action: Action, cib: _Element) -> str:
                 f for f in board.failures if base_name(f.resource) in members(cib, action.subject) and not f.refused
             ]
             said = [failure_text(f.operation, f.resource, f.node, f.result, f.reason) for f in again]
-            return f"it happened again: {said[0]}" if said else ""
+            return f"the failure recurred: {said[0]}" if said else ""
         case _:
             return ""
     return f"{action.subject} {wish}: {_cause(cib, action.subject)}"

@@ -87,7 +87,7 @@ async def _said(words: list[str], environment: dict[str, str], command: str) -> 
             process.kill()
             await process.wait()
         if isinstance(error, TimeoutError):
-            raise HashellError(Refused(what=told(command), reason=f"no end after {SECONDS:.0f} s")) from None
+            raise HashellError(Refused(what=told(command), reason=f"timed out after {SECONDS:.0f} s")) from None
         raise
     text = output.decode("utf-8", "replace").strip()
     if process.returncode:

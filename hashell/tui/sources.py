@@ -270,7 +270,7 @@ def watched_folder(folder: Path) -> Watched:
 def watched_host(host: str) -> Watched:
     """Return the target for an SSH host. Raises HashellError if the host name is invalid."""
     if not host or host.startswith("-"):
-        raise HashellError(Refused(what=f"{PREFIX}{host}", reason=f"a host is missing: {PREFIX}[USER@]HOST"))
+        raise HashellError(Refused(what=f"{PREFIX}{host}", reason=f"missing host: expected {PREFIX}[USER@]HOST"))
 
     async def connect() -> ShotSource:
         return await connect_by_ssh(host)

@@ -73,7 +73,7 @@ def _without_reason(event: FencingEvent) -> str:
     """Return a placeholder reason for a fencing event. Only the details read the real one from the saved input."""
     if event.by_hand:
         return "confirmed by hand"
-    return "the cluster decided it: Enter tells more" if event.by_cluster else "somebody asked for it"
+    return "scheduled by the cluster: Enter shows why" if event.by_cluster else "requested by a client"
 
 
 def attribute_rows(shot: Snapshot) -> list[Row]:

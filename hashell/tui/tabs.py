@@ -18,25 +18,25 @@ from hashell.tui.tabrows import (
 from hashell.tui.view import ClusterView
 
 COLUMNS: dict[str, tuple[tuple[str, ...], str]] = {
-    "problems": (("About", "When", "Problem"), "no problem is known"),
-    "events": (("When", "What", "Event"), "nothing has happened yet"),
+    "problems": (("About", "When", "Problem"), "no known problems"),
+    "events": (("When", "What", "Event"), "no events yet"),
     "fencing": (
         ("When", "Target", "Action", "Result", "By", "Asked by", "Reason"),
-        "no fenced node is known: cut off by force, so that others can take over",
+        "no fencing history: no node is known to have been powered off or isolated",
     ),
     "attributes": (
         ("Attribute", "Node", "Value", ""),
-        "no node has attributes: values that agents and people give to it, for rules",
+        "no node attributes: values set by agents or users, for use in rules",
     ),
     "tickets": (
-        ("Ticket", "State", "", "Last granted", "What needs it"),
-        "no tickets: they say which of several sites may run a service",
+        ("Ticket", "State", "", "Last granted", "Required by"),
+        "no tickets: they control which of several sites may run a service",
     ),
-    "constraints": (("Graph", "Constraint", ""), "no constraints: no rule says where something runs, or after what"),
-    "ring": (("Ring", "State", "", ""), "the ring's services do not answer here"),
+    "constraints": (("Graph", "Constraint", ""), "no constraints: rules for where resources run, and in which order"),
+    "ring": (("Ring", "State", "", ""), "no membership information is available"),
     "operations": (
-        ("Agent", "Operation", "Runs", "Median", "Slowest", "Of the timeout", "Slowest was", "Newest runs"),
-        "no call of an agent is known on this machine",
+        ("Agent", "Operation", "Runs", "Median", "Slowest", "Of the timeout", "Slowest run", "Newest runs"),
+        "no agent operations are recorded on this node",
     ),
 }
 

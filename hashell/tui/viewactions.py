@@ -64,11 +64,11 @@ class ViewActions(ClusterActions):
     async def _tell(self, row: Row) -> None:
         view, tab, column = self.view, self.tab, self.node_here()
         if view.shown.cib is None:
-            self.warn("nothing is known yet")
+            self.warn("no cluster data yet")
             return
         work = partial(self._story_of, view, row, column.name if column is not None else "", tab)
         asked_at = self._whereabouts()
-        story = await self._computed(work(), "reading the story")
+        story = await self._computed(work(), "loading details")
         if story is None or self._whereabouts() != asked_at:
             return
 
@@ -129,14 +129,14 @@ class ViewActions(ClusterActions):
     def action_what_if(self) -> None:
         node, resource, shot = self.node_here(), self.resource_here(), self.view.shown
         if shot.cib is None:
-            self.warn("nothing is known yet")
+            self.warn("no cluster data yet")
             return
         cib = shot.cib
         choices: list[tuple[str, str]] = []
         if resource is not None and resource.kind == "primitive":
             choices += [(f"fail {resource.id} {at}", f"{resource.id} fails on {at}") for at in resource.nodes]
         if node is not None and node.state == "offline":
-            self.warn(f"{node.name} is off already")
+            self.warn(f"{node.name} is already offline")
             return
         nodes = [node] if node is not None else shot.board.nodes
         names = [n.name for n in nodes if n is node or (n.kind != "guest" and n.state != "offline")]
@@ -176,7 +176,7 @@ class ViewActions(ClusterActions):
             Page(
                 f"What would happen: {prospect.question}",
                 [f"• {line}" for line in prospect.lines],
-                "Enter The board afterwards  Esc Close",
+                "Enter Show the result  Esc Close",
             ),
             read,
         )
@@ -186,7 +186,7 @@ class ViewActions(ClusterActions):
     def action_step(self, step: int) -> None:
         view = self.view
         if view.watched.replay is None:
-            self.warn("nothing was saved here")
+            self.warn("this source has no saved scheduler inputs")
             return
         view.watched.replay.refresh()
         count = len(view.watched.replay.inputs)
@@ -195,10 +195,10 @@ class ViewActions(ClusterActions):
             if count and view.position is not None:
                 self.action_live()
             else:
-                self.warn("there is nothing later" if count else "no earlier states are saved here")
+                self.warn("there is no later state" if count else "no earlier states are saved here")
             return
         if position + step < 0:
-            self.warn("there is nothing earlier")
+            self.warn("there is no earlier state")
             return
         self.run_worker(self._travel(position + step), group="travel", exclusive=True)
 
@@ -273,7 +273,7 @@ class ViewActions(ClusterActions):
 
     def action_next_cluster(self) -> None:
         if len(self.views) == 1:
-            self.warn("there is one cluster only; --cluster shows several")
+            self.warn("only one cluster is monitored; add more with --cluster")
             return
         self.current = (self.current + 1) % len(self.views)
         self.draw()

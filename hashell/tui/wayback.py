@@ -27,11 +27,11 @@ KEEP_SECONDS = 60.0
 # Within this many seconds of the deadline, even an unfinished change can be confirmed.
 _AT_LAST_SECONDS = 20.0
 _LOOK_SECONDS = 0.5
-TOO_LATE = "too late: the change is being taken back"
-_BACK = "Nobody confirmed it, so it was taken back."
-_STAYS, _GOES = "was confirmed, and stays", "was not confirmed in time, and is taken back"
+TOO_LATE = "too late: the change is being rolled back"
+_BACK = "The change was not confirmed, so it was rolled back."
+_STAYS, _GOES = "was confirmed, and stays", "was not confirmed in time, and is rolled back"
 _KEPT = "It was confirmed on another node, and stays."
-_NOT_BACK = "Nobody confirmed it, and it could not be taken back. Look at what the cluster does, and undo it by hand."
+_NOT_BACK = "The change was not confirmed, and the rollback failed. Check the cluster and undo it by hand."
 
 
 class WayBack:
@@ -70,10 +70,10 @@ class WayBack:
     def keys(self) -> str:
         """Return the key hints and countdown for the current phase."""
         if self._left <= 0:
-            return "the change is being taken back …"
+            return "the change is being rolled back …"
         if not self.can_be_kept:
-            return f"the cluster is at it; then say that you are still there (back in {self._left:.0f} s)"
-        return f"Still there?  Enter Keep the change (back in {self._left:.0f} s)"
+            return f"applying the change; confirm it afterwards (rollback in {self._left:.0f} s)"
+        return f"Still there?  Enter Keep the change (rollback in {self._left:.0f} s)"
 
     def ended(self) -> str:
         """Return a message with the outcome, or '' while the rollback is still pending."""
@@ -103,7 +103,7 @@ class StillThere(Asking, ModalScreen[None]):
     def compose(self) -> ComposeResult:
         with Vertical():
             yield Label(f"{self._back.cut[:1].upper()}{self._back.cut[1:]}.", classes="question", markup=False)
-            yield Label("Unless you keep the change, it is taken back.", id="how", markup=False)
+            yield Label("Unless you keep the change, it is rolled back.", id="how", markup=False)
             yield KeyLine(self._back.keys())
 
     def on_mount(self) -> None:
@@ -164,4 +164,4 @@ async def _closed(question: StillThere | FromElsewhere) -> None:
 
 
 def _effect_of(change: Waiting) -> str:
-    return f"It cut somebody's way in, perhaps yours. It is taken back in {max(change.seconds, 0):.0f} s."
+    return f"It cut a user's connection, perhaps yours. Rollback in {max(change.seconds, 0):.0f} s."

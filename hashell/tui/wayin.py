@@ -75,7 +75,7 @@ def what_keeps(cib: Element, source: LiveSource, address: str) -> dict[str, str]
     if configuration is None:
         return {}
     kept = {
-        node.resource: f"{here}, through which you work, is kept by {node.resource}"
+        node.resource: f"you are working through {here}, which depends on {node.resource}"
         for node in remote_nodes(configuration)
         if node.name == here
     }
@@ -83,9 +83,9 @@ def what_keeps(cib: Element, source: LiveSource, address: str) -> dict[str, str]
     for primitive in query.primitives() if way is not None else ():
         name, values = primitive.get("id", ""), query.parameters(primitive)
         if way in (_address(values.get(parameter, "")) for parameter in _ADDRESSES):
-            kept[name] = f"you are connected to {address}, which {name} keeps"
+            kept[name] = f"you are connected to {address}, which {name} provides"
         elif other := values.get(_exchanged(primitive, values, way)):
-            kept[name] = f"you are connected to {address}, which {name} exchanges for {other}"
+            kept[name] = f"you are connected to {address}, which {name} replaces with {other}"
     return kept
 
 

@@ -77,7 +77,7 @@ class Ways:
             return []
         members = [node.name for node in self._view.live.board.nodes if node.kind == "member"]
         if isinstance(source := self._usual.source, LiveSource) and nodes_to_ask(source.settings):
-            why = "only votes"
+            why = "is a voter"
         return [
             replace(other, name=f"{other.name}, as {self._usual.name} {why}", replay=other.replay or self._usual.replay)
             for other in self._usual.others(members)
@@ -109,7 +109,9 @@ async def _settled(way: Watched, *, with_quorum: bool) -> ShotSource:
         board = (await source.snapshot()).board
         if is_settled(board) and (board.have_quorum or not with_quorum):
             return source
-        raise HashellError(Refused(what=f"looking by {way.name}", reason="it is not in the cluster yet"))
+        raise HashellError(
+            Refused(what=f"connecting through {way.name}", reason="the node has not joined the cluster yet")
+        )
     except BaseException:
         await source.close()
         raise
@@ -140,7 +142,7 @@ async def _first_open(ways: Sequence[Watched], *, with_quorum: bool) -> tuple[Wa
                     return way, task.result()
                 except (HashellError, TimeoutError):
                     continue
-        raise HashellError(Refused(what="looking at the cluster", reason="no way is open"))
+        raise HashellError(Refused(what="connecting to the cluster", reason="no node is reachable"))
     finally:
         await _abandon(list(trying))
 

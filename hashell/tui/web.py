@@ -35,7 +35,7 @@ def serve(options: argparse.Namespace, argv: list[str], source: Source) -> int:
         import textual_serve  # noqa: F401
     except ModuleNotFoundError:
         how = install_command("textual-serve")
-        print(f"error: the monitor in a browser needs textual-serve, which this installs: {how}", file=sys.stderr)
+        print(f"error: --web needs textual-serve; install it with: {how}", file=sys.stderr)
         return int(ExitCode.NOT_INSTALLED)
     from hashell.tui.start import watched_by
 

@@ -23,11 +23,11 @@ class FindBox(PickList):
     """The search dialog. Its result is the value of the selected item, such as `show NAME`, or None."""
 
     widest: ClassVar = 34
-    BINDINGS: ClassVar = [Binding("tab", "fill", "Take the word", priority=True, show=False)]
+    BINDINGS: ClassVar = [Binding("tab", "fill", "Complete", priority=True, show=False)]
 
     def __init__(self, things: Sequence[Item], words: ShellWords) -> None:
-        hint = "a service, a node, what to do, or a command of the shell …"
-        super().__init__("Find anything, do anything", self._found, hint=hint)
+        hint = "a service, node, action or shell command …"
+        super().__init__("Find an object or action", self._found, hint=hint)
         self._things, self._words = things, words
 
     def _found(self, text: str) -> list[Item]:
@@ -49,7 +49,7 @@ class FindBox(PickList):
         if not self._words.is_command(text):
             return [*found, *proposals]
         command = " ".join(text.split())
-        run = [(f"run {command}", command, "run this command of the shell")]
+        run = [(f"run {command}", command, "run this shell command")]
         if self._words.is_level(command):
             run = []
         named = [item for item in found if item[0].startswith(_THINGS) and item[1].startswith(command)]

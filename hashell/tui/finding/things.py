@@ -68,7 +68,7 @@ def actions(drawing: bool, can_change: bool) -> list[Item]:
     configuration = [
         (f"draw {c.action}", f"{c.title} ({c.label})", c.help)
         for c in OF_THE_CONFIGURATION
-        if _is_for(c) and (can_change or c.group == "Look") and (drawing or c.action not in _on_the_board())
+        if _is_for(c) and (can_change or c.group == "View") and (drawing or c.action not in _on_the_board())
     ]
     return [*configuration, *board] if drawing else [*board, *configuration]
 

@@ -10,15 +10,15 @@ from hashell.status.past.moments import Kind, Moment, about
 from hashell.tui.studio.picklist import Item
 
 _KINDS = {
-    Kind.CHANGE: "changes of the configuration",
-    Kind.DECISION: "decisions of the cluster",
+    Kind.CHANGE: "configuration changes",
+    Kind.DECISION: "scheduler transitions",
     Kind.FENCING: "fencing",
-    Kind.NODE: "nodes that came and went",
+    Kind.NODE: "nodes joining and leaving",
     Kind.SERVICE: "starts, stops and failures of services",
     Kind.CLUSTER: "quorum and DC",
-    Kind.LOG: "what the nodes wrote in their logs",
+    Kind.LOG: "log messages of all nodes",
 }
-_EVERYTHING = "everything, lines of logs too"
+_EVERYTHING = "everything, including logs"
 
 
 @dataclass(frozen=True)
@@ -71,13 +71,13 @@ def items(board: Board, text: str) -> list[Item]:
     """Return the filter choices that match `text`, followed by a free-text search for it."""
     words = text.lower().split()
     found = [item for item in _every(board) if all(word in f"{item[1]} {item[2]}".lower() for word in words)]
-    return [*found, *([(f"text {text}", f"“{text}”", "whatever has this text")] if text.strip() else [])]
+    return [*found, *([(f"text {text}", f"“{text}”", "events containing this text")] if text.strip() else [])]
 
 
 def _every(board: Board) -> Iterator[Item]:
     for kind, words in _KINDS.items():
         yield f"kind {kind}", kind, words
-    yield "logs", "everything", "lines of logs among the others"
+    yield "logs", "everything", "include log messages"
     for node in board.nodes:
         yield f"name {node.name}", node.name, f"{node.kind} node"
     names = dict.fromkeys((view.id.partition(":")[0], view.kind) for view in board.resources)

@@ -74,7 +74,7 @@ class Historian:
             os.killpg(process.pid, signal.SIGKILL)
         for answer in self._answers.values():
             if not answer.done():
-                answer.set_result(["the answer did not come"])
+                answer.set_result(["the history process exited without answering"])
         self._answers.clear()
         self.whole = True
         await process.wait()
@@ -110,7 +110,7 @@ class Historian:
 
     async def _ask(self, **question: object) -> list[str]:
         if self._process is None or self._process.returncode is not None:
-            return ["the past cannot be read here"]
+            return ["the history is not available"]
         number = max(self._answers, default=0) + 1
         answer = self._answers[number] = asyncio.get_running_loop().create_future()
         self._write({"number": number, **question})

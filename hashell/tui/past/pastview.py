@@ -31,10 +31,10 @@ from hashell.tui.studio.picklist import PickList
 from hashell.tui.view import ClusterView
 
 COMMANDS = (
-    Command("enter", "explain", "Explain", "tell in words what this was about", "Look", "Enter", footer=1),
-    Command("d", "compare", "Compare", "mark this moment, or compare it with the marked one", "Look", footer=1),
-    Command("slash", "choose", "Show only", "a node, a resource, a kind, a text", "Look", "/", footer=1),
-    Command("escape", "back", "Back", "show everything again, or go back", "Look", "Esc", footer=1),
+    Command("enter", "explain", "Explain", "explain the selected event", "View", "Enter", footer=1),
+    Command("d", "compare", "Compare", "mark this event, or compare it with the marked one", "View", footer=1),
+    Command("slash", "choose", "Show only", "filter by node, resource, event type or text", "View", "/", footer=1),
+    Command("escape", "back", "Back", "clear the mark or filter, or go back", "View", "Esc", footer=1),
 )
 # Each request for older events multiplies the period by _FURTHER; request number _ALL loads everything.
 _FURTHER, _ALL = 6.0, 3
@@ -84,7 +84,7 @@ class PastView(Screen[None]):
     def compose(self) -> ComposeResult:
         yield Static(id="past-header", markup=False)
         yield Static(id="past-state", markup=False)
-        yield Grid("past-grid", ("When", "Ago", "What", "Event"), empty="nothing is known yet")
+        yield Grid("past-grid", ("When", "Ago", "What", "Event"), empty="no events yet")
         with VerticalScroll(can_focus=False):
             yield Static(id="past-about", markup=False)
         yield Static(footer_text(self._styles, COMMANDS, "screen"), id="past-keys", markup=False)
@@ -154,9 +154,9 @@ class PastView(Screen[None]):
 
     def _header(self) -> Text:
         name = self._view.live.board.cluster_name or self._view.watched.name
-        time_shown = Piece(f"since {stamp(self._start)}" if self._start else "all that there is", rank=3)
+        time_shown = Piece(f"since {stamp(self._start)}" if self._start else "full history", rank=3)
         if self._marked is not None:
-            time_shown = Piece(f" ◆ {stamp(self._marked.when)}: d on another moment compares ", "marked")
+            time_shown = Piece(f" ◆ {stamp(self._marked.when)}: d on another event compares ", "marked")
         pieces = [Piece(name, "title", 2), Piece("history", rank=1), time_shown]
         return heading_text(self._view, pieces, self.app.size.width - 2, self._styles)
 
@@ -254,8 +254,8 @@ class PastView(Screen[None]):
                 self._choice = self._choice.with_item(value)
                 self.draw()
 
-        hint = "a node, a resource, a kind, or any text"
-        self.app.push_screen(PickList("Show only what is about", lambda text: items(board, text), hint=hint), chosen)
+        hint = "a node, resource, event type or any text"
+        self.app.push_screen(PickList("Filter the history", lambda text: items(board, text), hint=hint), chosen)
 
     def action_back(self) -> None:
         """Clear the mark; if there is none, clear the filter; if there is neither, close the screen."""

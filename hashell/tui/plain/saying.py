@@ -24,14 +24,14 @@ def summary(view: ClusterView, age: float) -> Iterator[str]:
     """Yield a cluster's status summary, most serious facts first."""
     board = view.live.board
     if view.live.cib is None:
-        yield f"Cluster {name_of(view)}: nothing is known of it yet, {view.trouble}."
+        yield f"Cluster {name_of(view)}: no data yet, {view.trouble}."
         return
-    yield f"Cluster {name_of(view)}, looked at by {view.watched.name}."
+    yield f"Cluster {name_of(view)}, monitored through {view.watched.name}."
     if view.trouble:
         yield f"STALE: {view.trouble}. What follows is {age:.0f} seconds old."
     yield from (f"Attention: {piece.text}." for piece in marks_of(board))
     if board.drawn:
-        yield "It is a configuration that no cluster runs."
+        yield "This is an offline configuration, without a cluster."
         return
     yield from problem_lines(view)
     if board.partial:
@@ -44,7 +44,7 @@ def summary(view: ClusterView, age: float) -> Iterator[str]:
     yield f"There is {'quorum' if board.have_quorum else 'NO quorum'}{counted}."
     runs, resources = board.served()
     unwatched = board.unwatched()
-    beside = f"; {unwatched} more {'are' if unwatched > 1 else 'is'} not watched" if unwatched else ""
+    beside = f"; {unwatched} more {'are' if unwatched > 1 else 'is'} not monitored" if unwatched else ""
     yield f"{runs} of {resources} resources run{beside}."
 
 
@@ -107,7 +107,7 @@ def tab_lines(tab: str, view: ClusterView, now: float) -> Iterator[str]:
     if tab == "constraints":
         configuration = view.shown.cib.find("configuration") if view.shown.cib is not None else None
         said = sentences_in(configuration).values() if configuration is not None else ()
-        yield from said or ["No rules."]
+        yield from said or ["No constraints."]
         return
     heads, empty = COLUMNS[tab]
     rows = rows_of(tab, view, now, lambda command: f"`{command}`")

@@ -92,7 +92,9 @@ class PlainMonitor:
                     await self._obey(line.split())
                 watch.cancel()
                 self._is_left = True
-                self.say(f"{name} is still under way: the monitor ends after it." for name in self._under_way)
+                self.say(
+                    f"{name} is still in progress: the monitor exits when it completes." for name in self._under_way
+                )
         except ExceptionGroup as group:
             raise group.exceptions[0] from None  # unwrap it, so that callers can recognize a broken pipe
         finally:
@@ -116,17 +118,17 @@ class PlainMonitor:
         if known is None:
             view.trouble = ""
             self.say(summary(view, 0.0))
-            self._say("Changes are told as they happen. Type help and Enter for what you can ask.")
+            self._say("Changes are reported as they happen. Type help and Enter for the commands.")
             return
         who = f"{name_of(view)}: " if len(self.views) > 1 else ""
         if view.watched.name != known[2]:
-            self._say(f"{name_of(view)} is from now on looked at by {view.watched.name}.")
+            self._say(f"{name_of(view)} is now monitored through {view.watched.name}.")
         self.say(who + event_line(event) for event in view.events() if event not in known[0])
         self.say(who + line for line in changed_lines(known[1], findings))
 
     def _state(self, view: ClusterView, trouble: str) -> None:
         if trouble != view.trouble and (trouble or view.trouble != "connecting"):
-            told = f"STALE: {trouble}. What was told before may be old" if trouble else "It answers again"
+            told = f"STALE: {trouble}. Earlier output may be outdated" if trouble else "Connection restored"
             self._say(f"{name_of(view)}: {told}.")
         view.trouble = trouble
         self._begun.set()
@@ -138,7 +140,7 @@ class PlainMonitor:
         while (line := await self.lines.get()) is not None and self._backs and line.strip() == "keep":
             for back in list(self._backs):
                 is_kept = await back.keep()
-                self._say("Kept." if is_kept else "Too late: it is being taken back.")
+                self._say("Kept." if is_kept else "Too late: the change is being rolled back.")
                 if is_kept:
                     self._backs.remove(back)
         return line
@@ -183,7 +185,7 @@ class PlainMonitor:
             case "help":
                 return help_lines(self.operator is not None, shell=self.view.watched.operator is not None)
         if view.live.cib is None:
-            return ["Nothing is known yet."]
+            return ["No cluster data yet."]
         if verb == "why":
             return _told_as_lines(await asyncio.to_thread(self._story, *rest))
         return (await self._prospect(verb, rest)).lines
@@ -245,9 +247,9 @@ class PlainMonitor:
         cib = self.view.live.cib
         last = None if cib is None else operator.last(cib)
         if last is None:
-            self._say("There is nothing to take back.")
+            self._say("There is nothing to undo.")
             return
-        question = f"Take back: {called(last)}?"
+        question = f"Undo: {called(last)}?"
 
         async def take_back(tell: Tell) -> str:
             await operator.take_back(last, tell)
@@ -263,7 +265,7 @@ class PlainMonitor:
         if operator is not None:
             await words.ask("", lambda: None)
         if operator is None or not words.is_command(command):
-            self._say(f"{command} is not known here. Type help.")
+            self._say(f"Unknown command: {command}. Type help.")
             return
         meant = await meaning_of(command)
         name, planned = meant.subject if meant.grave else "", planned_command(command, meant, self.view.live.ring)
@@ -284,7 +286,7 @@ class PlainMonitor:
                     f"What will happen: {line}." for line in await foretold(planned, cib, self.view.watched.source)
                 )
             except HashellError as error:
-                self._say(f"What will happen cannot be told: {error}")
+                self._say(f"Cannot predict the effects: {error}")
         await asyncio.sleep(0)  # let input typed so far reach the queue
         is_early = not self.lines.empty()
         self._say(f"Type {name} to do it, or no." if name else "Type yes or no.")
@@ -307,7 +309,7 @@ class PlainMonitor:
         def tell(doing: str) -> None:
             nonlocal last
             if doing and doing != last:
-                self._say(f"The cluster is at it: {doing}.")
+                self._say(f"In progress: {doing}.")
             last = doing
 
         self._under_way.append(name)
@@ -332,7 +334,7 @@ class PlainMonitor:
 
     async def _ask_whether_there(self, back: WayBack) -> None:
         """Ask the user to confirm a change that may have disconnected them, and wait for the outcome."""
-        self._say(f"{back.cut[:1].upper()}{back.cut[1:]}. Type keep if you are still there, else it is taken back.")
+        self._say(f"{back.cut[:1].upper()}{back.cut[1:]}. Type keep to confirm the change, or it is rolled back.")
         self._backs.append(back)
         while back in self._backs and not self._is_left:
             if ended := back.ended():

@@ -34,44 +34,44 @@ TABS = {
     "operations": "operations",
 }
 LOOKS: Mapping[str, Word] = {
-    "status": Word("how the cluster is"),
-    "problems": Word("what is wrong, and what helps"),
-    "nodes": Word("each node"),
-    "resources": Word("each resource, and where it runs"),
-    "events": Word("what happened, newest first"),
-    "fencing": Word("who was fenced"),
-    "attributes": Word("what is set on nodes"),
-    "tickets": Word("tickets of sites"),
-    "rules": Word("what runs where, and with what"),
+    "status": Word("summarize the cluster state"),
+    "problems": Word("list problems and remedies"),
+    "nodes": Word("list the nodes"),
+    "resources": Word("list the resources and where they run"),
+    "events": Word("list events, newest first"),
+    "fencing": Word("show the fencing history"),
+    "attributes": Word("list node attributes"),
+    "tickets": Word("list the tickets"),
+    "rules": Word("list the constraints"),
     "ring": Word("votes, members and links"),
     "operations": Word("how long operations take"),
-    "why": Word("why it is as it is", ("NAME", "[NODE]")),
+    "why": Word("explain the state of a node or resource", ("NAME", "[NODE]")),
     "lose": Word("what would happen if a node were lost", ("NODE",)),
     "fail": Word("what would happen if a resource failed", ("RESOURCE", "NODE")),
-    "clusters": Word("all clusters that are watched"),
-    "cluster": Word("go to another one", ("NAME",)),
-    "log": Word("what was done here, as commands of the shell"),
-    "help": Word("these words"),
+    "clusters": Word("list all monitored clusters"),
+    "cluster": Word("switch to another cluster", ("NAME",)),
+    "log": Word("list this session's changes as shell commands"),
+    "help": Word("list these commands"),
     "quit": Word("leave"),
 }
 ACTIONS: Mapping[str, Word] = {
     "move": Word("move a resource to a node", ("RESOURCE", "NODE")),
-    "ban": Word("keep a resource away from a node", ("RESOURCE", "NODE")),
-    "clear": Word("remove what moves and bans left behind", ("RESOURCE",)),
-    "start": Word("let a resource run", ("RESOURCE",)),
+    "ban": Word("ban a resource from a node", ("RESOURCE", "NODE")),
+    "clear": Word("remove move and ban constraints", ("RESOURCE",)),
+    "start": Word("start a resource", ("RESOURCE",)),
     "stop": Word("stop a resource", ("RESOURCE",)),
     "promote": Word("promote a resource", ("RESOURCE",)),
     "demote": Word("demote a resource", ("RESOURCE",)),
-    "cleanup": Word("forget the failures of a resource", ("RESOURCE",)),
-    "refresh": Word("forget its history and probe again", ("RESOURCE",)),
-    "standby": Word("have a node run nothing", ("NODE",)),
-    "online": Word("end that", ("NODE",)),
-    "maintenance": Word("leave a node, a resource or the whole cluster alone", ("[NAME]",)),
-    "ready": Word("manage it again", ("[NAME]",)),
-    "fence": Word("switch a node off", ("NODE",)),
-    "grant": Word("give a ticket to this site", ("TICKET",)),
-    "revoke": Word("take a ticket from this site", ("TICKET",)),
-    "undo": Word("take the last change back"),
+    "cleanup": Word("clear the failures of a resource", ("RESOURCE",)),
+    "refresh": Word("clear a resource's history and probe it again", ("RESOURCE",)),
+    "standby": Word("put a node in standby", ("NODE",)),
+    "online": Word("take a node out of standby", ("NODE",)),
+    "maintenance": Word("put a node, a resource or the cluster in maintenance mode", ("[NAME]",)),
+    "ready": Word("end maintenance mode", ("[NAME]",)),
+    "fence": Word("fence a node", ("NODE",)),
+    "grant": Word("grant a ticket to this site", ("TICKET",)),
+    "revoke": Word("revoke a ticket from this site", ("TICKET",)),
+    "undo": Word("undo the last change"),
 }
 
 
@@ -80,7 +80,7 @@ def help_lines(can_change: bool, *, shell: bool) -> Iterator[str]:
     for name, word in {**LOOKS, **(ACTIONS if can_change else {})}.items():
         yield f"{' '.join((name, *word.takes))}: {word.about}."
     if shell:
-        yield "Commands of the shell can be typed as well, such as: configure show."
+        yield "You can also type hashell commands, such as: configure show."
 
 
 def action_of(

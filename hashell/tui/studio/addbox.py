@@ -49,7 +49,7 @@ class AddBox(PickList):
         *,
         only: bool = False,
         kind: str = "",
-        question: str = "What shall the cluster run?",
+        question: str = "What should the cluster run?",
         hint: str = "website, postgres, floating address, power switch …",
     ) -> None:
         super().__init__(question, self._found, hint=hint)

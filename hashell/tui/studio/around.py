@@ -15,8 +15,8 @@ from hashell.model.ids import base_name
 from hashell.status.board.views import Board, NodeView, ResourceView
 from hashell.tui.studio.fencingpage import summary
 
-_NOBODY_KNOWS = "nobody knows whether that still runs"
-_ALONE = "As seen here; the others may have quorum"
+_NOBODY_KNOWS = "current state unknown"
+_ALONE = "In this partition; another may have quorum"
 _LOST = f"lost on {{}}; {_NOBODY_KNOWS}"
 
 
@@ -52,7 +52,7 @@ def _on_node(node: NodeView, views: Sequence[ResourceView], unseen: Collection[s
         listed = ", ".join(these)
         yield f"had {listed}; {_NOBODY_KNOWS}" if words == _LOST else f"{words.replace('on {}', 'here')}: {listed}"
     if not views:
-        yield "nobody knows here what it runs" if node.name in unseen else "runs nothing"
+        yield "its resources are unknown to this partition" if node.name in unseen else "runs nothing"
 
 
 def _states(views: Sequence[ResourceView]) -> Iterator[str]:
@@ -68,7 +68,7 @@ def _states(views: Sequence[ResourceView]) -> Iterator[str]:
     active = {base_name(view.id) for view in leaves if view.nodes}
     absent = [*dict.fromkeys(base_name(view.id) for view in leaves if base_name(view.id) not in active)]
     if views and (absent or not places):
-        words = "nobody knows whether it runs" if any(view.state == "Unknown" for view in views) else "does not run"
+        words = "state unknown" if any(view.state == "Unknown" for view in views) else "does not run"
         yield f"{words}: {', '.join(absent)}" if places else words
 
 

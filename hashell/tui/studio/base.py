@@ -50,9 +50,9 @@ _SECTIONS = {
     FENCING: "How a lost node is switched off, so that its services can start elsewhere without doing harm.\n\n"
     "a adds a device.",
     RULES: "What runs where, what runs together, and what comes first.\n\nR adds a rule.",
-    CLUSTER: "Nodes, options, defaults, tags, alerts, and who may do what.\n\na adds one of them.",
+    CLUSTER: "Nodes, options, defaults, tags, alerts and ACLs.\n\na adds one of them.",
 }
-_MARKS = {"+": "new", "~": "changed", "-": "deleted; ^Z brings it back"}
+_MARKS = {"+": "new", "~": "changed", "-": "deleted; ^Z restores it"}
 
 
 class StudioBase(Screen[None]):
@@ -282,12 +282,12 @@ class StudioBase(Screen[None]):
         now = lines_of(config, self.edited)
         if now == lines_of(self.written, self.edited):
             return ""
-        return f"somebody else has {'changed' if now else 'deleted'} {self.edited}"
+        return f"another user has {'changed' if now else 'deleted'} {self.edited}"
 
     def _keys(self) -> Text:
         if self.editor is not None:
             return key_text(self.editor.keys, self.styles_by_word)
-        shown = [c for c in COMMANDS if self.can_edit or c.group == "Look"]
+        shown = [c for c in COMMANDS if self.can_edit or c.group == "View"]
         return footer_text(self.styles_by_word, shown, "screen", self.app.size)
 
     def draw_below(self) -> None:

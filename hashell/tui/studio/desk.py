@@ -117,16 +117,18 @@ class Desk:
             return None
         others = [name for name in found.whose if name != person()]
         whose = "The draft" if others else "Your draft"
-        said = f"{whose} of the last time is here again{f', of {listed(others)}' if others else ''}; ^Z drops it"
+        said = (
+            f"{whose} from the last session{f' (by {listed(others)})' if others else ''} was restored; ^Z discards it"
+        )
         return said + (
-            f". Others have changed {', '.join(found.lost)} since, and that stays as it is" if found.lost else ""
+            f". Others have since changed {', '.join(found.lost)}; their version is kept" if found.lost else ""
         )
 
     @property
     def trouble(self) -> str:
         """A short warning about merge conflicts, or ''."""
         names = ", ".join(overlap.name for overlap in self.overlaps)
-        return f"somebody else has changed {names}, too: ^S shows both" if names else ""
+        return f"another user has also changed {names}: ^S shows both" if names else ""
 
     def _write_down(self) -> None:
         """Autosave the draft so that it survives a crash. Write errors are reported only when the user quits."""

@@ -42,7 +42,7 @@ class Editor(Vertical):
     @property
     def keys(self) -> str:
         """The key hints for the footer."""
-        return "Enter Done  Esc Leave it as it was"
+        return "Enter Done  Esc Cancel"
 
     def check_consume_key(self, key: str, character: str | None = None) -> bool:
         """Consume all but the global keys, so that stray input cannot trigger commands on the screens behind."""

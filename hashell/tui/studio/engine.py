@@ -18,8 +18,8 @@ from hashell.status.simulation.forecast import Forecast
 # Maximum size of a reply, in bytes.
 _LONGEST = 1 << 24
 # If ACLs hide part of the configuration, a preview of the rest would be wrong.
-PARTLY = Forecast(problem="you may see a part of the configuration only")
-_SILENCE = "the policy engine ended without an answer"
+PARTLY = Forecast(problem="ACLs hide part of the configuration from you")
+_SILENCE = "the scheduler exited without a result"
 
 
 class Engine:

@@ -28,7 +28,7 @@ from hashell.tui.themes import palette
 Ask = Callable[[str, str], Awaitable[FenceTest]]
 
 _COLUMNS = ("Node", "Device", "Agent", "Tried", "Last test")
-_KEYS = "t Test (it only asks)  * Test all  a Add a device  Enter Edit  Esc Back"
+_KEYS = "t Test (no fencing)  * Test all  a Add a device  Enter Edit  Esc Back"
 
 
 class FencingPage(Vertical):
@@ -106,7 +106,7 @@ class FencingPage(Vertical):
 
     def _rows(self, node: NodeFencing) -> list[Row]:
         if not node.devices:
-            said = (f"ends with {node.inside}, in which it runs", "dim") if node.inside else ("NO DEVICE", "bad")
+            said = (f"fenced by stopping {node.inside}", "dim") if node.inside else ("NO DEVICE", "bad")
             if node.watchdog:
                 said = ("watchdog fencing", "dim")
             cells = ((node.node, "head"), said, ("", ""), ("", ""), ("", ""))
@@ -131,7 +131,7 @@ class FencingPage(Vertical):
     def _fault(self, node: str, device: FenceDevice) -> str:
         """Return why the device cannot fence the node, or "" if it can."""
         if device.id in self._stopped:
-            return "STOPPED: it fences nobody"
+            return "STOPPED: cannot fence"
         if self._lacks.get(node) == Lack(device.id, barred=True):
             return "NO OTHER NODE may use it"
         if device.missing and device.agent:
@@ -142,7 +142,7 @@ class FencingPage(Vertical):
         """Return the cell for the latest test result or, without one, the result of the device's monitor operation."""
         if (device, node) in self._tests:
             test = self._tests[device, node]
-            return ("asking …", "mark") if test is None else (test.text, "ok" if test.good else "bad")
+            return ("testing …", "mark") if test is None else (test.text, "ok" if test.good else "bad")
         known = monitored(self._cib, device)
         if known is None:
             return "never", "warn"
@@ -161,7 +161,7 @@ class FencingPage(Vertical):
 
     def _test(self, wanted: list[tuple[str, str]]) -> None:
         if self._ask is None:
-            self.notify("only a running cluster can be asked", severity="warning")
+            self.notify("testing a device requires a running cluster", severity="warning")
             return
         new = [one for one in wanted if self._tests.get(one, True) is not None]
         self._tests |= dict.fromkeys(new)
@@ -187,7 +187,7 @@ class FencingPage(Vertical):
 
     def action_switch_on(self) -> None:
         if is_fencing_enabled(CibQuery(self._cib)):
-            self.notify("fencing is switched on already")
+            self.notify("fencing is already enabled")
         else:
             self.post_message(self.SwitchedOn())
 
@@ -204,32 +204,32 @@ class FencingPage(Vertical):
 def _way_to_fencing(found: Sequence[NodeFencing]) -> str:
     """Return instructions for enabling fencing."""
     if bare := [node.node for node in found if not node.is_safe]:
-        return f"No device is for {listed(bare)}: `a` adds one. Then `o` switches fencing on in the draft."
-    return "`o` switches fencing on in the draft."
+        return f"No device covers {listed(bare)}: `a` adds one. Then `o` enables fencing in the draft."
+    return "`o` enables fencing in the draft."
 
 
 def summary(cib: etree._Element, found: Sequence[NodeFencing], lacking: Mapping[str, Lack]) -> str:
     """Summarize whether every node can be fenced, with causes and remedies if not."""
     if not is_fencing_enabled(CibQuery(cib)):
         return (
-            "Fencing is switched off (option stonith-enabled): no node is fenced, whatever stands here, and one "
-            "that is lost can hold its services for ever."
+            "Fencing is disabled (option stonith-enabled): no device is used, and a lost node may keep running its "
+            "services."
         )
-    without = "To go on without, set stonith-enabled=false in the options of the cluster, and review that (^S)."
+    without = "To run without fencing, set stonith-enabled=false in the cluster options and review it (^S)."
     if not found:
-        where = "No node is known yet: Esc leads to where `a` adds nodes."
-        return f"{where} A lost one has to be fenced, by its power switch: `a` adds one here. {without}"
+        where = "No nodes are configured yet: press Esc, then `a` to add them."
+        return f"{where} Each needs a fence device, such as a power switch: `a` adds one here. {without}"
     bare = [node.node for node in found if not node.is_safe or node.node in lacking]
     doubt = _doubt(hanging_on_failed(cib))
     if not bare:
-        return doubt or "Every node has something that fences it."
+        return doubt or "Every node has a fencing method."
     names = ", ".join(bare[:6]) + (f" and {len(bare) - 6} more" if len(bare) > 6 else "")
-    told = [f"Nothing fences {names}: what ran there when it was lost cannot start elsewhere."]
+    told = [f"Nothing fences {names}: services of a lost node cannot start elsewhere until it is fenced."]
     reasons = dict.fromkeys(lacking.get(node, Lack()) for node in bare)
     if stopped := [lack.device for lack in reasons if lack.device and not lack.barred]:
         told.append(f"Stopped: {', '.join(stopped)}. Key S on the board starts a device.")
     if barred := [lack.device for lack in reasons if lack.barred]:
-        told.append(f"No other node that is up may use {', '.join(barred)}: see the rules of where that runs.")
+        told.append(f"No other online node may use {', '.join(barred)}: check the location constraints.")
     told += [f"Cause: {lack}." for lack in reasons if lack.cause]
     if Lack() in reasons:
         told.append("`a` adds a device.")

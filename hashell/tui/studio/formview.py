@@ -32,7 +32,7 @@ _LINES = 3
 
 
 # Key hints while a field has focus; {} is for field-specific keys.
-KEYS = "Enter Done  Tab Next field  {}^S Review  Esc Leave it as it was"
+KEYS = "Enter Done  Tab Next field  {}^S Review  Esc Cancel"
 
 
 class FieldInput(Input):
@@ -221,7 +221,7 @@ class FormView(Editor):
     def keys(self) -> str:
         focused = self.screen.focused
         if isinstance(focused, Fold):
-            return "Enter Open  Tab Next field  F10 Done  ^S Review  Esc Leave it as it was"
+            return "Enter Open  Tab Next field  F10 Done  ^S Review  Esc Cancel"
         choices = "Space Choices  " if isinstance(focused, FieldInput) and focused.offers else ""
         return KEYS.format(choices)
 

@@ -264,7 +264,7 @@ class GraphView(Vertical):
         if len(lines) > 3:
             lines = [*lines[:2], f"and {len(lines) - 2} more"]
         self.query_one("#graph-rules", Static).update(
-            "\n".join(lines) or f"no order or colocation is about {canvas.subject}"
+            "\n".join(lines) or f"{canvas.subject} has no order or colocation constraints"
         )
 
     def on_graph_canvas_opened(self) -> None:

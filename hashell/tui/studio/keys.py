@@ -9,28 +9,26 @@ from hashell.model.advice import advised
 from hashell.tui.keys import Command, done_by, ways_of
 
 COMMANDS: tuple[Command, ...] = (
-    Command("a", "add", "Add", "add a service, a device, a node, an option …", "Draw", footer=1),
-    Command("R", "rule", "Rule", "say where something runs, with what, and after what", "Draw", footer=1),
-    Command("g", "group", "Group", "put services together: on one node, started one after the other", "Draw", footer=2),
-    Command("enter", "edit", "Edit", "edit what is under the cursor", "Draw", "Enter", footer=1),
-    Command("d", "delete", "Delete", "delete it, and what would hang in the air without it", "Draw", footer=1),
-    Command("v", "text", "Text", "the same as text", "Draw", footer=2),
-    Command("ctrl+z", "undo", "Undo", "take the last change of the draft back", "Draw", "^Z", footer=1),
-    Command("ctrl+y", "redo", "Redo", "make it again", "Draw", "^Y"),
-    Command("ctrl+s", "review", "Review", "what would happen, and make it real", "Draft", "^S", footer=1, changes=True),
-    Command("X", "discard", "Throw away", "throw the whole draft away", "Draft"),
-    Command("p", "next_finding", "Next fault", "go to the next thing that is wrong", "Draft"),
-    Command("L", "app.log", "Log", "what was done, as commands of the shell", "Draft"),
+    Command("a", "add", "Add", "add a service, a device, a node, an option …", "Edit", footer=1),
+    Command("R", "rule", "Rule", "add a location, colocation or order constraint", "Edit", footer=1),
+    Command("g", "group", "Group", "group resources: same node, started in order", "Edit", footer=2),
+    Command("enter", "edit", "Edit", "edit the selected object", "Edit", "Enter", footer=1),
+    Command("d", "delete", "Delete", "delete the object and what depends on it", "Edit", footer=1),
+    Command("v", "text", "Text", "edit the object as text", "Edit", footer=2),
+    Command("ctrl+z", "undo", "Undo", "undo the last change to the draft", "Edit", "^Z", footer=1),
+    Command("ctrl+y", "redo", "Redo", "redo the undone change", "Edit", "^Y"),
+    Command("ctrl+s", "review", "Review", "review and commit the draft", "Draft", "^S", footer=1, changes=True),
+    Command("X", "discard", "Discard", "discard the whole draft", "Draft"),
+    Command("p", "next_finding", "Next error", "go to the next error or warning", "Draft"),
+    Command("L", "app.log", "Log", "list this session's changes as shell commands", "Draft"),
     Command("W", "save", "Save", "write the whole configuration to a .crm file", "Draft"),
-    Command("O", "load", "Load", "put what is in a .crm file into the draft", "Draft"),
-    Command("G", "graph", "Graph", "the graph of the rules: what hangs on what", "Look", footer=3),
-    Command("F", "fencing", "Fencing", "what fences each node, and whether it answers", "Look", footer=3),
-    Command("space", "fold", "Fold", "fold or unfold", "Look", "Space"),
-    Command(
-        "slash", "app.find", "Find", "go to an object by its name, or do anything by its name", "Look", "/", footer=3
-    ),
-    Command("question_mark", "help", "Help", "this page", "Look", "?", footer=1),
-    Command("escape", "leave", "Board", "back to the board; the draft stays", "Look", "Esc", footer=1),
+    Command("O", "load", "Load", "load a .crm file into the draft", "Draft"),
+    Command("G", "graph", "Graph", "show the constraint graph", "View", footer=3),
+    Command("F", "fencing", "Fencing", "show each node's fence devices and their state", "View", footer=3),
+    Command("space", "fold", "Fold", "fold or unfold", "View", "Space"),
+    Command("slash", "app.find", "Find", "search objects and actions by name", "View", "/", footer=3),
+    Command("question_mark", "help", "Help", "this page", "View", "?", footer=1),
+    Command("escape", "leave", "Board", "back to the board; the draft stays", "View", "Esc", footer=1),
 )
 
 # Maps unbound letters to the command bound to the same letter in the other case.
@@ -55,7 +53,7 @@ _ACTIONS = {
 _WAYS = {
     **ways_of(_ACTIONS, COMMANDS),
     "configure commit force": "^S y",
-    "configure property {}": "{} in the options of the cluster",
+    "configure property {}": "{} in the cluster options",
     "node show": "the tree",
 }
 

@@ -40,9 +40,9 @@ class OverlapBox(ModalScreen[bool | None]):
 
     def compose(self) -> ComposeResult:
         with Vertical():
-            question = f"Somebody else has changed {self._overlap.name} meanwhile"
+            question = f"Another user has also changed {self._overlap.name}"
             yield Label(question, classes="question", markup=False)
-            yield Label("- is how it is now, + is how you want it:", markup=False)
+            yield Label("- is their version, + is yours:", markup=False)
             with VerticalScroll():
                 yield Static(difference_text(self._overlap.lines, dict(self._styles)), markup=False)
             yield KeyLine("m Mine  t Theirs  Esc Back to the draft")

@@ -27,7 +27,7 @@ class GraphScreen(Screen[str]):
         self._view, self._config, self._wanted = view, config, wanted
 
     def compose(self) -> ComposeResult:
-        yield Heading(self._view, "What hangs on what")
+        yield Heading(self._view, "Constraint graph")
         yield GraphView(self._config, self._wanted)
 
     def show(self, config: Configuration) -> None:
@@ -54,7 +54,7 @@ class FencingScreen(Screen[FencingPage.Chosen | FencingPage.Wanted | FencingPage
         self._view, self._cib, self._ask = view, cib, ask
 
     def compose(self) -> ComposeResult:
-        yield Heading(self._view, "What fences each node")
+        yield Heading(self._view, "Fence devices by node")
         yield FencingPage(self._cib, self._ask)
 
     def show(self, cib: etree._Element) -> None:

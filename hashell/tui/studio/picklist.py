@@ -60,7 +60,7 @@ class PickList(ModalScreen[str | None]):
             yield Input(placeholder=self._hint, compact=True)
             yield OptionList(markup=False)
             several = "Space Several  " if self._marked is not None else ""
-            yield KeyLine(f"type to find  ↑↓ Choose  {several}Enter Take it  Esc Leave")
+            yield KeyLine(f"type to find  ↑↓ Choose  {several}Enter Select  Esc Cancel")
 
     def on_mount(self) -> None:
         self.list_again()

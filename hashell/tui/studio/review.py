@@ -50,17 +50,17 @@ T = TypeVar("T")
 _LOOK_SECONDS = 0.5
 # Seconds that a commit waits for another node after losing the connected one.
 _AWAY_SECONDS = 30.0
-_LOOKING = "looking at what would happen …"
+_LOOKING = "predicting the effects …"
 _ONLY_LOOKED = (
-    "Not committed: {} does not answer, and by ssh one can only look through the others. "
-    "The draft stays; y tries again."
+    "Not committed: {} does not answer, and access to the other nodes over ssh is read-only. The draft stays; y "
+    "tries again."
 )
-_NO_ANSWER = "No node of the cluster answers, and the change may have come through. The draft stays; y tries again."
-_OTHERS = "Somebody else has changed the configuration meanwhile. This is what would happen now."
-_FOLLOWED = "It is committed. The cluster is at it: {}"
-_WRONG = "It is committed, and now:"
-_STILL_WRONG = "This is wrong now, and was not before the change:"
-_FIRST = "first see what would happen: it is being worked out …"
+_NO_ANSWER = "No node answers; the change may or may not have been committed. The draft stays; y tries again."
+_OTHERS = "Another user has changed the configuration. The preview has been updated."
+_FOLLOWED = "Committed. In progress: {}"
+_WRONG = "Committed, with new problems:"
+_STILL_WRONG = "New problems since the change:"
+_FIRST = "wait for the preview: it is being computed …"
 _READING_KEYS = "↑↓ Scroll  Esc Back to the draft"
 _KEYS = f"y {{}}  w What if a node is lost  {_READING_KEYS}"
 _DONE_KEYS = "↑↓ Scroll  Esc Back to the configuration"
@@ -78,7 +78,7 @@ class Review(Asking, Screen[None]):
     """
     BINDINGS = [
         Binding("y", "commit", "Commit"),
-        Binding("w", "losses", "Lose each node"),
+        Binding("w", "losses", "Simulate node loss"),
         Binding("enter", "keep", "Keep"),
         Binding("escape,q", "leave", "Back"),
     ]
@@ -210,13 +210,15 @@ class Review(Asking, Screen[None]):
             self.run_worker(self._lose(), group="losses")
 
     async def _lose(self) -> None:
-        self._say("losing each node in turn …")
+        self._say("simulating the loss of each node …")
         async with self._asking:
             cib = as_it_would_run(self._findings, self._desk.picture.config)
             lines = await self._engine.ask("losses", cib, ring=self._view.live.ring)
         self._say("")
         if self.is_current:  # the user may have left this screen
-            self.app.push_screen(Page("If a node were lost after this change", lines or ["nobody can tell"]))
+            self.app.push_screen(
+                Page("If a node were lost after this change", lines or ["the simulation gave no result"])
+            )
 
     # -- the commit ---------------------------------------------------------------------------------------------
 
@@ -232,16 +234,16 @@ class Review(Asking, Screen[None]):
         errors = [finding for finding in self._findings if finding.is_error]
         if fatal := next((finding.diagnostic for finding in errors if finding.is_fatal), None):
             remedy = f"\n{told}. {KEYS_THERE}" if (told := here(fatal.remedy(), reviewed=True)) else ""
-            self._say(f"No cluster takes this: {fatal.text()}{remedy}", "bad")
+            self._say(f"Invalid configuration: {fatal.text()}{remedy}", "bad")
             return
         place = self._place()
         fenced = fenced_here(self._forecast, place) if isinstance(place, LiveSource) else ""
         if errors:
             does = "Save" if self._file else "Commit"
-            question = Confirm(f"{does} it although it is wrong?", errors[0].diagnostic.text())
+            question = Confirm(f"{does} despite errors?", errors[0].diagnostic.text())
         elif fenced:
-            effect = "The way back would be lost with it. Through another node you would have one."
-            question = Confirm(f"Have {fenced} fenced, through which you work?", effect)
+            effect = "Automatic rollback is not possible from this node. Commit from another node to have it."
+            question = Confirm(f"Fence {fenced}, the node you are working through?", effect)
         else:
             self.run_worker(self._commit(force=False), group="commit")
             return
@@ -297,7 +299,7 @@ class Review(Asking, Screen[None]):
             except HashellError as error:
                 if error.exit_code not in AWAY or time.monotonic() > until:
                     raise
-                going = "waiting for it" if self._only_looks() else "going on by the next node"
+                going = "waiting for it" if self._only_looks() else "trying the next node"
                 self._say(f"{asked} does not answer: {going} …", "warn")
             await asyncio.sleep(_LOOK_SECONDS)
 
@@ -317,7 +319,7 @@ class Review(Asking, Screen[None]):
     async def _failed(self, error: HashellError) -> None:
         """Report why the commit failed, or why its progress can no longer be followed."""
         if self._committed:  # keep the rollback armed: the user may be locked out
-            self._say(f"It is committed, and the cluster cannot be followed: {error.diagnostics[0].text()}", "warn")
+            self._say(f"Committed, but cannot follow the progress: {error.diagnostics[0].text()}", "warn")
             return
         if error.exit_code in AWAY:  # the node may still apply it, so keep the rollback armed
             self._say(_ONLY_LOOKED.format(self._usual) if self._only_looks() else _NO_ANSWER, "bad")
@@ -352,7 +354,7 @@ class Review(Asking, Screen[None]):
             self._say("\n".join([_WRONG, *wrong, *notes]), "bad")
             self.run_worker(self._go_on(before, notes), group="look")
         elif back is not None:
-            self._say("It is done.")
+            self._say("The change is applied.")
             self.run_worker(self._go_on(before, notes), group="look")  # the user relies on this when confirming
         else:
             done = [saved(self._file.absolute())] if self._file else ["done", *notes]
@@ -367,7 +369,7 @@ class Review(Asking, Screen[None]):
             except HashellError as error:
                 if self._back is not None or error.exit_code not in AWAY:
                     raise
-                self._say(_FOLLOWED.format(f"{error.diagnostics[0].text()}, it is asked again …"), "warn")
+                self._say(_FOLLOWED.format(f"{error.diagnostics[0].text()}, retrying …"), "warn")
             await asyncio.sleep(_LOOK_SECONDS)
 
     async def _watch_losses(self) -> None:
@@ -387,7 +389,7 @@ class Review(Asking, Screen[None]):
             if (newer := self._view.live.cib) is not None and newer is not seen:
                 seen = newer
                 wrong = [*await self._lost(), *await asyncio.to_thread(new_problems, before, newer)]
-                said, word = ([_WRONG, *wrong, *notes], "bad") if wrong else (["It is done.", *notes], "")
+                said, word = ([_WRONG, *wrong, *notes], "bad") if wrong else (["The change is applied.", *notes], "")
                 if self._back is back:
                     self._say("\n".join(said), word)
             await asyncio.sleep(_LOOK_SECONDS)
@@ -399,8 +401,8 @@ class Review(Asking, Screen[None]):
         await self._give_up_way_back()  # left over from an attempt that got no reply
         if self._back is not None:
             raise failed(
-                "what came of the try before is being taken back",
-                "try again when that is over",
+                "the previous commit attempt is being rolled back",
+                "try again when the rollback has finished",
                 reason="operation-in-progress",
             )
         source = self._place()
@@ -409,7 +411,7 @@ class Review(Asking, Screen[None]):
             return
         words = what_is_cut(self._forecast, before, source, address_of())
         if words:
-            self._say(f"{words}: preparing the way back …", "warn")
+            self._say(f"{words}: setting up automatic rollback …", "warn")
             self._back = await WayBack.prepare(source, Cut.of(words, before, wanted, address_of()))
             self.set_interval(_LOOK_SECONDS, self._count_down)
 
@@ -455,6 +457,6 @@ class Review(Asking, Screen[None]):
 
     def action_leave(self) -> None:
         if (self._busy and not self._committed) or self._back is not None:
-            self.notify("the change is not done yet", severity="warning")
+            self.notify("the change is still in progress", severity="warning")
             return
         self.dismiss()

@@ -22,13 +22,13 @@ from hashell.status.simulation.served import unserved
 from hashell.tui.studio.colours import difference_text
 from hashell.tui.studio.keys import here
 
-_ALONE = "There is no quorum here. The change may be lost, or replace what others do in the other part of the cluster."
+_ALONE = "This partition has no quorum. The change may be lost, or overwrite changes made in another partition."
 
-_CUT = "The change is taken back unless you then say that you are still there."
+_CUT = "The change is rolled back unless you confirm it afterwards."
 
 _LEAVING_ALONE = ("maintenance-mode", "maintenance", "is-managed")
 
-KEYS_THERE = "These are keys of the configuration: Esc leads there."
+KEYS_THERE = "These keys work in the editor: Esc returns there."
 
 
 def review_text(
@@ -55,11 +55,11 @@ def review_text(
     if later:
         text.append(f"{later}\n\n", styles.get("warn", Style()))
     if forecast.waiting:
-        what = "Waiting for quorum" if alone else "Waiting, with this change or without"
+        what = "Waiting for quorum" if alone else "Waiting, with or without this change"
         text.append(f"{what}: {listed(list(forecast.waiting))}\n\n")
     for title, part in _parts(before, draft.root, forecast.without(vain), vain, findings, styles):
         text.append(f"{title}\n", Style(bold=True)).append(part).append("\n")
-    text.append("What is different\n", Style(bold=True))
+    text.append("Configuration changes\n", Style(bold=True))
     return text.append(difference_text(difference, dict(styles)))
 
 
@@ -71,12 +71,12 @@ def put_off(wanted: etree._Element) -> str:
         board = build_board(wanted)
     except HashellError:
         return ""  # the forecast fails too, and reports the error
-    later = "What this change stops, moves or restarts there happens when that ends, and is not told below."
+    later = "Stops, moves and restarts are deferred until that ends, and are not shown below."
     if board.maintenance:
         return f"The cluster is in maintenance. {later}"
     alone = board.highest(lambda view: view.maintenance or not view.managed)
     names = list(dict.fromkeys(base_name(view.id) for view in alone))
-    return f"The cluster leaves {listed(names)} alone. {later}" if names else ""
+    return f"The cluster is not managing {listed(names)}. {later}" if names else ""
 
 
 def _parts(
@@ -97,8 +97,7 @@ def _parts(
         happens.append(f"  {harm}\n", warn)
     for name in _led_later(before, wanted):
         happens.append(
-            f"  {name} is promoted once its agent asks for that, after its start: what needs it runs from then on\n",
-            warn,
+            f"  {name} is promoted only after it starts and its agent requests it; its dependents start then\n", warn
         )
     for line in (forecast.problem or forecast.summary, *forecast.steps):
         happens.append(f"  {line}\n")
@@ -106,7 +105,7 @@ def _parts(
         happens.append(f"  {name} cannot start: {vain[name]}\n", bad)
     yield "What would happen", happens
     if forecast.anyway:
-        yield "What happens anyway, without this change, too", Text("".join(f"  {line}\n" for line in forecast.anyway))
+        yield "What happens even without this change", Text("".join(f"  {line}\n" for line in forecast.anyway))
     wrong = Text()
     for finding in findings:
         mark, style = ("✗", bad) if finding.is_error else ("!", warn)
@@ -116,7 +115,7 @@ def _parts(
     if "key " in wrong.plain:
         wrong.append(f"  {KEYS_THERE}\n", styles.get("dim", Style()))
     if wrong:
-        yield "What is wrong", wrong
+        yield "Errors and warnings", wrong
 
 
 def _led_later(before: etree._Element, wanted: etree._Element) -> Iterator[str]:

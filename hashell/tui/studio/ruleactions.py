@@ -174,7 +174,7 @@ class RuleActions(StudioBase):
 
     async def _switch_fencing_on(self) -> None:
         if await self.change(Draft.switch_fencing_on):
-            self.notify("fencing is switched on in the draft; ^S reviews it")
+            self.notify("fencing is enabled in the draft; ^S reviews it")
 
     async def _add_device(self, node: str) -> None:
         """Ask for a fence agent for `node` ('' if there are no nodes yet) and open its form."""
@@ -184,7 +184,7 @@ class RuleActions(StudioBase):
                 self.run_worker(self.add(what, **({"pcmk_host_list": node} if node else {})), group=OPENING)
 
         agents, here, only = await self.desk.do(agents_of)
-        question = f"What switches {node or 'a node'} off when it is lost?"
+        question = f"Which device fences {node or 'a node'}?"
         hint = "ipmi, redfish, a power switch, a shared disk …"
         box = AddBox(self.desk.picture.config, agents, here, only=only, kind="stonith:", question=question, hint=hint)
         self.app.push_screen(box, chosen)

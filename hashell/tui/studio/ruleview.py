@@ -24,7 +24,7 @@ _EMPTY = "…"
 _LISTED = ("choice", "node", "resource", "resources")
 # Ends a complete sentence without optional clauses.
 _ENOUGH = Choice("", "nothing more")
-_ONE_NODE = "Each rule has one node: take it, and R makes a rule for the next."
+_ONE_NODE = "A rule names one node: accept this one, then press R for the next."
 
 
 class Slots(Static, can_focus=True):
@@ -103,7 +103,7 @@ class RuleView(Editor):
     RuleView > OptionList { height: 1fr; border: none; padding: 0; background: transparent; scrollbar-size: 1 1; }
     """
     BINDINGS = [
-        Binding("ctrl+enter,f10", "done", "Take it", priority=True),
+        Binding("ctrl+enter,f10", "done", "Accept", priority=True),
         Binding("escape", "leave", "Leave", priority=True),
     ]
 
@@ -134,7 +134,7 @@ class RuleView(Editor):
     @property
     def keys(self) -> str:
         several = "Space Several  " if self._takes_several else ""
-        return f"↑↓ Choose, or type  {several}Enter Take  Tab Next  F10 Done  Esc Leave"
+        return f"↑↓ Choose, or type  {several}Enter Set  Tab Next  F10 Done  Esc Cancel"
 
     # -- where the cursor is --------------------------------------------------------------------------------------
 

@@ -36,7 +36,7 @@ from hashell.tui.studio.textview import TextView
 from hashell.tui.typeahead import OPENING
 from hashell.tui.view import ClusterView
 
-NOTHING_TO_UNDO = "there is nothing to undo in the draft; what is committed is taken back on the board: Esc z"
+NOTHING_TO_UNDO = "there is nothing to undo in the draft; to roll back a commit, press Esc z"
 
 _ALL = "*"  # the choice to delete a container with its members
 
@@ -99,7 +99,7 @@ class Studio(RuleActions):
         if not self.can_edit:
             self.notify("this view is read-only", severity="warning")
         elif self.editor is not None:
-            self.notify("first take what is open (Enter), or leave it (Esc)", severity="warning")
+            self.notify("first accept (Enter) or cancel (Esc) the open editor", severity="warning")
         return self.can_edit and self.editor is None
 
     def on_configuration_tree_moved(self) -> None:
@@ -155,7 +155,7 @@ class Studio(RuleActions):
         if entry is None:
             self.outline.action_fold()
         elif entry.mark == "-":
-            self.notify("it is deleted; ^Z brings it back", severity="warning")
+            self.notify("this object is deleted; ^Z restores it", severity="warning")
         elif self.may_edit():
             text = self.desk.picture.text(entry.id, reveal=True).replace("\t", "    ")
             await self.open_editor(
@@ -246,7 +246,7 @@ class Studio(RuleActions):
         self.came()
         self._abandoned = left
         if left is not None:
-            self.notify("left as it was; ^Z brings back what you typed")
+            self.notify("edit cancelled; ^Z restores what you typed")
 
     async def _bring_back(self, left: Abandoned) -> None:
         """Reopen a cancelled editor."""
@@ -270,7 +270,7 @@ class Studio(RuleActions):
             if which:
                 self.run_worker(self._delete([entry.id, *parts] if which == _ALL else [entry.id]))
 
-        stay = "stays" if len(parts) == 1 else "stay, each by itself"
+        stay = "is kept" if len(parts) == 1 else "are kept"
         choices = [(_ALL, f"with {listed(parts)}"), (entry.id, f"the {entry.keyword} only: {listed(parts)} {stay}")]
         self.app.push_screen(Choose(f"Delete {entry.title}", choices), chosen)
 
@@ -299,11 +299,11 @@ class Studio(RuleActions):
             return
         count = self.desk.picture.changed
         if not count:
-            self.notify("nothing is changed yet")
+            self.notify("the draft has no changes")
             return
         what = "1 changed object is" if count == 1 else f"{count} changed objects are"
-        effect = f"{what} again as in the cluster. ^Z brings the draft back."
-        self.app.push_screen(Confirm("Throw the draft away?", effect), answered)
+        effect = f"{what} reverted to the cluster's version. ^Z restores the draft."
+        self.app.push_screen(Confirm("Discard the draft?", effect), answered)
 
     async def action_undo(self) -> None:
         if self._abandoned is not None:
@@ -313,7 +313,7 @@ class Studio(RuleActions):
 
     async def action_redo(self) -> None:
         if self.may_edit():
-            await self._step(Draft.redo, "there is nothing to do again")
+            await self._step(Draft.redo, "there is nothing to redo")
 
     async def change(self, work: Callable[[Draft], object]) -> bool:
         self._abandoned = None
@@ -338,7 +338,7 @@ class Studio(RuleActions):
         if not self.may_edit():
             return
         if not self.desk.picture.changed:
-            self.notify("nothing is changed yet")
+            self.notify("the draft has no changes")
             return
         known = self.forecast if self.sees_part() else self.forecaster.known(self.desk.picture.config.root)
         self.app.push_screen(Review(self.desk, self.view, self.styles_by_word, known), lambda _: self.came())
@@ -347,8 +347,8 @@ class Studio(RuleActions):
         def named(text: str | None) -> None:
             path = Path(text or "").expanduser()
             if text and path.is_file():
-                effect = f"There is a file {path.absolute()} already."
-                self.app.push_screen(Confirm("Write over it?", effect), lambda yes: save(path) if yes else None)
+                effect = f"{path.absolute()} already exists."
+                self.app.push_screen(Confirm("Overwrite the file?", effect), lambda yes: save(path) if yes else None)
             elif text:
                 save(path)
 
@@ -374,7 +374,7 @@ class Studio(RuleActions):
                 self.run_worker(self.change(lambda draft: draft.load(Path(path).expanduser())), group=OPENING)
 
         if self.may_edit():
-            question = "Put what is in a .crm file into the draft, in place of objects of the same name:"
+            question = "Load a .crm file into the draft, replacing objects of the same name:"
             there = sorted(Path().glob("*.crm"), key=lambda path: (path.name != self._file(), path.name))
             self.app.push_screen(FileBox(question, there[0].name if there else "", "Load"), named)
 
@@ -384,7 +384,7 @@ class Studio(RuleActions):
         names = [finding.about for finding in self.findings if finding.about]
         here = self.outline.entry
         if not names:
-            self.notify("nothing is wrong")
+            self.notify("no errors or warnings")
             return
         place = names.index(here.id) + 1 if here is not None and here.id in names else 0
         self.outline.go_to(names[place % len(names)])

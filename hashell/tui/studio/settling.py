@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 
     from hashell.client.source import Source
 
-_KEYS = "(These are keys of the board: Esc Esc leads there.{})"
-_UNDO = " z there takes the change back."
+_KEYS = "(These keys work on the board: Esc Esc returns there.{})"
+_UNDO = " z there rolls the change back."
 # Timeout and polling interval for applying a change, in seconds.
 _SECONDS, _LOOK_SECONDS = 600.0, 0.5
 
@@ -38,7 +38,7 @@ async def settled(source: Source, before: _Element, tell: Callable[[str], None])
                 tell(under_way(await cluster.cib()))
         finally:
             idle.cancel()
-        late = [] if await idle else [f"the cluster is still at it after {_SECONDS:.0f} s"]
+        late = [] if await idle else [f"the cluster is still busy after {_SECONDS:.0f} s"]
         return late + await asyncio.to_thread(new_problems, before, await cluster.newest())
     finally:
         await cluster.close()

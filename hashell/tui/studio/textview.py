@@ -104,7 +104,7 @@ class TextView(Editor):
     TextView OptionList { height: auto; max-height: 10; border: none; padding: 0; background: $surface; }
     """
     BINDINGS = [Binding("escape", "leave", "Leave")]
-    keys = "Enter Done  Tab Complete  ^S Review  Esc Leave it as it was"
+    keys = "Enter Done  Tab Complete  ^S Review  Esc Cancel"
 
     def __init__(self, text: str, knowledge: Knowledge, styles: dict[str, Style], edited: str = "") -> None:
         super().__init__()

@@ -111,7 +111,7 @@ def _stranger(configuration: Element, name: str, said: dict[str, list[Note]], pr
     """Return the box for a tag, a template, a resource pattern or a dangling reference."""
     kinds = {"tags/tag": "tag", "resources/template": "template"}
     there = (kind for path, kind in kinds.items() for e in configuration.iterfind(path) if e.get("id") == name)
-    box = Box(name, "all like it" if name.startswith("/") else next(there, "missing"))
+    box = Box(name, "pattern" if name.startswith("/") else next(there, "missing"))
     box.ports[name] = 0
     _describe(box, name, said, promoted, "")
     return box

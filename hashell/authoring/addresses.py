@@ -21,7 +21,7 @@ def taken_addresses(before: Configuration, after: Configuration) -> Iterator[Che
     holders = {address: name for name, address in had.items() if name in runs and left.get(name) == address}
     for name, address in new.items():
         if address in holders:
-            message = f"{address} is the address of {holders[address]}, which runs and would lose it"
+            message = f"{address} is already used by the running resource {holders[address]}"
             yield CheckError(owner=name, message=message, hint=f"choose another ip for {name}")
 
 

@@ -47,10 +47,10 @@ class AgentTexts:
         """Return a cache file's stamp and text. Raises OSError, or ValueError if the file is not usable."""
         state = path.stat()
         if state.st_uid != os.geteuid() or not 0 <= time.time() - state.st_mtime < _HOLDS:
-            raise ValueError("another user's, or too old")
+            raise ValueError("the cache file has expired or belongs to another user")
         file, changed, size, text = path.read_text(encoding="utf-8").split("\n", 3)
         if len(text) != int(size):
-            raise ValueError("half written")
+            raise ValueError("the cache file is truncated")
         return (Path(file), int(changed)), text
 
     @staticmethod

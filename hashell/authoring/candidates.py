@@ -59,11 +59,12 @@ def _objects(cib: Cib, *tags: str) -> list[Candidate]:
 def _specs(cib: Cib) -> list[Candidate]:
     from hashell.grammar.tree import SECTIONS
 
-    words = [Candidate("xml", "as XML"), Candidate("changed", "what is not committed yet")]
+    words = [Candidate("xml", "as XML"), Candidate("changed", "uncommitted changes")]
     words += [Candidate(f"type:{name}", f"every {name}") for name in SECTIONS]
     words += [Candidate(f"tag:{c.text}", "members of the tag") for c in _objects(cib, "tag")]
     words += [
-        Candidate(f"related:{c.text}", "it and what refers to it") for c in _objects(cib, "primitive", "group", "clone")
+        Candidate(f"related:{c.text}", "the object and those that refer to it")
+        for c in _objects(cib, "primitive", "group", "clone")
     ]
     return _objects(cib) + words
 
@@ -83,9 +84,9 @@ def _schemas(_: Cib) -> list[Candidate]:
 def _load(_: Cib) -> list[Candidate]:
     return [
         Candidate("xml", "the file is XML"),
-        Candidate("update", "add and change"),
-        Candidate("replace", "start from nothing but the nodes"),
-        Candidate("push", "and delete what is not there"),
+        Candidate("update", "add and update objects"),
+        Candidate("replace", "replace everything but the nodes"),
+        Candidate("push", "update, and delete objects not in the file"),
     ]
 
 

@@ -15,7 +15,7 @@ class NotCommitted(Diagnostic):
 
     def text(self) -> str:
         if self.missing:
-            return f"nothing was committed, because {self.missing} could not be made"
+            return f"nothing was committed, because {self.missing} could not be created"
         return (
             "nothing was committed, because of the error above"
             if self.errors == 1
@@ -23,4 +23,4 @@ class NotCommitted(Diagnostic):
         )
 
     def remedy(self) -> str:
-        return "correct the configuration" + ("; `configure commit force` takes it as it is" if self.forcible else "")
+        return "correct the configuration" + ("; `configure commit force` commits it anyway" if self.forcible else "")

@@ -10,7 +10,7 @@ from hashell.grammar.diagnostics import CheckWarning
 from hashell.model.diagnostics import Diagnostic
 from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
 
-_HARM = "a node that is lost can hold its services for ever"
+_HARM = "a lost node can hold its services indefinitely"
 
 
 def lost_fencing(before: Cib, after: Cib) -> Iterator[Diagnostic]:
@@ -27,8 +27,8 @@ def lost_fencing(before: Cib, after: Cib) -> Iterator[Diagnostic]:
     options = pair.getparent() if pair is not None else None
     owner = object_id(options) if options is not None else ""
     if is_fencing_enabled(before.query):
-        hint = "stonith-enabled=true puts it into force again"
-        yield CheckWarning(owner=owner, message=f"fencing is switched off: {_HARM}", hint=hint)
+        hint = "set stonith-enabled=true to enable it again"
+        yield CheckWarning(owner=owner, message=f"fencing is disabled: {_HARM}", hint=hint)
     if gone and not _devices(after):
         message = f"{', '.join(gone)} is the last fencing device: without one {_HARM}"
         yield CheckWarning(message=message, hint="add another one first")
@@ -38,8 +38,8 @@ def idle_devices(before: Cib, after: Cib) -> Iterator[CheckWarning]:
     """Yield a warning if a device is added while fencing stays disabled, since the user will expect it to work."""
     new = sorted(_devices(after) - _devices(before, stopped=True))
     if new and not is_fencing_enabled(before.query) and not is_fencing_enabled(after.query):
-        message = f"fences nobody, as fencing stays switched off (stonith-enabled): {_HARM}"
-        yield CheckWarning(owner=new[0], message=message, hint="`help Fencing` shows how to switch it on")
+        message = f"has no effect while fencing is disabled (stonith-enabled): {_HARM}"
+        yield CheckWarning(owner=new[0], message=message, hint="`help Fencing` shows how to enable it")
 
 
 def _devices(cib: Cib, *, stopped: bool = False) -> set[str]:

@@ -40,8 +40,8 @@ def refuse_members(cib: Element, names: Collection[str]) -> None:
         name = state.get("uname", "")
         if name in names and is_member(state) and not is_true(state.get("remote_node")):
             raise failed(
-                f"node {name} is in the cluster, and cannot be deleted from its configuration",
-                f"`cluster remove {name}` stops the cluster there, and takes it out",
+                f"cannot delete node {name}: it is an active cluster member",
+                f"`cluster remove {name}` stops the node and removes it",
                 reason="node-active",
             )
 

@@ -205,7 +205,7 @@ class Knowledge:
                 break
             try:
                 self.learn(reader, *job)
-            except Exception:  # noqa: BLE001, S112  # whatever cannot be known is not proposed
+            except Exception:  # noqa: BLE001, S112  # a failed lookup only means fewer completions
                 continue
         reader.close()
 

@@ -26,7 +26,7 @@ _KEYWORDS = (
     "and", "or", "in", "spec", "defined", "not_defined", "eq", "ne", "lt", "gt", "lte", "gte",
 )  # fmt: skip
 _SCORE = re.compile(r"[+-]?(?:inf|infinity|\d+):\Z|(?:mandatory|optional|serialize):\Z", re.IGNORECASE)
-_NO_STATEMENT = "no statement begins with this word"
+_NO_STATEMENT = "unknown statement keyword"
 _REFERENCES = ("rsc", "with-rsc", "first", "then")
 
 
@@ -125,7 +125,7 @@ class Marks:
             and len(words) > 1
             and (self._known.has("ids", words[1].text))
         ):
-            yield words[1], f"there is a {words[1].text} already"
+            yield words[1], f"{words[1].text} already exists"
         yield from self._missing(words, statement)
         yield from self._unusable_values(words, keyword, statement.element)
 

@@ -10,32 +10,32 @@ from hashell.model.diagnostics import HashellError
 
 _RESOURCE_KEYWORDS = (
     ("params", "parameters of the agent"),
-    ("meta", "how the cluster treats it"),
+    ("meta", "meta attributes"),
     ("op", "operations"),
-    ("utilization", "what it uses"),
+    ("utilization", "node capacity that it needs"),
     ("operations", "a named list of operations"),
     ("description=", "free text"),
 )
-_CONTAINER_KEYWORDS = (("meta", "how the cluster treats it"), ("params", "parameters"), ("description=", "free text"))
+_CONTAINER_KEYWORDS = (("meta", "meta attributes"), ("params", "parameters"), ("description=", "free text"))
 # Statement keywords, most common first.
 _STATEMENTS = {
-    "primitive": "a service, an address, a file system, a fencing device: whatever an agent runs",
-    "group": "resources that run together, one after the other",
+    "primitive": "a single resource: a service, address, file system or fence device",
+    "group": "resources that run on one node and start in order",
     "clone": "a resource that runs on several nodes",
     "bundle": "containers",
     "location": "where a resource runs",
-    "colocation": "what runs together, or apart",
-    "order": "what comes first",
+    "colocation": "keep resources together, or apart",
+    "order": "the start order of resources",
     "property": "options of the cluster",
     "node": "a node and its attributes",
     "rsc_defaults": "defaults of all resources",
     "op_defaults": "defaults of all operations",
-    "rsc_template": "what several primitives have in common",
-    "rsc_ticket": "what runs only at the site that has a ticket",
+    "rsc_template": "shared settings for several primitives",
+    "rsc_ticket": "run a resource only at the site that holds a ticket",
     "fencing_topology": "the order in which fencing devices are tried",
     "tag": "a name for several objects",
-    "alert": "a program that is told what happens",
-    "role": "what somebody may see and change",
+    "alert": "a program that is run on cluster events",
+    "role": "a set of ACL permissions",
     "acl_target": "the roles of a user",
     "acl_group": "the roles of a group of users",
 }
@@ -197,11 +197,11 @@ def _location(source: Source, given: list[str]) -> list[Candidate]:
         return [Candidate(w) for w in ("#uname", "defined", "not_defined", "date", "and", "or", "eq", "ne", "lt", "gt")]
     return [
         Candidate("inf:", "must run there"),
-        Candidate("100:", "would rather run there"),
+        Candidate("100:", "prefers that node"),
         Candidate("-inf:", "must not run there"),
         Candidate("rule", "where a rule is true"),
         Candidate("role=Promoted", "only for this role"),
-        Candidate("resource-discovery=never", "do not even look"),
+        Candidate("resource-discovery=never", "do not probe there"),
     ]
 
 

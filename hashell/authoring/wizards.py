@@ -192,7 +192,9 @@ def load_wizard(name: str) -> Wizard:
     if path is None:
         near = difflib.get_close_matches(name, wizard_names(), 1)
         if name in _ELSEWHERE:
-            raise failed(f"there is no script {name}", f"this does it: {_ELSEWHERE[name]}", reason="no-such-script")
+            raise failed(
+                f"there is no script {name}", f"use this command instead: {_ELSEWHERE[name]}", reason="no-such-script"
+            )
         raise failed(
             f"there is no script {name}",
             f"did you mean '{near[0]}'?" if near else "`script list` lists them",

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 Element = etree._Element
 UNDO_DEPTH = 50
-_LATER = "`node show` lists the nodes; `configure commit force` takes one that joins later"
+_LATER = "`node show` lists the nodes; `configure commit force` accepts one that joins later"
 
 
 class Dialogue(Protocol):
@@ -311,7 +311,7 @@ class Workspace:
         Nothing is checked if ACLs hide part of the CIB, because the missing parts would cause false errors.
         """
         if self._hidden():
-            self._note("you may see a part of the configuration only: the cluster alone checks it")
+            self._note("ACLs hide part of the configuration from you, so only the cluster can validate it")
             return [], []
         from hashell.authoring.addresses import taken_addresses
         from hashell.authoring.fencing import lost_fencing
@@ -472,7 +472,7 @@ class Workspace:
             raise
         # not just a version bump
         if meanwhile and not same(base.find("configuration"), meanwhile[-1].find("configuration")):
-            self._note("somebody else changed other parts of the configuration meanwhile; both are kept")
+            self._note("another user changed other parts of the configuration meanwhile; both changes are kept")
 
     def _tell_overlap(self, base: Element, mine: Element, current: Element) -> None:
         """Print a diff for each object that was changed both here and by a concurrent commit."""

@@ -126,7 +126,9 @@ class Draft:
             return overlap_of(instead, [str(clash) for clash in clashes], self.config, trial)
         if renamed and instead in self._active(self.config.root):
             raise failed(
-                f"{instead} runs and cannot be renamed", "stop it first, and commit that", reason="resource-running"
+                f"cannot rename {instead} while it is running",
+                "stop it first, and commit that",
+                reason="resource-running",
             )
         with self._space.change() as before:
             self.config.root = trial.root
@@ -207,7 +209,7 @@ class Draft:
     def _statements(self, text: str) -> list[Statement]:
         found = self._space.parser.parse_text(text).check()
         if not found:
-            raise HashellError(ObjectFault(message="nothing is written here", hint="Esc leaves it as it was"))
+            raise HashellError(ObjectFault(message="the text contains no statement", hint="Esc cancels the edit"))
         return found
 
     # -- differences and findings --------------------------------------------------------------------------

@@ -70,9 +70,7 @@ class Kept:
             path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             write_atomically(path, compact(element_of(change)), mode=0o600)
         except OSError as error:
-            raise failed(
-                f"the draft cannot be kept: {path}: {error.strerror or error}", reason="cannot-write"
-            ) from None
+            raise failed(f"cannot save the draft: {path}: {error.strerror or error}", reason="cannot-write") from None
 
     def add(self, before: Element, after: Element, command: str) -> None:
         """Save the draft, merged with any that another monitor has saved meanwhile. This one wins conflicts.

@@ -34,7 +34,7 @@ def script_of(done: Iterable[Done], undone: Iterable[float] = ()) -> Iterator[st
     ordered = sorted(done, key=lambda each: each.when)
     gone = {_latest(ordered, moment) for moment in undone}
     for number, one in enumerate(ordered):
-        remarks = [one.remark] * bool(one.remark) + ["taken back"] * (number in gone)
+        remarks = [one.remark] * bool(one.remark) + ["rolled back"] * (number in gone)
         first, *rest = one.command.splitlines()
         lines = [f"hashell {first}   # {', '.join([stamp(one.when), *remarks])}", *rest]
         is_told_only = number in gone or one.command.startswith(ROLLBACK)

@@ -19,9 +19,9 @@ SECTIONS = (SERVICES, FENCING, RULES, CLUSTER)
 _RULES = ("location", "colocation", "order", "rsc_ticket")
 _TITLES = {
     "property": "options",
-    "rsc_defaults": "defaults of resources",
-    "op_defaults": "defaults of operations",
-    "fencing_topology": "order of devices",
+    "rsc_defaults": "resource defaults",
+    "op_defaults": "operation defaults",
+    "fencing_topology": "fencing topology",
 }
 
 

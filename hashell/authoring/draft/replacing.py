@@ -24,7 +24,7 @@ def put_statements(config: Configuration, statements: Sequence[Statement], inste
         names = [_name(statement) for statement in statements]
         for statement, name in zip(statements, names):
             if name and name != instead and _there(config, statement, name):
-                raise fault(f"there is a {name} already", "choose another id")
+                raise fault(f"{name} already exists", "choose another id")
         heir = next((s for s in statements if s.keyword == keyword_of(old)), None)
         replaced = instead in names or "" in names
         if not replaced and heir is not None and old.tag != "node":

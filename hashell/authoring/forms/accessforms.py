@@ -21,7 +21,7 @@ from hashell.lightclass import dataclass
 Element = etree._Element
 
 _ABOUT = {
-    "acl_target": "a user of the cluster's machines, and the roles that he has",
+    "acl_target": "a user account on the nodes, and its ACL roles",
     "acl_group": "a group of users, and the roles that its members have",
 }
 
@@ -59,10 +59,14 @@ def role_form(config: Configuration, element: Element | None = None) -> ElementF
     idents = [right.get("id", "") for right in made.findall("acl_permission")]
     slots = [id_slot("" if element is not None else free_id(config, "operators"))]
     for number, ident in enumerate([*idents, ""], 1):
-        about = "one right more" if number > 1 else "read, write or deny, and what: write meta:web:target-role"
+        about = (
+            "an additional permission"
+            if number > 1
+            else "read, write or deny, and a target: write meta:web:target-role"
+        )
         field = Field(f"right {number}", about, "", kind="right", required=number == 1, choices=choices)
         slots.append(Slot(field, Permission(config.parser, ident)))
-    about = "what those may do who have it; deny wins over a right to the same thing, in any order"
+    about = "a set of ACL permissions; deny overrides read and write on the same target, in any order"
     return ElementForm(
         config, made, "role", [*slots, description_slot()], title=object_id(made) or "new: role", about=about
     )
@@ -75,7 +79,7 @@ def _rights(config: Configuration) -> Iterator[Choice]:
         if element.tag == "primitive":  # crm syntax has this shortcut only for primitives
             yield Choice(f"write meta:{name}:target-role", f"start and stop {name}")
         yield Choice(f"write location:{name}", f"move {name}")
-    yield Choice("write nodeattr", "set attributes of nodes, standby among them")
+    yield Choice("write nodeattr", "set node attributes, including standby")
     yield Choice("write cib", "change everything")
 
 
@@ -84,11 +88,12 @@ def member_form(config: Configuration, element: Element | None = None, keyword: 
     made = etree.Element(keyword, id="") if element is None else element
     keyword = keyword_of(made) or keyword
     roles = tuple(Choice(object_id(e), e.get("description", "")) for e in config.objects() if e.tag == "acl_role")
-    name = Field("id", "the name on the cluster's machines", "", required=True)
+    name = Field("id", "the user or group name on the nodes", "", required=True)
     slots = [
         Slot(name, id_slot().place),
         Slot(
-            Field("roles", "what they may do", "", kind="resources", required=True, choices=roles), References("role")
+            Field("roles", "the ACL roles to assign", "", kind="resources", required=True, choices=roles),
+            References("role"),
         ),
     ]
     title = object_id(made) or f"new: {'user' if keyword == 'acl_target' else 'group of users'}"

@@ -23,7 +23,7 @@ _AGENT = re.compile(r"\b(?:ocf|stonith|systemd):[\w:.@-]+")
 # Built-in fence agents that must not be mistaken for power switches.
 _NO_DEVICES = {
     "stonith:fence_embedded": "only for the nodes of an embedded cluster",
-    "stonith:fence_lease": "cuts no power: waits until the lease of a lost node is over",
+    "stonith:fence_lease": "cuts no power: waits until a lost node's lease expires",
     "stonith:fence_watchdog": "no device: names the nodes that reset themselves",
 }
 # Object types other than primitives, with their search keywords.
@@ -31,16 +31,16 @@ _OTHERS = (
     ("group", "group", "resources that run together on one node", "together order"),
     ("clone", "clone", "a resource that runs on several nodes at once", "everywhere all nodes promotable"),
     ("bundle", "bundle", "containers that the cluster starts", "container docker podman"),
-    ("property", "cluster options", "what holds for the whole cluster", "property quorum maintenance stonith settings"),
-    ("rsc_defaults", "defaults of resources", "what holds for every resource", "stickiness threshold"),
-    ("op_defaults", "defaults of operations", "what holds for every operation", "timeout"),
+    ("property", "cluster options", "cluster-wide properties", "property quorum maintenance stonith settings"),
+    ("rsc_defaults", "resource defaults", "default meta attributes of all resources", "stickiness threshold"),
+    ("op_defaults", "operation defaults", "default options of all operations", "timeout"),
     ("fencing_topology", "order of fencing devices", "which device is tried first", "topology levels stonith"),
     ("tag", "tag", "one name for several objects", "label"),
-    ("alert", "alert", "a program that is told of events", "mail notification snmp"),
-    ("role", "role", "what some people may do", "access rights permission acl"),
-    ("user", "user", "who has which roles", "access rights permission acl"),
+    ("alert", "alert", "a program that is run on cluster events", "mail notification snmp"),
+    ("role", "role", "a set of ACL permissions", "access rights permission acl"),
+    ("user", "user", "the ACL roles of a user", "access rights permission acl"),
     (AS_TEXT, "as text", "a statement of the crm language", "location colocation order ticket crm"),
-    ("group of users", "group of users", "which roles a group has", "access rights permission acl"),
+    ("group of users", "group of users", "the ACL roles of a group", "access rights permission acl"),
 )
 
 
@@ -74,10 +74,10 @@ def addables(config: Configuration, installed: Iterable[str] = (), *, only: bool
     for element in config.objects():
         if element.tag == "template":
             name = object_id(element)
-            found.append(Addable(f"@{name}", f"@{name}", "one more of this template", read_agent(element).type))
+            found.append(Addable(f"@{name}", f"@{name}", "a new resource from this template", read_agent(element).type))
     found += [Addable(what, name, about, words, last) for what, name, about, words in _OTHERS]
     if not only:  # nodes are added to a running cluster with `cluster join`
-        found.append(Addable("node", "node", "a machine of the cluster: its name", "add machine computer", last))
+        found.append(Addable("node", "node", "a cluster node", "add machine computer", last))
     set_ups = wizard_names()
     for name in dict.fromkeys([*known_names(), *installed]):
         if not name.endswith("@"):  # a systemd template unit
@@ -115,7 +115,7 @@ def _kind(name: str) -> str:
     if _is_old_plugin(name):
         return "an old fencing plug-in of cluster-glue"
     standard = name.partition(":")[0]
-    return {"systemd": "a service of this machine's systemd", "stonith": "a fencing device"}.get(
+    return {"systemd": "a systemd service on this host", "stonith": "a fencing device"}.get(
         standard, "installed on a node"
     )
 

@@ -18,7 +18,7 @@ from hashell.model.durations import readable_interval
 Element = etree._Element
 
 _EVENTS = (
-    Choice("nodes", "a node comes or goes"),
+    Choice("nodes", "a node joins or leaves"),
     Choice("fencing", "a node is fenced"),
     Choice("resources", "an operation of a resource ends"),
     Choice("attributes", "an attribute of a node changes"),
@@ -76,38 +76,38 @@ def alert_form(config: Configuration, element: Element | None = None) -> Element
     slots = [
         id_slot("" if element is not None else free_id(config, "my-alert")),
         Slot(
-            Field("path", "the program, which every node has to have", "", kind="path", required=True),
+            Field("path", "the program, which must exist on every node", "", kind="path", required=True),
             Attribute("path"),
         ),
         *_recipients(made),
         Slot(_events(), Selection()),
         Slot(_timeout(), Pair("meta_attributes", "timeout")),
         Slot(
-            Field("timestamp-format", "how it is told the time", "meta", default=TIMESTAMP, first=False),
+            Field("timestamp-format", "format of the event's time", "meta", default=TIMESTAMP, first=False),
             Pair("meta_attributes", "timestamp-format"),
         ),
         Slot(
-            Field("settings", "what it gets in its environment: name=value", "attributes", kind="pairs", first=False),
+            Field("settings", "environment variables: name=value", "attributes", kind="pairs", first=False),
             OtherPairs("instance_attributes"),
         ),
         description_slot(),
     ]
-    about = "a program that each node runs when something happens"
+    about = "a program that each node runs on cluster events"
     return ElementForm(config, made, "alert", slots, title=object_id(made) or "new: alert", about=about)
 
 
 def _recipients(element: Element) -> Iterator[Slot]:
     there = [one.get("id", "") for one in element.findall("recipient")]
     for number, ident in enumerate([*there, ""], 1):
-        about = "who is told: an address, a file, whatever the program takes" if number == 1 else "somebody more"
+        about = "passed to the program, such as a mail address or a file" if number == 1 else "an additional recipient"
         yield Slot(Field(f"recipient {number}" if there else "recipient", about, ""), Recipient(ident))
 
 
 def _events() -> Field:
-    about = "what it is told of; if empty: nodes, fencing, resources"
+    about = "event types to report; default: nodes, fencing, resources"
     return Field("events", about, "", kind="resources", choices=_EVENTS)
 
 
 def _timeout() -> Field:
-    about = "how long it may take before it is ended"
+    about = "how long the program may run before it is killed"
     return Field("timeout", about, "meta", kind="timeout", default=readable_interval(TIMEOUT_MS), first=False)

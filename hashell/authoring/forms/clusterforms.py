@@ -36,8 +36,8 @@ _FIRST = {
 }
 _ABOUT = {
     "property": "options of the whole cluster",
-    "rsc_defaults": "what holds for every resource that says nothing else",
-    "op_defaults": "what holds for every operation that says nothing else",
+    "rsc_defaults": "defaults for resources that do not set their own value",
+    "op_defaults": "defaults for operations that do not set their own value",
 }
 
 
@@ -83,18 +83,18 @@ def _option_slots(element: Element, keyword: str) -> Iterator[Slot]:
             yield Slot(option_field(option, "params", first=first), Pair(tag, option.name, (newer,)))
     for name in given:
         if name not in names and name not in SET_BY_CLUSTER:
-            yield Slot(Field(name, "an option that is not known"), Pair(tag, name))
+            yield Slot(Field(name, "an unknown option"), Pair(tag, name))
 
 
 # -- nodes -------------------------------------------------------------------------------------------------------
 
 _NODE = {
-    "standby": ("whether it runs no resources: on is until somebody takes it back", (Choice("on"), Choice("off"))),
-    "maintenance": ("whether the cluster leaves all that runs there alone", FLAGS),
+    "standby": ("on: the node runs no resources until this is turned off", (Choice("on"), Choice("off"))),
+    "maintenance": ("whether the cluster stops managing the node's resources", FLAGS),
 }
-_ATTRIBUTE: tuple[str, tuple[Choice, ...]] = ("an attribute, which rules can ask for", ())
+_ATTRIBUTE: tuple[str, tuple[Choice, ...]] = ("a node attribute, for use in rules", ())
 _NEW_NODE = Slot(
-    Field("id", "the machine's name, as `uname -n` says it", "", kind="id", required=True), Attribute("uname")
+    Field("id", "the host name, as printed by `uname -n`", "", kind="id", required=True), Attribute("uname")
 )
 
 
@@ -111,14 +111,11 @@ def node_form(config: Configuration, name: str = "") -> ElementForm:
         slots.append(Slot(Field(one, about, "attributes", kind=kind, choices=choices), Pair(attributes, one)))
     slots += [
         pairs_slot(
-            "new",
-            "further attributes for rules to ask for: rack=3 site=north",
-            "attributes",
-            attributes,
-            named,
-            first=True,
+            "new", "more attributes, for use in rules: rack=3 site=north", "attributes", attributes, named, first=True
         ),
-        pairs_slot("capacity", "what it has to offer: cpu=8 memory=32000", "utilization", utilization, first=True),
+        pairs_slot(
+            "capacity", "utilization that it provides: cpu=8 memory=32000", "utilization", utilization, first=True
+        ),
         description_slot(),
     ]
     title = f"node {name}" if name else "new: node"
@@ -132,13 +129,16 @@ def tag_form(config: Configuration, element: Element | None = None) -> ElementFo
     """Return the form for an existing or new tag."""
     made = etree.Element("tag", id="") if element is None else element
     others = [Choice(object_id(e), keyword_of(e)) for e in config.objects() if e.tag not in ("tag", "node")]
-    members = Field(
-        "members", "the objects that it stands for", "", kind="resources", required=True, choices=tuple(others)
-    )
+    members = Field("members", "the tagged objects", "", kind="resources", required=True, choices=tuple(others))
     slots = [id_slot("" if element is not None else free_id(config, "my-tag")), Slot(members, References("obj_ref"))]
     title = object_id(made) or "new: tag"
     return ElementForm(
-        config, made, "tag", slots, title=title, about="one name for several objects, which commands and rules take"
+        config,
+        made,
+        "tag",
+        slots,
+        title=title,
+        about="one name for several objects, for use in commands and constraints",
     )
 
 

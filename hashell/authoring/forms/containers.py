@@ -23,27 +23,27 @@ _KINDS = {
     "group": ("resources that run together on one node, and start in this order", ("primitive",)),
     "clone": ("a resource or group that runs on several nodes at once", ("primitive", "group")),
     "master": ("a clone of which some instances are promoted", ("primitive", "group")),
-    "bundle": ("containers that the cluster starts, with a resource inside if wanted", ("primitive",)),
+    "bundle": ("containers that the cluster starts, optionally with a resource inside", ("primitive",)),
 }
 _FIRST_IN_GROUPS = ("LVM-activate", "Filesystem", "IPaddr2", "IPaddr")
 _CLONE_FIRST = ("promotable", "clone-max", "clone-node-max", "interleave")
 _RUNTIMES = ("podman", "docker")
 # Name, help text and kind of a bundle's container and network fields.
 _RUNTIME = (
-    ("image", "the image that the containers are made of", "string"),
+    ("image", "the container image", "string"),
     ("replicas", "how many containers run", "integer"),
-    ("replicas-per-host", "how many of them a node may have", "integer"),
+    ("replicas-per-host", "maximum number of containers per node", "integer"),
     ("promoted-max", "how many are promoted", "integer"),
-    ("run-command", "what runs inside; without a word the cluster's own daemon, if a resource does", "string"),
+    ("run-command", "the container's command; defaults to the remote daemon if there is a resource", "string"),
     ("network", "the container network to use", "string"),
-    ("options", "further options for the container program", "string"),
+    ("options", "extra options for the container runtime", "string"),
 )
 _NETWORK = (
     ("ip-range-start", "the first address; the containers get this and the following ones", "ip"),
     ("host-netmask", "number of network bits of these addresses", "netmask"),
-    ("host-interface", "the network card that gets them; found by the address if left out", "string"),
-    ("control-port", "the port on which the cluster speaks with the containers", "integer"),
-    ("add-host", "whether the containers know each other by name", "boolean"),
+    ("host-interface", "the host's network interface; found by the address if left out", "string"),
+    ("control-port", "the port on which the cluster connects to the containers", "integer"),
+    ("add-host", "whether the containers can resolve each other's names", "boolean"),
 )
 
 
@@ -101,7 +101,7 @@ def _members(config: Configuration, element: Element) -> Slot:
         and not config.query.is_fence_device(e)
         and (object_id(e) in held or (config.container_of(e) is None and object_id(e) != element.get("id")))
     ]
-    about = "the resources, in the order in which they start" if several else "the resource that it is made of"
+    about = "the resources, in the order in which they start" if several else "the resource inside it"
     field = Field(
         "members" if several else "resource",
         about,
@@ -137,13 +137,13 @@ def _bundle(element: Element) -> Iterator[Slot]:
         )
         yield Slot(field, Attribute(name, runtime))
     choices = tuple(map(Choice, _RUNTIMES))  # written last, because it renames the other fields' element
-    yield Slot(Field("program", "what runs the containers", "containers", kind="choice", choices=choices), Runtime())
+    yield Slot(Field("program", "the container runtime", "containers", kind="choice", choices=choices), Runtime())
     for name, about, kind in _NETWORK:
         field = Field(name, about, "network", kind=kind, first=name == "ip-range-start")
         yield Slot(field, Attribute(name, "network"))
-    yield from _parts(element, "network", "port-mapping", "a port that leads inside: port=8080 internal-port=80")
+    yield from _parts(element, "network", "port-mapping", "a forwarded port: port=8080 internal-port=80")
     yield from _parts(
-        element, "storage", "storage-mapping", "a folder given to them: source-dir=/srv target-dir=/data options=rw"
+        element, "storage", "storage-mapping", "a mounted directory: source-dir=/srv target-dir=/data options=rw"
     )
 
 

@@ -64,7 +64,7 @@ class ElementForm:
         if not self.subject and "id" in self.values:
             made.set("id", values.get("id") or self.fields[0].default)
         if made.get("id") != self._element.get("id") and self._config.find(made.get("id", "")) is not None:
-            raise fault(f"there is a {made.get('id')} already", "choose another id")
+            raise fault(f"{made.get('id')} already exists", "choose another id")
         for slot in changed:
             slot.place.write(made, values[slot.field.key])
         return self._text(made)
@@ -100,9 +100,9 @@ def free_id(config: Configuration, wanted: str) -> str:
 
 def id_slot(proposed: str = "") -> Slot:
     """Return the id field. A new object defaults to `proposed`; changing an existing object's id renames it."""
-    about = "what the cluster calls it" if proposed else "another id renames it, wherever it is named"
+    about = "the object's name in the cluster" if proposed else "changing the id also updates all references"
     return Slot(Field("id", about, "", kind="id", required=not proposed, default=proposed), Attribute("id"))
 
 
 def description_slot() -> Slot:
-    return Slot(Field("description", "free text for people", "", first=False), Attribute("description"))
+    return Slot(Field("description", "a free-text comment", "", first=False), Attribute("description"))

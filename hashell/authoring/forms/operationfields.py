@@ -87,6 +87,6 @@ def _slots(section: str, name: str, advised: dict[str, str], ident: str = "") ->
         field = option_field(_OPTIONS[attribute], section)
         essential = attribute == "interval"
         if essential:
-            field = replace(field, text=f"{field.about}; nobody notices a failure without it")
+            field = replace(field, text=f"{field.about}; without it, failures are not detected")
         field = replace(field, default=advised.get(attribute, field.default))
         yield Slot(field, Operation(name, attribute, ident, tuple(advised.items()), essential))

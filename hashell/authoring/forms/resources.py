@@ -30,7 +30,7 @@ _GIVEN = ("action", "port", "plug", "method", "nodename")
 _FENCE_FIRST = ("pcmk_host_list", "pcmk_host_map")
 # Agents whose resources can be guest nodes.
 _MACHINES = ("VirtualDomain", "Xen", "lxc")
-_NEEDS = "what it takes of a node's capacity: cpu=2 memory=4096"
+_NEEDS = "node capacity that it needs: cpu=2 memory=4096"
 _SHOWN = 6  # parameters shown initially if none is required or common
 
 
@@ -47,7 +47,7 @@ def resource_form(config: Configuration, agents: AgentDirectory, element: Elemen
 def _where_ruled(config: Configuration, element: Element) -> str:
     """Return a note on parameters that also have rule-dependent values, which the form does not show."""
     names = config.query.parameters(element).conditional_names()
-    return f"; where a rule holds, it has another {', '.join(names)}: key v has all of them" if names else ""
+    return f"; rules also set {', '.join(names)}: key v shows all values" if names else ""
 
 
 def _about(agent: Agent, info: AgentInfo) -> str:

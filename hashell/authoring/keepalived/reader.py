@@ -73,7 +73,7 @@ class _Tree:
 
     def end(self, place: Place) -> None:
         if not self.open:
-            raise _wrong(place, "a } that nothing has opened")
+            raise _wrong(place, "a } without an opening brace")
         self.open.pop()
 
 

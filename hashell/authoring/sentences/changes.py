@@ -184,8 +184,8 @@ def _without_party(values: Values, gone: int) -> dict[str, str]:
 def additions(values: Values) -> Iterator[tuple[str, str]]:
     """Yield the optional clauses that a sentence can take, as (argument for `added`, description)."""
     if values.get("where") == NODES_WHERE:
-        yield ANOTHER, "another condition, and all of them hold"
-        yield OTHERWISE, "another condition, and one of them is enough"
+        yield ANOTHER, "another condition; all must be true"
+        yield OTHERWISE, "another condition; any one must be true"
     elif values["keyword"] == "location" and values.get("where"):
         yield AT_TIMES, "only at certain times"
     elif values["keyword"] in ("colocation", "order"):

@@ -26,8 +26,8 @@ from hashell.model.query.agents import is_fence_agent
 MORE = "more"
 # Slots that are hidden unless they have a non-default value or the user adds them.
 _RARE = {
-    "resource-discovery": "where the cluster looks whether it runs",
-    "node-attribute": "which nodes are as one",
+    "resource-discovery": "where the resource is probed",
+    "node-attribute": "which nodes count as the same location",
     "symmetrical": "whether the order holds both ways",
 }
 _MAY_BE_PROMOTED = (".role", "role")
@@ -76,9 +76,9 @@ class Sentence:
 
     def slot(self, slot: str) -> Field:
         if slot == "id":
-            return Field("id", "what the rule is called", "", kind="id", required=True, first=False)
+            return Field("id", "id of the constraint", "", kind="id", required=True, first=False)
         if slot == MORE:
-            return Field(MORE, "let the sentence go on", "", kind="choice", choices=self._additions())
+            return Field(MORE, "add an optional clause", "", kind="choice", choices=self._additions())
         return slot_field(self.config, self.values, slot)
 
     def offered(self, slot: str) -> tuple[Choice, ...]:
@@ -121,7 +121,7 @@ class Sentence:
                 found[each.key] = f"{each.name} {problem}"
         names = changes.about(self.values) if self.values["keyword"] != "location" else []
         if twice := next((name for name in names if names.count(name) > 1), ""):
-            found.setdefault("2.resources", f"{twice} cannot be tied to itself")
+            found.setdefault("2.resources", f"{twice} cannot depend on itself")
         return found
 
     def _additions(self) -> tuple[Choice, ...]:

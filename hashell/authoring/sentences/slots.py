@@ -21,15 +21,15 @@ Pairs = Iterable[tuple[str, str]]
 
 _TARGETS = ("primitive", "group", "clone", "master", "bundle", "template", "tag")
 _RELATIONS = {
-    "with": "runs with: on the same node as something else",
-    "apart": "runs apart from something else",
-    "after": "starts after something else",
-    "prefers": "prefers a node, or nodes of a kind",
-    "avoids": "avoids a node, or nodes of a kind, if it can",
-    "never": "never runs on a node, or on nodes of a kind",
-    "may": "may run on a node, where it has to be allowed (symmetric-cluster=false)",
+    "with": "runs with: on the same node as another resource",
+    "apart": "runs apart from another resource",
+    "after": "starts after another resource",
+    "prefers": "prefers a node, or nodes that match a rule",
+    "avoids": "avoids a node, or nodes that match a rule, if it can",
+    "never": "never runs on a node, or on nodes that match a rule",
+    "may": "may run on a node of an opt-in cluster (symmetric-cluster=false)",
     "needs": "needs the ticket of this site",
-    "by-rule": "goes by the rule of something else",
+    "by-rule": "goes by the rule of another object",
 }
 _ROLES = {"": "in any role", "Promoted": "only when promoted", "Unpromoted": "only when not promoted"}
 _STICKS = "resource-stickiness"
@@ -41,13 +41,13 @@ _CALENDAR = {
     "weekdays=1-5 hours=9-16": "Monday to Friday, 9:00 to 16:59",
 }
 _PERIODS = {
-    "start=2026-01-01 end=2026-02-01": "between two moments",
-    "start=2026-01-01 months=2": "for some time from a moment on",
+    "start=2026-01-01 end=2026-02-01": "between two dates",
+    "start=2026-01-01 months=2": "for a duration from a start date",
 }
 _DATE_ABOUT = {
-    "lt": "before a moment",
-    "gt": "after a moment",
-    "in": "between two moments",
+    "lt": "before a date",
+    "gt": "after a date",
+    "in": "between two dates",
     "spec": "at certain hours, on certain days",
 }
 _KINDS_OF_NODES = {"cluster": "a full member", "remote": "a remote node", "container": "a guest, or in a bundle"}
@@ -104,19 +104,19 @@ def _resources(config: Configuration, values: Values, part: str) -> tuple[str, s
 def _relation(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
     later = part != ""  # an additional location rule cannot change the constraint type
     offered = {code: about for code, about in _RELATIONS.items() if not later or KEYWORDS[code] == "location"}
-    return "what the rule says", "choice", offered.items()
+    return "the type of constraint", "choice", offered.items()
 
 
 def _points(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
     tied = values["keyword"] == "colocation"
-    whole = "always" if tied else "above all other wishes"
-    numbers = [(INFINITY, whole), ("1000", "a strong wish"), ("100", "a wish"), ("10", "a weak wish")]
+    whole = "always" if tied else "above all other preferences"
+    numbers = [(INFINITY, whole), ("1000", "a strong preference"), ("100", "a preference"), ("10", "a weak preference")]
     by_rule = values.get(key(part, "where")) == NODES_WHERE
-    attributes = [(name, "as many as this attribute of the node says") for name in _attributes(config)]
-    about = "how much it counts"
+    attributes = [(name, "take the score from this node attribute") for name in _attributes(config)]
+    about = "the score"
     if not tied:
         sticks = _stickiness(config, values["resources"])
-        about += f"; what runs elsewhere moves for more than {sticks}, its resource-stickiness"
+        about += f"; a running resource moves for more than {sticks}, its resource-stickiness"
     return about, "score", [*numbers, *(attributes if by_rule else [])]
 
 
@@ -133,30 +133,34 @@ def _stickiness(config: Configuration, name: str) -> str:
 def _where(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
     if values.get(key(part, "relation")) == BY_RULE:
         rules = config.configuration.iterfind(".//rule[@id]")
-        return "the rule that stands elsewhere", "node", [(e.get("id", ""), "") for e in rules]
+        return "the id of a rule defined elsewhere", "node", [(e.get("id", ""), "") for e in rules]
     nodes = [(name, "node") for name in config.node_names()]
-    return "a node, or those for which something holds", "node", [*nodes, (NODES_WHERE, "by attributes, or at times")]
+    return "a node, or the nodes that match a rule", "node", [*nodes, (NODES_WHERE, "by attributes or time")]
 
 
 def _role(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
     own = values.get(key(part, "role"), "")
-    known = dict(_ROLES) | ({own: "as it is"} if own not in _ROLES else {})
+    known = dict(_ROLES) | ({own: "the current value"} if own not in _ROLES else {})
     return "for resources that can be promoted", "choice", known.items()
 
 
 def _discovery(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
-    return "where the cluster looks whether it runs", "choice", phrases.DISCOVERY.items()
+    return "where the resource is probed", "choice", phrases.DISCOVERY.items()
 
 
 def _join(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
-    return "whether all of it has to hold", "choice", [("and", "all conditions hold"), ("or", "one of them is enough")]
+    return (
+        "how the conditions are combined",
+        "choice",
+        [("and", "all conditions hold"), ("or", "one of them is enough")],
+    )
 
 
 def _attribute(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
-    own = [(name, "an attribute of nodes") for name in _attributes(config)]
+    own = [(name, "a node attribute") for name in _attributes(config)]
     known = [(name, f"{said} of the node") for name, said in BUILT_IN.items()]
-    out = ("", "take this condition out")
-    return "what it depends on", "string", [*known, *own, (DATE, "the time"), out]
+    out = ("", "remove this condition")
+    return "the attribute to test", "string", [*known, *own, (DATE, "the time"), out]
 
 
 def _test(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
@@ -170,8 +174,8 @@ def _value(config: Configuration, values: Values, part: str) -> tuple[str, str, 
     attribute, test = values.get(key(part, "attribute"), ""), values.get(key(part, "test"), "")
     if attribute == DATE:
         if test in ("lt", "gt"):
-            return "a moment, such as 2026-01-31 02:00:00", "date", ()
-        return "the last hour or day is part of it", "string", (_CALENDAR if test == "spec" else _PERIODS).items()
+            return "a date and time, such as 2026-01-31 02:00:00", "date", ()
+        return "ranges include their last hour or day", "string", (_CALENDAR if test == "spec" else _PERIODS).items()
     if attribute == "#uname":
         return "the name of a node", "string", [(name, "node") for name in config.node_names()]
     if attribute == "#kind":
@@ -182,25 +186,25 @@ def _value(config: Configuration, values: Values, part: str) -> tuple[str, str, 
 def _action(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
     said = phrases.FIRST if part == "1" else phrases.THEN
     usual = phrases.then_action({**values, "2.action": ""}) if part == "2" else "start"
-    return "what is waited for, or waits", "choice", [("", said[usual]), *said.items()]
+    return "the action that is ordered", "choice", [("", said[usual]), *said.items()]
 
 
 def _how(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
     said = phrases.HOW_STARTED if values["keyword"] == "order" else phrases.HOW_TOGETHER
-    return "how they belong together", "choice", said.items()
+    return "how the resources in this set relate", "choice", said.items()
 
 
 def _kind(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
-    return "when the order counts", "choice", phrases.KINDS.items()
+    return "when the order applies", "choice", phrases.KINDS.items()
 
 
 def _symmetrical(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
-    return "whether what starts last stops first", "choice", phrases.SYMMETRICAL.items()
+    return "whether they stop in reverse order", "choice", phrases.SYMMETRICAL.items()
 
 
 def _node_attribute(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:
-    named = [(name, f"nodes with the same {name} are as one") for name in _attributes(config)]
-    return "which nodes are as one", "string", [("", "each node for itself"), *named]
+    named = [(name, f"nodes with the same {name} count as one location") for name in _attributes(config)]
+    return "which nodes count as the same location", "string", [("", "only the same node"), *named]
 
 
 def _ticket(config: Configuration, values: Values, part: str) -> tuple[str, str, Pairs]:

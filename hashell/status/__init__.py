@@ -1,1 +1,1 @@
-"""Reading a cluster: its state now, its past and its possible futures."""
+"""Cluster inspection: current status, history, explanations and simulations."""

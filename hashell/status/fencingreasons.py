@@ -1,4 +1,7 @@
-"""Why a node was fenced: the failure that the cluster answers so, if somebody saw it. The history goes with it."""
+"""Attribution of fencing events to the resource failures that caused them.
+
+Fencing erases a node's resource history, so only failures that this client has observed are used.
+"""
 
 from __future__ import annotations
 
@@ -28,23 +31,23 @@ if TYPE_CHECKING:
     from hashell.client.fencing import FencingEvent
     from hashell.client.source import Source
 
-#: So many seconds after a failure a fencing is taken for its effect.
+# Maximum seconds between a failure and the fencing attributed to it.
 _AFTER = 60.0
-#: How long the fencer may take to tell what it has done, in seconds.
+# Timeout for reading the fencing history, in seconds.
 _PATIENCE = 2.0
 
 
 class FencingReasons:
-    """Gives the fencer's history the reasons that one connection saw."""
+    """Annotates the fencing history with the resource failures observed over one cluster connection."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
-        self._known: dict[tuple[str, int], str] = {}  #: by node and end; 0 for what has not ended
+        self._known: dict[tuple[str, int], str] = {}  # by node and completion time (0 while pending)
 
     async def told(self, events: Iterable[FencingEvent]) -> tuple[FencingEvent, ...]:
-        """The events; where the fencer gives no reason, with the failure for which the cluster had the node fenced.
+        """Return the events, filling in each missing reason with the failure that triggered the fencing.
 
-        Most nodes are fenced because they were lost. What had failed on them before is no reason for that.
+        Most nodes are fenced because they were lost, so unrelated earlier failures are not given as the reason.
         """
         return tuple([event if event.reason else replace(event, reason=await self._reason(event)) for event in events])
 
@@ -75,7 +78,7 @@ class FencingReasons:
 def _fencing_failure(
     cib: etree._Element, failures: Iterable[tuple[str, etree._Element]]
 ) -> tuple[str, etree._Element] | None:
-    """The first of these failures of resources for which the policy engine has a node fenced."""
+    """Return the first of `failures` that makes the scheduler fence the node, or None."""
     working_set = read_status(cib, time.time())
     leaves = {base_name(leaf.id): leaf for top in working_set.resources for leaf in top.leaves()}
     for name, entry in failures:
@@ -88,7 +91,7 @@ def _fencing_failure(
 
 
 class LossWatch:
-    """Begun before something is asked of a cluster, it tells afterwards which nodes were fenced since."""
+    """Detects nodes that are fenced while a cluster operation is in progress."""
 
     def __init__(self, cluster: Cluster, before: Iterable[FencingEvent], cib: etree._Element) -> None:
         self._cib = cib
@@ -101,22 +104,22 @@ class LossWatch:
 
     @classmethod
     async def open(cls, source: Source) -> LossWatch:
-        """Over a connection of its own. Raises HashellError."""
+        """Start watching over a new cluster connection. Raises HashellError."""
         return await cls.begin(await open_cluster(source))
 
     async def close(self) -> None:
         await self._cluster.close()
 
     async def found(self, what: str, wanted: Collection[str] = ()) -> list[Diagnostic]:
-        """What is said of nodes that were fenced while `what` was done, and are none of those that were to be.
+        """Return diagnostics for nodes fenced during the operation `what`.
 
-        Nor is a node lost by it that was lost before, and waited to be fenced.
+        Nodes in `wanted` and nodes that were already unclean when the watch began are ignored.
         """
         new = [
             event
             for event in await ask_fencing_history(self._cluster)
             if _identity(event) not in self._known and event.target not in wanted
-            if not event.when or event.when > self._began - _AFTER  # the fencer may not have answered before
+            if not event.when or event.when > self._began - _AFTER  # the initial query may have timed out
         ]
         if new:
             waited = {node.name for node in read_status(self._cib, self._began).nodes if node.unclean}
@@ -126,9 +129,10 @@ class LossWatch:
 
 @asynccontextmanager
 async def without_losses(cluster: Cluster, what: str, wanted: Collection[str] = ()) -> AsyncIterator[None]:
-    """Raise HashellError at the end if nodes were fenced meanwhile that are none of those that were to be.
+    """Raise HashellError on exit if a node not in `wanted` was fenced during the block.
 
-    A service is down as it was asked for when its node was shot, too: whoever goes on like that shoots the next.
+    A stop also appears to succeed when the node was fenced, and a caller that carried on could get the next node fenced
+    too.
     """
     watch = await LossWatch.begin(cluster)
     try:
@@ -144,7 +148,7 @@ def _identity(event: FencingEvent) -> tuple[str, str, int]:
 
 
 def lost(what: str, events: Iterable[FencingEvent]) -> list[Diagnostic]:
-    """What is said of nodes that were fenced while `what` was done."""
+    """Return an error naming the nodes that were fenced during the operation `what`, if any."""
     said: dict[str, str] = {}
     for event in events:
         if event.state == "failed" or event.action == "on" or event.by_hand:

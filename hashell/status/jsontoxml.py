@@ -1,4 +1,4 @@
-"""A document of a reading command as XML, made from what its JSON form holds."""
+"""Conversion of a command's JSON output to XML."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from hashell.model.xmltext import pretty
 
 
 def xml_of(tag: str, data: Mapping[str, Any], entries: Mapping[str, str]) -> str:
-    """The document without its last line end. Plain values become attributes, and lists and objects elements.
+    """Return `data` as XML without a trailing newline. Scalars become attributes; lists and objects become elements.
 
-    entries: name of a list -> tag of one entry of it; names that are missing here are tags themselves. An entry that
-    is a plain value stands in the attribute `value`; what stands below a key of an object has it in `name`.
+    `entries` maps a list's name to the tag of its items, which defaults to that name. A scalar item is stored in the
+    `value` attribute, and an object member's key in `name`.
     """
     return pretty(_element(tag, data, entries)).rstrip("\n")
 

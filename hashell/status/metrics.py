@@ -1,4 +1,4 @@
-"""The state of nodes and resources as flags and numbers, for programs that watch a cluster and draw curves."""
+"""Node and resource state as flags and numbers for monitoring systems."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class NodeFlags:
 
 @dataclass(frozen=True)
 class InstanceFlags:
-    """One resource instance; what it is part of is in `group` and `clone`."""
+    """The state of one resource instance. `group` and `clone` name its parents."""
 
     resource: str
     role: str
@@ -43,7 +43,7 @@ class InstanceFlags:
 
 @dataclass(frozen=True)
 class FailCount:
-    """`threshold`: after so many failures the resource leaves the node. 1000000 stands for ever."""
+    """A resource's fail count on a node and its migration-threshold. 1000000 means INFINITY."""
 
     node: str
     resource: str
@@ -106,7 +106,7 @@ def _instances(ws: WorkingSet) -> Iterator[InstanceFlags]:
 
 
 def _above(rsc: Resource) -> tuple[str, str]:
-    """The group and the clone or bundle that a resource is in, '' for none."""
+    """Return the ids of the resource's group and its clone or bundle, each "" if there is none."""
     group = clone = ""
     above = rsc.parent
     while above is not None:

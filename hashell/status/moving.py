@@ -1,7 +1,7 @@
-"""A move that leaves nothing behind: a constraint brings a resource to its node, and goes when it is not needed there.
+"""Resource moves that remove their location constraint once it is no longer needed.
 
-Whether it is needed can only be told from the cluster's state and from its next plan. The shell and the monitor take
-the same steps, and each waits between them in its own way.
+That depends on the cluster's state and its next transition. The shell and the monitor share these steps, but each does
+its own waiting between them.
 """
 
 from __future__ import annotations
@@ -25,15 +25,15 @@ if TYPE_CHECKING:
     from hashell.client.cluster import Cluster
 
 Element = etree._Element
-#: How long a move may take.
+# Timeout for a move, in seconds.
 SECONDS = 300.0
 
 
 class Move:
-    """One resource on its way, in a running cluster: `begin`, wait until the cluster is idle, `end`.
+    """A resource move in a running cluster: call `begin`, wait until the cluster is idle, then call `end`.
 
-    edit: makes the constraints. node: where the resource is to run; "" for anywhere but on the nodes of `away_from`.
-    Every step may raise HashellError, and `take_back` has to follow then. Whoever cannot wait any longer calls `leave`.
+    `edit` creates the constraints. `node` is the target, or "" for any node not in `away_from`. If a step raises
+    HashellError, the caller must call `take_back`. To stop waiting early, call `leave`.
     """
 
     def __init__(
@@ -43,7 +43,7 @@ class Move:
         self._node, self._away_from = node, list(away_from)
         self._origin: Cib | None = None
         self._begun = False
-        self._is_led = False  #: whether it had a primary: then that is what has to arrive
+        self._is_led = False  # whether it has a promoted instance; if so, that role is moved
         self.holds = False  #: whether `end` left a constraint, as the resource would move again without it
 
     @property
@@ -52,7 +52,7 @@ class Move:
 
     @property
     def _before(self) -> dict[str, Element]:
-        """The constraints of earlier moves and bans."""
+        """The move and ban constraints that existed before this move."""
         return _constraints(self._origin) if self._origin is not None else {}
 
     async def begin(self) -> None:
@@ -62,15 +62,15 @@ class Move:
         await self._cluster.change(self._edit)
 
     async def take_back(self) -> None:
-        """Have the constraints of before, also after a `begin` that was broken off. What `holds` stays."""
+        """Restore the previous constraints, even after an interrupted `begin`, unless `holds` is set."""
         if self._begun and not self.holds and self._put_back(Cib(await self._cluster.newest())):
             await self._cluster.change(self._put_back)
 
     async def leave(self) -> list[Diagnostic]:
-        """Leave the rest to the cluster, without waiting for it; what to tell the user.
+        """Let the cluster finish the move without waiting, and return messages for the user.
 
-        Without its constraint, a resource that was stopped for the move would start where it was, after an outage for
-        nothing.
+        The constraint stays for now: without it, a resource already stopped for the move would restart on its old node
+        after a needless outage.
         """
         try:
             if not self._begun or not self._made(Cib(await self._cluster.newest())):
@@ -80,7 +80,7 @@ class Move:
             return [Warned(message=each.text(), hint=each.remedy()) for each in error.diagnostics]
 
     def _put_back(self, cib: Cib) -> bool:
-        """Whether anything had to be changed."""
+        """Restore the previous constraints in `cib` and return whether that changed it."""
         made = self._made(cib)
         placement.remove_constraints(cib, made)
         missing = self._before.keys() - _constraints(cib).keys()
@@ -88,9 +88,9 @@ class Move:
         return bool(made or missing)
 
     async def end(self, settled: bool) -> list[Diagnostic]:
-        """Remove the constraints, unless the resource would move again without them; what to tell the user.
+        """Remove the constraints unless the resource would then move again, and return messages for the user.
 
-        settled: whether the cluster became idle. Raises HashellError when the resource is not in its place.
+        `settled` is whether the cluster became idle. Raises HashellError if the resource has not reached its target.
         """
         board = await read_board(self._cluster)
         nodes = board.primaries(self._name) if self._is_led else list(board.places(self._name))
@@ -128,7 +128,7 @@ class Move:
         return self._node in nodes if self._node else bool(nodes) and not set(self._away_from) & set(nodes)
 
     def _made(self, cib: Cib) -> list[str]:
-        """The constraints that are new or other than before."""
+        """Return the ids of the move and ban constraints added or changed since `begin`."""
         before = self._before
         return [name for name, now in _constraints(cib).items() if name not in before or not same(now, before[name])]
 
@@ -144,6 +144,6 @@ def _done(made: Sequence[str]) -> str:
 
 
 def _constraints(cib: Cib) -> dict[str, Element]:
-    """What moves and bans have made, by id."""
+    """Return the constraints created by `resource move` and `resource ban`, by id."""
     found = {e.get("id", ""): e for e in cib.root.iterfind("configuration/constraints/rsc_location")}
     return {name: element for name, element in found.items() if name.startswith(("cli-prefer-", "cli-ban-"))}

@@ -1,7 +1,7 @@
-"""Remote nodes that a change would make other machines while services run on the present ones.
+"""Detection of changes to the address of a remote node that has active resources.
 
-Where a member of ours holds the connection, the services leave first. One of Pacemaker's connects to the new address at
-once: nobody looks after the services on the former machine any more, and they are started a second time.
+If a hashell node holds the connection, the resources are stopped first. Pacemaker connects to the new address
+immediately, so they keep running unmonitored on the old host and are started a second time.
 """
 
 from __future__ import annotations
@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 
 
 def new_machines(before: _Element, after: _Element) -> Iterator[tuple[RemoteNode, str]]:
-    """The nodes, as they are before the change, and which member is connected. The first CIB has the status."""
+    """Yield each remote node with active resources whose address or port changes, and the node connected to it.
+
+    The remote nodes are taken from `before`, which must include the status section.
+    """
     then = {node.name: node for node in _connected(after)}
     for node in _connected(before):
         new = then.get(node.name)
@@ -39,7 +42,7 @@ def _connected(cib: _Element) -> list[RemoteNode]:
 
 
 def warning(node: RemoteNode, host: str) -> tuple[str, str]:
-    """What comes of it where `host` runs Pacemaker, and what to do instead."""
+    """Return the message and remedy for readdressing a remote node connected to the Pacemaker node `host`."""
     return (
         f"the services on {node.name} would go on at {node.address} and be started a second time: "
         f"{host} is connected to it and runs Pacemaker, which does not stop them first",

@@ -1,4 +1,4 @@
-"""Nodes whose health keeps services off them, though they are online (`node-health-strategy`)."""
+"""Online nodes that `node-health-strategy` bans resources from."""
 
 from __future__ import annotations
 
@@ -13,18 +13,18 @@ if TYPE_CHECKING:
 
 
 def takes_nothing(ws: WorkingSet, node: Node) -> bool:
-    """Whether no service may run there that minds the health of its node."""
+    """Return whether the node's health score bans all resources that require a healthy node."""
     return ws.health_strategy != "none" and health_score(ws, node) <= -INF
 
 
 def worst_health(node: Node) -> str:
-    """The name of the attribute that tells the worst of a node's health, "" for none."""
+    """Return the name of the node's first red health attribute, else its first health attribute, else ""."""
     values = {name: value for name, value in node.attrs.items() if name.startswith("#health")}
     return next((name for name, value in values.items() if value.lower() == "red"), next(iter(values), ""))
 
 
 def health_of(ws: WorkingSet, node: Node) -> tuple[str, str]:
-    """The attributes that tell a node's health, and the command that takes the worst away, "" for none."""
+    """Return the node's health attributes as text, and the command that deletes the worst one (or "")."""
     values = {name: value for name, value in node.attrs.items() if name.startswith("#health")}
     worst, remedy = worst_health(node), ""
     for place, level in (("configuration/nodes/node", "attribute"), ("status/node_state", "status-attr")):

@@ -1,7 +1,7 @@
-"""The start of a resource, whose record a stop, a demotion or a migration takes over as soon as it begins.
+"""Reconstruction of start records that a pending stop, demote or migration has overwritten.
 
-Unless a monitor tells of the resource, the policy engine takes it for stopped meanwhile. No DC asks it then, as it
-waits for the operation. People do.
+Without a monitor record, the scheduler considers such a resource stopped. That never affects the DC, which waits for
+the operation, but would make status displays wrong.
 """
 
 from __future__ import annotations
@@ -22,7 +22,10 @@ LEAVING = ("stop", "demote", "migrate_to")
 
 
 def recall_starts(cib: _Element, tasks: Collection[str]) -> None:
-    """Put a start before each operation of these kinds that is under way. It is the oldest record: all others count."""
+    """Insert a successful start before each pending operation of the kinds in `tasks`.
+
+    The start becomes the oldest record, so all other records still apply.
+    """
     for state in filter(is_member, cib.iterfind("status/node_state")) if tasks else ():
         for pending in [each for each in state.iterfind(_PENDING) if each.get("operation") in tasks]:
             name = next(pending.iterancestors()).get("id")

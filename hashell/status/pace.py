@@ -1,6 +1,7 @@
-"""How quickly something fails again and again, which a CIB does not tell: it has the count and the last time only.
+"""The rate of recurring failures.
 
-So an earlier look is compared with: one of this run, or what this node has saved for the policy engine while it was DC.
+The CIB has only the fail count and the last failure time, so it is compared with earlier snapshots: those of this
+process, or scheduler inputs that this node saved while it was DC.
 """
 
 from __future__ import annotations
@@ -17,14 +18,14 @@ from hashell.status.board.views import Board, FailureView
 if TYPE_CHECKING:
     from hashell.client.source import Source
 
-#: So far back, in seconds.
+# Length of the observation window, in seconds.
 PERIOD = 600.0
 
-Look = tuple[float, Sequence[FailureView]]  #: epoch seconds, and what had failed then
+Look = tuple[float, Sequence[FailureView]]  # epoch seconds and the failures at that time
 
 
 class Pace:
-    """Takes the boards of one cluster, one after the other. It may read a file."""
+    """Tracks failure rates across successive status boards of one cluster. May block to read scheduler inputs."""
 
     def __init__(self, source: Source) -> None:
         self._source = source
@@ -32,7 +33,7 @@ class Pace:
         self._asked = False
 
     def told(self, board: Board, now: float) -> Board:
-        """The board whose failures say how many of them there were lately. now: epoch seconds."""
+        """Return the board with the number of recent occurrences added to each failure. `now` is in epoch seconds."""
         again = {failure.resource for failure in board.failures if failure.count > 1}
         if again and not self._asked:
             self._asked = True
@@ -44,16 +45,16 @@ class Pace:
 
 
 def with_pace(board: Board, looks: Sequence[Look]) -> Board:
-    """The same board, compared with earlier looks, the oldest of them first."""
+    """Return the board with failure rates derived from the snapshots in `looks`, which are oldest first."""
 
     def paced(failure: FailureView) -> FailureView:
         first = failure
         for _, failures in reversed(looks):
             before = next((each for each in failures if _thing(each) == _thing(failure)), None)
             if before is None and first.count > 1:
-                continue  # a new DC reads the histories of all nodes anew, and has none for a moment
+                continue  # the history is briefly empty while a new DC collects it from all nodes
             if before is None or before.count > first.count:
-                break  # it had not failed yet, or somebody has cleaned up since
+                break  # it had not failed yet, or was cleaned up since
             first = before
         return replace(failure, lately=failure.count - first.count + 1, began=first.when)
 
@@ -66,7 +67,7 @@ def _thing(failure: FailureView) -> tuple[str, str, str]:
 
 
 def _saved(source: Source, start: float, names: Collection[str]) -> list[Look]:
-    """The first look since then that was saved here and knows of a failure of these resources, if there is one."""
+    """Return the first saved scheduler input since `start` with a failure of `names`, as at most one snapshot."""
     from hashell.status.history.records import PeInput, read_input
     from hashell.status.history.replay import replay_of
 
@@ -75,7 +76,7 @@ def _saved(source: Source, start: float, names: Collection[str]) -> list[Look]:
             return [
                 each for each in build_board(read_input(saved.path), now=saved.when).failures if each.resource in names
             ]
-        except HashellError:  # it was removed
+        except HashellError:  # the file was removed
             return []
 
     inputs = [saved for saved in replay_of(source).inputs if saved.when >= start]

@@ -1,26 +1,29 @@
-"""Where a service writes what becomes of it, as far as its agent and its parameters tell."""
+"""The location of a service's log, derived from its agent and parameters."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping
 
-#: What agents call the parameter for it: log, logfile, errlogfile, ctdb_logfile.
+# Names of agents' log file parameters: log, logfile, errlogfile, ctdb_logfile.
 _PARAMETER = re.compile(r"(\w+_)?(err)?log(file)?")
 _OF_SYSTEMD = ("systemd", "service", "lsb")
 
 
 def log_of(agent: str, params: Mapping[str, str]) -> str:
-    """A file, or the command that shows it; "" where nobody knows. agent: `ocf:heartbeat:mysql`, `systemd:nginx`."""
+    """Return a service's log file or the command that shows its log, or "" if unknown.
+
+    `agent` is a specification such as `ocf:heartbeat:mysql` or `systemd:nginx`.
+    """
     standard, _, rest = agent.partition(":")
     provider, _, name = rest.rpartition(":")
     if standard in _OF_SYSTEMD:
         return f"journalctl -u {name}"
-    from hashell.ra.catalogue import known_metadata  # only for what has failed
+    from hashell.ra.catalogue import known_metadata  # only needed after a failure
 
     known = known_metadata(standard, provider, name)
     usual = {each.name: each.default or "" for each in known.parameters} if known is not None else {}
-    usual = {each: path for each, path in usual.items() if not path.startswith("/run/")}  # examples, named after "x"
+    usual = {each: path for each, path in usual.items() if not path.startswith("/run/")}  # mere example paths
     files = {
         each: path
         for each, path in {**usual, **params}.items()

@@ -1,4 +1,4 @@
-"""When the node of a service is lost: does it start elsewhere at once, or wait for a device? In one sentence."""
+"""One-sentence summaries of whether a resource fails over by lease or waits for fencing when its node is lost."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ if TYPE_CHECKING:
 
     from hashell.status.ring.lease import LeaseView
 
-#: Seconds from the decision to the order and its result, beside what agents need.
+# Seconds for dispatching actions and collecting their results, excluding agent run time.
 _ORDERS = 0.1
-#: A start that takes less is not worth a clone.
+# Minimum start time, in seconds, for which cloning the server is suggested.
 _WORTH_A_CLONE = 0.1
 
 _BECAUSE = {
@@ -42,18 +42,18 @@ _HELPS = {
 
 @dataclass(frozen=True, slots=True)
 class Takeover:
-    """The takeover of one resource or group. `starts` are the seconds that its agents took the last time."""
+    """The failover behaviour of one resource or group. `starts` is its last measured start time in seconds."""
 
     resource: str
     covered: bool
     device: str = ""
     obstacle: Obstacle | None = None
     starts: float = 0.0
-    servers: float = 0.0  #: the part of it that a clone would save
-    untimed: tuple[str, ...] = ()  #: servers of which nobody knows yet how long they take to start
+    servers: float = 0.0  # the part of `starts` that cloning would save
+    untimed: tuple[str, ...] = ()  # servers whose start time has not been measured yet
 
     def text(self, lease: LeaseView) -> str:
-        """What follows from the loss of its node, and what would change that."""
+        """Describe what happens to the resource when its node is lost, and how to change that."""
         if not lease.spare:
             return "stays down when its node is lost: one more loss ends the quorum, until a node is back"
         if lease.held and self.covered:
@@ -70,7 +70,7 @@ class Takeover:
         return f"waits for {self.device or 'fencing'} when its node is lost, {'; '.join(filter(None, reasons))}"
 
     def advice(self) -> str:
-        """What would make it quicker; "" for nothing."""
+        """Return a suggestion for faster failover, or ""."""
         if self.covered and self.servers >= _WORTH_A_CLONE:
             sooner = f"{self.resource} could answer {self.servers:.1f} s earlier"
             return f"{sooner} if its server ran everywhere as a clone, and the address alone moved"
@@ -78,7 +78,7 @@ class Takeover:
 
 
 def takeovers(cib: _Element) -> dict[str, Takeover]:
-    """By the resource or group that is moved as a whole; none where nobody waits for a device anyway."""
+    """Return the failover behaviour of each top-level primitive and group by id; empty if fencing is disabled."""
     configuration = cib.find("configuration")
     query = CibQuery(cib)
     if configuration is None or not is_fencing_enabled(query):
@@ -102,7 +102,7 @@ def takeovers(cib: _Element) -> dict[str, Takeover]:
 
 
 def changed_takeovers(before: _Element, after: _Element, lease: LeaseView) -> list[str]:
-    """Where nodes have leases a line for each service for which this is new or another than before."""
+    """Return a line for each resource whose failover behaviour is new or changed, if leases are in use."""
     now, then = lease.under(before), lease.under(after)
     if not now.held and not then.held:
         return []
@@ -112,12 +112,12 @@ def changed_takeovers(before: _Element, after: _Element, lease: LeaseView) -> li
 
 
 def _kind(takeover: Takeover, lease: LeaseView) -> tuple[object, ...]:
-    """What matters to the user, the seconds aside."""
+    """Return a key for comparing failover behaviour that ignores durations."""
     return lease.held, lease.reason, takeover.covered, takeover.obstacle
 
 
 def _start_times(cib: _Element) -> dict[str, float]:
-    """How long each resource took to start, seconds, the longest over all nodes."""
+    """Return each resource's longest recorded start time on any node, in seconds."""
     found: dict[str, float] = {}
     for record in cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource/lrm_rsc_op[@operation='start']"):
         id = record.get("id", "").removesuffix("_last_0")

@@ -1,4 +1,4 @@
-"""Moments as people read and type them: a date, a time of day, how long ago."""
+"""Parsing and formatting of dates, times of day and relative times."""
 
 from __future__ import annotations
 
@@ -11,40 +11,40 @@ from hashell.model.dates import DateTime, local_now
 from hashell.model.diagnostics import HashellError
 from hashell.model.values import in_calendar
 
-#: As `crm report` has it, where m is a month; and with a minus, where m is a minute.
+# In `crm report` syntax, m means months; with a leading minus, it means minutes.
 _AGO = re.compile(r"(\d{1,6})([YmwdHMS])")
 _BACK = re.compile(r"-(\d{1,9})([wdhms])", re.IGNORECASE)
 _UNITS = {"Y": "years", "m": "months", "w": "weeks", "d": "days", "H": "hours", "M": "minutes", "S": "seconds"}
 
 
 def host_now() -> DateTime:
-    """The present on this machine, as rules of a CIB want it."""
+    """Return the host's current local time for evaluating CIB rules."""
     return host_moment(int(time.time()))
 
 
 def host_moment(seconds: int) -> DateTime:
-    """The same for any time, in epoch seconds."""
+    """Convert epoch seconds to the host's local time for evaluating CIB rules."""
     return local_now(seconds, time.localtime(seconds).tm_gmtoff)
 
 
 def clock(epoch: float, now: float) -> str:
-    """A time of day, with the date when that was another day."""
+    """Format `epoch` as a time of day, including the date if it differs from that of `now`."""
     moment = datetime.fromtimestamp(in_calendar(epoch))
     same = moment.date() == datetime.fromtimestamp(now).date()
     return moment.strftime("%H:%M:%S" if same else "%Y-%m-%d %H:%M")
 
 
 def span(seconds: float) -> str:
-    """`10 min`: a duration by its largest unit that tells enough."""
+    """Format a duration in hours, minutes or seconds, such as `10 min`."""
     unit, size = next((each for each in (("h", 3600), ("min", 60)) if seconds >= 2 * each[1]), ("s", 1))
     return f"{round(seconds / size)} {unit}"
 
 
 def parse_time(text: str, now: float) -> float:
-    """Epoch seconds of a moment. Raises HashellError.
+    """Parse a time and return epoch seconds. Raises HashellError.
 
-    `2H`, `1d`, `30M`, `2w`, `1m` (a month) and `1Y` are so long ago. Everything else is a date or a time of the day, in
-    any of the forms that dateutil knows: `20200901`, `2020-09-01 12:30`, `2pm`, `15h22m`.
+    `2H`, `1d`, `30M`, `2w`, `1m` (a month) and `1Y` count back from `now`. Anything else is a date or time of day in a
+    format that dateutil accepts: `20200901`, `2020-09-01 12:30`, `2pm`, `15h22m`.
     """
     word = text.strip()
     try:
@@ -68,7 +68,7 @@ def parse_time(text: str, now: float) -> float:
 
 
 class _UnknownZone(ValueError):
-    """A name of a time zone that does not say how far it is from UTC."""
+    """A time zone name is unknown or has no unique UTC offset."""
 
 
 def _ago(count: int, unit: str, now: float) -> float:
@@ -80,7 +80,7 @@ def _ago(count: int, unit: str, now: float) -> float:
 def _moment(word: str, now: float) -> float:
     from dateutil import parser
 
-    if not any(c.isdigit() for c in word):  # dateutil would take `sat`
+    if not any(c.isdigit() for c in word):  # dateutil would accept `sat`
         raise ValueError(word)
     today = datetime.fromtimestamp(now).replace(hour=0, minute=0, second=0, microsecond=0)
     found = parser.parse(word, default=today, tzinfos=_zone).timestamp()
@@ -90,7 +90,7 @@ def _moment(word: str, now: float) -> float:
 
 
 def _zone(name: str | None, offset: int | None) -> tzinfo | None:
-    """A zone by its distance from UTC in seconds, this machine's, or one by a name that all who use it mean alike."""
+    """Return the time zone for a UTC offset in seconds or an unambiguous name, defaulting to the local zone."""
     import zoneinfo
 
     from dateutil import tz

@@ -1,4 +1,4 @@
-"""The wording of the DC's waits, shared by `status` and `why`."""
+"""Descriptions of what the DC is waiting for, shared by `status` and `why`."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""The cluster at a glance as plain data: nodes, resources, failures, fencing, and what is wrong."""
+"""The status board: a cluster's nodes, resources, failures, fencing and problems as plain data."""

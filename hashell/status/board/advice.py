@@ -1,4 +1,4 @@
-"""What is configured so that a service may not be reached, or not start: what `configure verify` warns of."""
+"""The `configure verify` warnings about resources that may be unreachable or unable to start."""
 
 from __future__ import annotations
 
@@ -12,27 +12,27 @@ from hashell.lightclass import replace
 if TYPE_CHECKING:
     from hashell.status.board.views import Board
 
-Warnings = tuple[tuple[str, str, str], ...]  #: objects, what is wrong with each, and what helps
+Warnings = tuple[tuple[str, str, str], ...]  # object id, message and remedy
 
 
 def with_warnings(board: Board, cib: etree._Element, known: Warnings | None = None) -> Board:
-    """known: those of the same configuration, if somebody has them."""
-    if board.partial:  # it would look wrong for what is missing
+    """Return the board with configuration warnings. `known` supplies cached warnings for the same configuration."""
+    if board.partial:  # the hidden parts would cause false warnings
         return board
     return replace(board, warnings=warnings_of(cib) if known is None else known)
 
 
 def warnings_of(cib: etree._Element) -> Warnings:
-    """Those that the configuration alone tells, and that no failure will tell at once."""
+    """Return warnings about configuration mistakes that would not show up as an immediate failure."""
     if cib.find("configuration/resources//nvpair") is None:
         return ()
-    from hashell.grammar.checkaddresses import unbrought, unconnected  # they take longer to load than many a status
+    from hashell.grammar.checkaddresses import unbrought, unconnected  # slow to import
     from hashell.grammar.checkorders import find_order_cycles
     from hashell.grammar.checkrules import contradictions
     from hashell.grammar.cib import Cib
 
     root = etree.Element("cib")
-    root.extend(deepcopy(each) for each in cib.iterfind("configuration"))  # looking at one adds missing sections
+    root.extend(deepcopy(each) for each in cib.iterfind("configuration"))  # Cib adds missing sections
     config = Cib(root)
     elements = config.objects()
     found = [check(config, elements) for check in (unconnected, unbrought, contradictions, find_order_cycles)]

@@ -1,4 +1,4 @@
-"""What a board needs and no CIB tells: the fencer's history, what the ring knows, and a controller that hangs."""
+"""Status information that is not in the CIB: fencing history, membership and controller responsiveness."""
 
 from __future__ import annotations
 
@@ -23,21 +23,21 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Beside:
-    """Each part is empty where nobody has told it."""
+    """State reported by the daemons rather than the CIB. Unavailable parts are empty."""
 
     fencing: Sequence[FencingEvent] = ()  #: newest first
-    voters: Mapping[str, bool] = field(default_factory=dict)  #: nodes that only vote, and whether each is in the ring
-    lease: LeaseView | None = None  #: of the node that is asked, where there are leases
+    voters: Mapping[str, bool] = field(default_factory=dict)  # for each voter, whether it is a current member
+    lease: LeaseView | None = None  # of the queried node, if it supports leases
     lists: NodeLists | None = None
-    shut_out: tuple[str, ...] = ()  #: nodes that try to join the ring in vain
-    silent: str | None = None  #: as `Cluster.silent_controller` names it
+    shut_out: tuple[str, ...] = ()  # nodes that keep failing to join the membership
+    silent: str | None = None  # the result of `Cluster.silent_controller`
     membership: Membership = field(default_factory=Membership)
     waits: tuple[Wait, ...] = ()  #: as the DC publishes them
     storage: Sequence[StorageReport] = ()
 
 
 def of_ring(fencing: Sequence[FencingEvent], ring: RingView | None, lease: LeaseView | None) -> Beside:
-    """The same from a ring that is being watched."""
+    """Build the daemon state from an existing view of the membership."""
     return (
         Beside(fencing, lease=lease)
         if ring is None
@@ -46,11 +46,11 @@ def of_ring(fencing: Sequence[FencingEvent], ring: RingView | None, lease: Lease
 
 
 async def ask_beside(cluster: Cluster) -> tuple[Beside, _Element]:
-    """All of it, as far as daemons answer in time, and the CIB as it is then. Raises HashellError."""
+    """Return the state of all daemons that answer in time, and the CIB read afterwards. Raises HashellError."""
     beside = await _at_once(cluster) if cluster.live else Beside()
     cib = await cluster.cib()
     if beside.silent == "" and cib.find("status/node_state[@join='member']") is not None:
-        # The DC may have been elected since it was asked.
+        # A DC may have been elected since the first query.
         beside = replace(beside, silent=await cluster.silent_controller(AGAIN_SECONDS))
     if cluster.live and beside.silent is None:
         from hashell.client.waits import read_waits
@@ -60,7 +60,7 @@ async def ask_beside(cluster: Cluster) -> tuple[Beside, _Element]:
 
 
 async def _at_once(cluster: Cluster) -> Beside:
-    import asyncio  # these take as long to load as the status of a file to tell
+    import asyncio  # these imports would double the time to show the status of a CIB file
     import contextlib
 
     from hashell.status.ring.lease import lease_of

@@ -1,4 +1,4 @@
-"""From a CIB to a board: the policy engine reads the status section, because only it knows what history means."""
+"""Construction of the status board from a CIB, using the scheduler to interpret the operation history."""
 
 from __future__ import annotations
 
@@ -61,10 +61,11 @@ if TYPE_CHECKING:
 def read_status(
     cib: etree._Element, now: float, silent: Collection[int] = (), recalled: Collection[str] = ()
 ) -> WorkingSet:
-    """A working set with configuration and status unpacked; `cib` itself is left alone.
+    """Unpack the configuration and status of `cib` into a working set, without modifying it.
 
-    now: epoch seconds, the effective date of rules and failure timeouts. silent: ids of lost nodes that are known to be
-    silent; what runs elsewhere by now is not listed there. recalled: the operations of `recall_starts`.
+    `now` is the effective time of rules and failure timeouts, in epoch seconds. `silent` holds the ids of lost nodes
+    whose leases are known to have expired; resources recovered elsewhere are not listed on them. `recalled` is passed
+    to `recall_starts`.
     """
     upgraded = copy.deepcopy(cib)
     for history in Questions().taken_over(upgraded) if silent else ():
@@ -76,18 +77,18 @@ def read_status(
     working_set = new_working_set(upgraded, now=from_epoch(int(now), time.localtime(now).tm_gmtoff))
     unpack_cluster(working_set)
     for node in working_set.nodes:
-        if is_being_connected(node):  # the engine decides as if that had succeeded already
+        if is_being_connected(node):  # the scheduler assumes that the connection has already succeeded
             node.online = False
     return working_set
 
 
 def is_being_connected(node: Node) -> bool:
-    """Whether some member is trying to reach a remote node or guest, which may be off."""
+    """Return whether the connection to a remote or guest node is still starting. The node may be down."""
     return node.remote is not None and node.remote.start_pending and node.remote.pending_node is not None
 
 
 def connecting(working_set: WorkingSet, node: Node) -> tuple[str, int]:
-    """The member that tries to reach a node, and since when in epoch seconds."""
+    """Return the cluster node that is connecting to a remote node and the start time in epoch seconds, or ("", 0)."""
     if not is_being_connected(node):
         return "", 0
     assert node.remote is not None and node.remote.pending_node is not None
@@ -101,8 +102,10 @@ def connecting(working_set: WorkingSet, node: Node) -> tuple[str, int]:
 
 
 def read_whole(cib: etree._Element, now: float) -> WorkingSet:
-    """`read_status`, and what crm_mon's lists do not always tell: what lost tickets do to nodes and resources, and
-    where those are that are being stopped."""
+    """Unpack the CIB like `read_status`, adding the effects of lost tickets and the nodes of stopping resources.
+
+    crm_mon's listings do not always show these.
+    """
     working_set = read_status(cib, now, recalled=LEAVING)
     for constraint in working_set.cib.iterfind("configuration/constraints/rsc_ticket") if working_set.accepted else ():
         unpack_ticket(working_set, constraint)
@@ -110,13 +113,13 @@ def read_whole(cib: etree._Element, now: float) -> WorkingSet:
 
 
 async def read_board(cluster: Cluster) -> Board:
-    """What a cluster looks like now, as far as the CIB and the fencer know it. Raises HashellError."""
+    """Return the current board, based on the CIB and the fencing history only. Raises HashellError."""
     fencing = await cluster.fencing_history() if cluster.live else ()
     return build_board(await cluster.cib(), Beside(fencing))
 
 
 async def read_with_ring(cluster: Cluster) -> Board:
-    """The same with what the ring knows: whoever tells or counts problems needs it. Raises HashellError."""
+    """Return the current board including membership state, as needed for reporting problems. Raises HashellError."""
     beside, cib = await ask_beside(cluster)
     board = with_warnings(build_board(cib, beside), cib)
     if not cluster.live:
@@ -124,22 +127,22 @@ async def read_with_ring(cluster: Cluster) -> Board:
     return with_silent(with_starts(board, cib, time.time()), beside.silent)
 
 
-#: Members come first: they are few, and decide for the others.
+# Display order. Cluster nodes come first because they are few and control the others.
 _KINDS = ("member", "remote", "guest")
 
 
 async def state_of(cluster: Cluster, name: str) -> str:
-    """The state of one node as a board has it, "" for a node that is not known. Raises HashellError."""
+    """Return the displayed state of a node, or "" if the node is unknown. Raises HashellError."""
     return next((node.state for node in (await read_board(cluster)).nodes if node.name.lower() == name.lower()), "")
 
 
 def build_board(cib: etree._Element, beside: Beside | None = None, now: float | None = None) -> Board:
-    """The board of a CIB. now: epoch seconds, the present when None."""
+    """Build the status board for a CIB at `now` (epoch seconds, by default the current time)."""
     return board_of(read_whole(cib, time.time() if now is None else now), cib, beside or Beside())
 
 
 def board_of(working_set: WorkingSet, cib: etree._Element, beside: Beside) -> Board:
-    """The board of a CIB whose status has been read."""
+    """Build the status board from an unpacked CIB."""
     dc = working_set.dc_node
     rests = resting(working_set)
     users = device_users(cib, working_set.now.epoch())
@@ -207,7 +210,7 @@ def _has_failed_device(working_set: WorkingSet) -> bool:
 
 
 def with_beside(board: Board, cib: etree._Element, beside: Beside, now: float) -> Board:
-    """The board with what no CIB tells. A node of ours has leases, and knows what kind the others are."""
+    """Return the board with the daemons' state added. A lease report implies that the queried node runs hashell."""
     version = CibQuery(cib).options().get("dc-version")
     foreign = version is not None and OUR_MARK not in version
     fencing = add_reasons(cib, beside.fencing)
@@ -228,7 +231,7 @@ def with_beside(board: Board, cib: etree._Element, beside: Beside, now: float) -
 
 
 def _missed(cib: etree._Element, lease: LeaseView | None) -> LeaseView | None:
-    """The lease of a mute node, and one that is not there although somebody has asked for leases."""
+    """Return the lease state if the node is blocked or lacks an explicitly configured lease, otherwise None."""
     wanted = CibQuery(cib).options().get("fencing-lease", "").lower() == "auto"
     if lease is None or lease.held or not (wanted or lease.state == "muted"):
         return None
@@ -236,7 +239,7 @@ def _missed(cib: etree._Element, lease: LeaseView | None) -> LeaseView | None:
 
 
 def node_state(node: Node) -> str:
-    """One word for the state of a node, the most urgent first."""
+    """Return the node's state as one word, choosing the most urgent that applies."""
     if node.unclean:
         return "UNCLEAN"
     if node.pending:
@@ -267,7 +270,7 @@ def _node(working_set: WorkingSet, node: Node, dc: Node | None) -> NodeView:
         vanished=node.expected_up and node_state(node) == "offline" and not working_set.fencing_enabled,
         connecting=host,
         since=since,
-        # The policy engine has everything that joins stand by.
+        # The scheduler treats every pending node as in standby.
         standby=is_true(node.attrs.get("standby")) if node.pending else node.standby or node.fail_standby,
         fail_standby=node.fail_standby,
         maintenance=node.maintenance,
@@ -288,9 +291,10 @@ def _resource(rsc: Resource, depth: int, idle: Collection[str]) -> Iterator[Reso
 
 
 def _ends(ws: WorkingSet, rests: Collection[str], unled: Collection[str]) -> dict[str, int]:
-    """When each of those that rest, and what it is in, was stopped last, by their names; of `unled` clones, demoted.
+    """Return, by id, when each deliberately stopped resource or its parent last stopped, or an `unled` clone was
+    demoted.
 
-    Nobody knows that if a node has looked for it since: it has begun anew, or has forgotten its history.
+    The time is unknown (0) after a later probe, which means that a node has restarted or lost its history.
     """
     found: dict[str, int] = {}
     leaves = [leaf for top in ws.resources for leaf in top.leaves() if leaf.id in rests or top.id in unled]
@@ -307,7 +311,7 @@ def _ends(ws: WorkingSet, rests: Collection[str], unled: Collection[str]) -> dic
     stopped = {name: when for name, when in stopped.items() if when >= looked.get(name, 0)}
     for leaf in leaves:
         above: Resource | None = leaf
-        while above is not None:  # of a whole the first stop counts: from then on it was not complete
+        while above is not None:  # a parent has been incomplete since its first member stopped
             when = stopped.get(leaf.xml_id(), 0)
             found[above.display_id()] = min(filter(None, (found.get(above.display_id(), 0), when)), default=0)
             above = above.parent
@@ -315,7 +319,7 @@ def _ends(ws: WorkingSet, rests: Collection[str], unled: Collection[str]) -> dic
 
 
 def _unusable(ws: WorkingSet) -> dict[str, str]:
-    """Primitives that are to run, and that their agent refuses on every node that is there, with what it says."""
+    """Return the probe result of each primitive that should run but whose agent rejects every online node."""
     nodes = [node.name for node in ws.nodes if node.online and not node.is_pacemaker_remote()]
     found: dict[str, str] = {}
     for rsc in [leaf for top in ws.resources for leaf in top.leaves()] if ws.failed else []:
@@ -386,13 +390,13 @@ def _is_up(leaf: Resource) -> bool:
 
 
 def _pending(rsc: Resource) -> str:
-    """An operation under way that makes no state of its own. What moved or stopped since, nobody monitors there."""
+    """Describe a pending operation that the role does not show, or return "". Ignore nodes the resource has left."""
     here = rsc.pending_node in rsc.active_nodes
     return f"{rsc.pending_action} pending" if rsc.pending_action and here and not pending_word(rsc) else ""
 
 
 def _held(cib: etree._Element, now: DateTime) -> Iterator[HeldView]:
-    """The constraints of move and ban, without those whose lifetime is over."""
+    """Yield the move and ban constraints that have not expired."""
     for constraint in cib.iterfind("configuration/constraints/rsc_location"):
         ident = constraint.get("id") or ""
         if not ident.startswith(("cli-prefer-", "cli-ban-")):

@@ -1,4 +1,4 @@
-"""Services and fencing devices that rules keep off the nodes that are up: off all of them, or off all but one."""
+"""Resources and fence devices that location constraints restrict to at most one available node."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 
 
 def confined(ws: WorkingSet, rests: Collection[str]) -> Iterator[ConfinedView]:
-    """rests: the keys of what is not to run. Where nothing may run without a rule, only the wishes would tell."""
+    """Yield the resources that bans restrict to at most one available node, except the stopped ones in `rests`.
+
+    Opt-in clusters are skipped, because there the positive scores decide.
+    """
     if not ws.symmetric_cluster or not (rules := _read_rules(ws)):
         return
     up = [node.name for node in ws.nodes if _takes_services(node) and not node.is_guest()]
@@ -34,9 +37,9 @@ def confined(ws: WorkingSet, rests: Collection[str]) -> Iterator[ConfinedView]:
 
 
 def parked_devices(ws: WorkingSet, users: Users) -> Iterator[str]:
-    """The keys of fencing devices that are stopped as no node that they may run on takes services.
+    """Yield the keys of fence devices that are stopped because none of their allowed nodes can run resources.
 
-    Whether anybody misses one is told of the nodes that it is for.
+    Any resulting problem is reported for the device's target nodes instead.
     """
     serving = {node.name for node in ws.nodes if _takes_services(node) and not node.is_pacemaker_remote()}
     for top in ws.resources if users else ():
@@ -47,7 +50,7 @@ def parked_devices(ws: WorkingSet, users: Users) -> Iterator[str]:
 
 
 def _read_rules(ws: WorkingSet) -> list[etree._Element]:
-    """The location constraints; the resources know theirs afterwards."""
+    """Return the location constraint elements, unpacking them into the working set if necessary."""
     rules = ws.cib.findall("configuration/constraints/rsc_location")
     if not ws.location_constraints:
         for element in rules:
@@ -56,7 +59,7 @@ def _read_rules(ws: WorkingSet) -> list[etree._Element]:
 
 
 def _bans(top: Resource) -> dict[str, str]:
-    """The nodes that any part of it must not run on, each with the first constraint or rule that says so."""
+    """Map each node that any part of the resource is banned from to the first constraint or rule responsible."""
     off: dict[str, str] = {}
     for part in top.walk():
         for location in part.location_constraints:
@@ -72,11 +75,14 @@ def _takes_services(node: Node) -> bool:
 
 
 def _is_service(top: Resource) -> bool:
-    """A device fences from wherever it is, and a clone has an instance for each node."""
+    """Return whether the resource is an ordinary primitive or group.
+
+    Placement matters less for fence devices, which work from any node, and clones, which run on each.
+    """
     single = top.variant in (Variant.PRIMITIVE, Variant.GROUP)
     return single and not top.is_remote_connection and not _is_device(top)
 
 
 def _is_device(top: Resource) -> bool:
-    """Or a group or clone of nothing else."""
+    """Return whether the resource is a fence device or contains only fence devices."""
     return all(leaf.fence_device for leaf in top.leaves())

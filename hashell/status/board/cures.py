@@ -1,4 +1,4 @@
-"""Failed operations as problems: what is alike as one, how often, and what cures it."""
+"""Problems for failed operations, with their frequency and remedy."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _PARAMETER = "; {{}} once the cause is gone, or `configure edit {}` where its {}
 
 
 def alike(board: Board, names: set[str]) -> Iterator[Problem]:
-    """What failed of these resources, alike on several nodes as one."""
+    """Yield problems for the failures of `names`, merging identical failures on different nodes."""
     found: dict[tuple[str, str, str, str], list[FailureView]] = {}
     for f in board.failures:
         if base_name(f.resource) in names and not f.refused:
@@ -36,7 +36,7 @@ def alike(board: Board, names: set[str]) -> Iterator[Problem]:
 
 
 def often(failures: Sequence[FailureView]) -> str:
-    """` 7 times in 10 min`, as far as that is known of something that fails; "" for once."""
+    """Return a frequency such as ` 7 times in 10 min`, or "" for a single failure."""
     count, lately = sum(f.count for f in failures), sum(f.lately for f in failures)
     if lately > 1:
         return f" {lately} times in {span(max(f.when for f in failures) - min(f.began for f in failures if f.lately))}"
@@ -44,7 +44,7 @@ def often(failures: Sequence[FailureView]) -> str:
 
 
 def cure(failure: FailureView | None) -> str:
-    """The advice for a failure: where to read on, and what to do then. To clean up cures no wrong parameter."""
+    """Return advice for a failure: which log to read, then whether to clean up or correct a parameter."""
     if failure is None:
         return CLEANUP
     name, read = base_name(failure.resource), ""
@@ -56,7 +56,7 @@ def cure(failure: FailureView | None) -> str:
 
 
 def times(failures: list[FailureView]) -> tuple[int, int]:
-    """Since when something fails, or the last time: the cluster does not remember when something failed before that."""
+    """Return (first time, 0) for single failures, or (0, last time) for repeated ones, whose start is not recorded."""
     if any(f.count > 1 for f in failures):
         return 0, max(f.when for f in failures)
     return min(f.when for f in failures), 0

@@ -1,4 +1,4 @@
-"""A configuration in a file without any state: nobody can say of it what runs, and so nothing is wrong there."""
+"""Status of a CIB file that has no node state, and therefore no runtime problems."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ if TYPE_CHECKING:
 
     from hashell.status.board.views import Board
 
-#: What is known of a node by its configuration alone.
+# The node states that follow from the configuration alone.
 _CONFIGURED = ("standby", "maintenance")
 
 
 def as_file(board: Board, cib: etree._Element) -> Board:
-    """The board of a CIB that no running cluster has."""
+    """Return the board marked as configuration-only if the CIB file has no node state."""
     if board.partial or cib.find("status/node_state") is not None:
         return board
     nodes = (node if node.state in _CONFIGURED else replace(node, state="drawn", lost=False) for node in board.nodes)

@@ -1,4 +1,4 @@
-"""The failed operations that a cluster remembers: how often, how quickly, and where the service tells why."""
+"""The failed operations recorded in the CIB, with their counts and log locations."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ from hashell.stack.pengine.workingset import WorkingSet
 from hashell.status.board.views import FailureView
 from hashell.status.servicelog import log_of
 
-#: So many seconds after a failure the cluster still does what it calls for.
+# Operations within this many seconds of a failure count as its recovery.
 _ANSWER = 60
 
 
 def failures_of(ws: WorkingSet) -> Iterator[FailureView]:
-    """As far as a CIB alone has them."""
+    """Yield the failed operations recorded in the CIB."""
     attributes = {node.name: node.attrs for node in ws.nodes} if ws.failed else {}
     latest = latest_operations(ws.cib, looks=False) if ws.failed else {}
     for entry in ws.failed:
@@ -52,7 +52,7 @@ def failures_of(ws: WorkingSet) -> Iterator[FailureView]:
 
 
 def unsaid_reason(entry: etree._Element) -> str:
-    """What is behind a failure that says nothing, where that is the first mistake of who writes an agent."""
+    """Return a likely reason for a probe that exited with 1, a common mistake in new agents; otherwise ""."""
     is_probe = entry.get("operation") == "monitor" and entry.get("interval", "0") == "0"
     returned = integer_of(entry, "op-status") in (ExecStatus.DONE, ExecStatus.ERROR)
     if is_probe and returned and integer_of(entry, "rc-code") == OcfCode.UNKNOWN_ERROR:
@@ -61,7 +61,7 @@ def unsaid_reason(entry: etree._Element) -> str:
 
 
 def latest_operations(cib: etree._Element, *, looks: bool) -> dict[str, int]:
-    """When something was last done with each resource, in epoch seconds. looks: or it was looked at."""
+    """Return the time of each resource's latest operation in epoch seconds. Monitors count only if `looks` is set."""
     found: dict[str, int] = {}
     for history in cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource"):
         name = base_name(history.get("id") or "")
@@ -71,13 +71,13 @@ def latest_operations(cib: etree._Element, *, looks: bool) -> dict[str, int]:
 
 
 def _is_banned(ws: WorkingSet, rsc: Resource | None, name: str) -> bool:
-    """Whether the cluster gives a node up for a resource after its failures there."""
+    """Return whether the resource has reached its migration-threshold on node `name`."""
     node = next((each for each in ws.nodes if each.name == name), None)
     return rsc is not None and node is not None and threshold_reached(ws, rsc, node) is not None
 
 
 def _blamed(params: Mapping[str, str], reason: str) -> str:
-    """The parameter that a reason names, or whose value, at best both; "" for none."""
+    """Return the parameter whose name or value (preferably both) appears in an exit reason, or ""."""
     words = set(re.findall(r"[\w./:-]+", reason))
     named = {name: (name in words) + (len(value) > 1 and value in words) for name, value in params.items()}
     best = max(named, key=named.__getitem__, default="")
@@ -85,7 +85,7 @@ def _blamed(params: Mapping[str, str], reason: str) -> str:
 
 
 def _count(entry: etree._Element, attributes: Mapping[str, str]) -> int:
-    """How often an operation failed on a node; once where the cluster does not count, but gives the node up."""
+    """Return the operation's fail count on a node, or 1 if the count is missing or INFINITY."""
     name, task = base_name(entry.get("rsc_id") or ""), f"{entry.get('operation')}_{entry.get('interval')}"
     counted = integer(attributes.get(f"fail-count-{name}#{task}"), 1)
     return counted if 0 < counted < INF else 1

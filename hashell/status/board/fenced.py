@@ -1,4 +1,4 @@
-"""The fencing that explains how nodes are: they are away since, or were fenced a few minutes ago."""
+"""Fencing events worth showing in the status: recent ones, and those whose target is still offline."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ if TYPE_CHECKING:
     from hashell.client.fencing import FencingEvent
     from hashell.status.board.views import NodeView
 
-#: For so many seconds it is told of a node that is back, too: whoever has just come wants to know it.
+# Seconds for which a fencing event is shown even if the node has rejoined.
 LATELY = 600.0
-#: Seconds within which fencing follows the failure that calls for it, and by which the clocks of two nodes may differ.
+# Maximum seconds from a failure to its fencing, and maximum clock skew between nodes.
 _FOLLOWS, _SKEW = 900, 5
 
 
@@ -55,9 +55,10 @@ def _is_completed(event: FencingEvent) -> bool:
 def explaining(
     fencing: Iterable[FencingEvent], nodes: Iterable[NodeView], cib: etree._Element, now: float
 ) -> tuple[FencingEvent, ...]:
-    """The last fencing of each such node. now: epoch seconds.
+    """Return the last fencing of each node that was fenced recently or has been offline since. `now` is in epoch
+    seconds.
 
-    A node that was stopped in good order keeps its history, and one that was fenced loses it.
+    A node that shut down cleanly keeps its resource history, whereas a fenced node loses it.
     """
     last: dict[str, FencingEvent] = {}
     for event in sorted(fencing, key=lambda each: each.moment):

@@ -1,4 +1,4 @@
-"""What needs attention while a cluster is migrated or upgraded node by node, and after that."""
+"""Problems reported during and after a rolling migration or upgrade."""
 
 from __future__ import annotations
 
@@ -10,12 +10,13 @@ from hashell.status.board.views import Board
 
 
 def begun(board: Board, turn: Turn) -> Problem:
-    """Whoever sees a node in standby, or services without care, may think that somebody has forgotten them.
+    """Return a problem explaining the standby node or unmanaged resources of a rolling migration or upgrade.
 
-    Somebody has, if the machine is lost on which he began. In its own turn its node is away in any case.
+    It is severe only if the node driving the operation was lost. That node is expected to be offline during its own
+    step.
     """
     work = "an upgrade" if turn.is_upgrade else "a migration"
-    there = f" on {turn.by}" if turn.is_upgrade and turn.by else ""  # only that machine knows what to install or run
+    there = f" on {turn.by}" if turn.is_upgrade and turn.by else ""  # only that host knows what to install or run
     lost = any(node.name == turn.by and node.state in ("offline", "UNCLEAN") for node in board.nodes)
     if turn.node and turn.node != turn.by and lost:
         what = f"{turn.node} is left in standby: {turn.by} was lost, which was at {work}"
@@ -26,7 +27,7 @@ def begun(board: Board, turn: Turn) -> Problem:
 
 
 def other_kinds(board: Board) -> Iterator[Problem]:
-    """To what the cluster keeps for Pacemaker's nodes, and whether one of them leads."""
+    """Yield problems for a feature set that is held at an older version and for a DC that runs Pacemaker."""
     if board.kept:
         what = f"the cluster keeps to feature set {board.kept}, so that nodes of an older release can come back"
         yield Problem(what, "cluster migrate --finish", "; {} ends that", grave=False)

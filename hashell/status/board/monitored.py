@@ -1,4 +1,4 @@
-"""Whether anybody would notice that what runs has died."""
+"""Detection of active resources that have no recurring monitor."""
 
 from __future__ import annotations
 
@@ -12,21 +12,21 @@ from hashell.stack.pengine.workingset import WorkingSet
 from hashell.status.board.views import Board
 from hashell.status.listing.resourceline import shown_role
 
-#: Seconds between two monitors, where nothing tells how quickly a failure has to be noticed.
+# The suggested monitor interval, in seconds.
 _USUAL = 10
 
 
 def with_unmonitored(board: Board, ws: WorkingSet) -> Board:
-    """The board that says of which resources nobody knows whether they still run."""
+    """Return the board with each running resource that lacks a monitor marked as unmonitored."""
     found = {part.id: _lacking(ws, part) for top in ws.resources for part in top.walk()}
     views = (replace(v, unmonitored=found.get(v.key, 0)) if v.serves else v for v in board.resources)
     return replace(board, resources=tuple(views)) if any(found.values()) else board
 
 
 def _lacking(ws: WorkingSet, rsc: Resource) -> int:
-    """The free interval, in seconds, for a monitor that nothing active of a resource has in its present role; or 0.
+    """Return an unused monitor interval in seconds if no active part of `rsc` is monitored in its role, otherwise 0.
 
-    Fence devices need none: between two uses nothing of them runs.
+    Fence devices are exempt because nothing runs between their uses.
     """
     active = [leaf for leaf in rsc.leaves() if leaf.active_nodes and not leaf.removed and not leaf.fence_device]
     if not active or any(_is_monitored(ws, leaf) for leaf in active):

@@ -1,7 +1,7 @@
-"""What nobody has to repair at once, and everybody should know: what was stopped, kept away or left alone on purpose.
+"""Notices: conditions worth knowing that, unlike problems, need no immediate action.
 
-Problems need somebody now. A notice tells why something is down, unwatched or without a spare node although there is no
-problem. So it does where the configuration may fail a service later.
+A notice explains why a resource is deliberately stopped, unmonitored or without a failover target, or points out
+configuration that may cause a failure later.
 """
 
 from __future__ import annotations
@@ -15,16 +15,16 @@ from hashell.status.board.problems import MAINTENANCE, STANDBY, nobody_to_fence
 from hashell.status.board.views import Board
 from hashell.status.board.waits import wait_notices
 
-#: More things that were stopped are told of together.
+# Above this number, stopped resources are combined into one notice.
 _SINGLE = 4
-#: More warnings about the configuration are told of together.
+# Above this number, configuration warnings are combined into one notice.
 _WARNINGS = 2
-#: So many seconds after a change of the configuration what it stops begins to stop.
+# A stop within this many seconds of a configuration change is attributed to that change.
 _AT_ONCE = 3
 
 
 def notices_of(board: Board) -> list[Problem]:
-    """What is down comes first."""
+    """Return the board's notices, listing stopped resources before less urgent conditions."""
     if board.partial:
         return []
     found = [
@@ -45,7 +45,7 @@ def notices_of(board: Board) -> list[Problem]:
 
 
 def signed(notices: Sequence[Problem], board: Board) -> list[Problem]:
-    """With who has made the last change of the configuration, where that is what began it."""
+    """Return the notices, attributing those that began with the last configuration change to its author."""
     changed = board.changed_at
     return [
         replace(one, by=board.changed_by) if not one.by and changed and 0 <= one.since - changed <= _AT_ONCE else one
@@ -54,14 +54,14 @@ def signed(notices: Sequence[Problem], board: Board) -> list[Problem]:
 
 
 def in_one_list(problems: Iterable[Problem], notices: Iterable[Problem]) -> list[Problem]:
-    """Worst first: what is down on purpose tells more than a failure that the cluster has got over."""
+    """Merge problems and notices by urgency. A deliberately stopped resource ranks above a recovered failure."""
     return sorted(
         [*problems, *notices], key=lambda each: (not each.grave and not (each.notice and each.down), each.notice)
     )
 
 
 def count_of(problems: int, notices: int) -> str:
-    """`2 problems, 1 notice`; `no problems` where there is nothing to tell at all."""
+    """Format the counts as `2 problems, 1 notice`, or `no problems` if both are zero."""
     parts = [
         f"{count} {word}{'s' * (count != 1)}" for count, word in ((problems, "problem"), (notices, "notice")) if count
     ]
@@ -81,7 +81,8 @@ def _tickets(board: Board) -> Iterator[Problem]:
 
 def _stopped(board: Board) -> Iterator[Problem]:
     nodes = {node.name for node in board.nodes}
-    told = {lack.device for _, lack in board.unfenced if not lack.barred} | nodes  # a connection has its node's name
+    # a connection resource is named after its node
+    told = {lack.device for _, lack in board.unfenced if not lack.barred} | nodes
     down = board.highest(lambda each: bool(each.rests) and not each.nodes)
     stopped = [view for view in down if view.rests == view.id and view.id not in told]
     if len(stopped) > _SINGLE:
@@ -115,7 +116,7 @@ def _demoted(board: Board) -> Iterator[Problem]:
 
 def _maintenance(board: Board) -> Iterator[Problem]:
     if board.maintenance:
-        if not board.turns:  # else they are told of, and end it
+        if not board.turns:  # otherwise the migration or upgrade is reported instead
             what = "the cluster is in maintenance: nothing is watched, and what is shown was so before"
             yield Problem(what, "maintenance off", "; {} ends that", state=MAINTENANCE)
         return
@@ -127,20 +128,20 @@ def _maintenance(board: Board) -> Iterator[Problem]:
         if view.maintenance and view.nodes and not set(view.nodes) <= set(resting):
             what = f"{view.id} is in maintenance, and not watched"
             yield Problem(what, f"resource maintenance {view.id} off", "; {} ends that", "resource", view.id)
-        elif not view.maintenance and not board.no_device:  # without one nothing is managed
+        elif not view.maintenance and not board.no_device:  # without a fence device, all resources are unmanaged
             what = f"{view.id} is unmanaged: nothing starts it again when it fails"
             yield Problem(what, f"resource manage {view.id}", "; {} changes that", "resource", view.id)
 
 
 def _moving(board: Board) -> Iterator[Problem]:
-    """Somebody may be waiting for it, who takes the constraint away himself."""
+    """Yield a notice for each move in progress. The client that requested it may still remove the constraint."""
     for held in filter(board.is_moving, board.held):
         what = f"{held.resource} is on its way to {held.node} ({held.id})"
         yield Problem(what, f"resource clear {held.resource}", "; {} breaks that off", "constraint", held.id)
 
 
 def _unmonitored(board: Board) -> Iterator[Problem]:
-    """A monitor without a role is not run where the resource is promoted, so that it may lack only there."""
+    """Yield notices for unmonitored resources, separately for the promoted role, which needs its own monitor."""
     views = [each for each in board.resources if each.kind == "primitive" and each.unmonitored and not each.maintenance]
     lacking = {view.id: view.unmonitored for view in views if view.role != "Promoted"}
     promoted = {view.id: view.unmonitored for view in views if view.id not in lacking}
@@ -164,7 +165,7 @@ def _standby(board: Board) -> Iterator[Problem]:
     having = {turn.node for turn in board.turns}
     for node in board.nodes:
         if node.standby and node.name not in having:
-            here = [] if node.lost else board.on(node.name)  # of a lost one nobody knows that
+            here = [] if node.lost else board.on(node.name)  # unknown for a lost node
             state = f", but still has {some(here)}" if here else "" if node.lost else ": it runs nothing"
             failed = board.put_in_standby(node.name)
             after = f" after a failure of {failed}" if failed else ""
@@ -174,7 +175,7 @@ def _standby(board: Board) -> Iterator[Problem]:
 
 
 def joining(node: str, puts_down: Sequence[str]) -> str:
-    """Why a node is pending."""
+    """Explain why a node is pending."""
     if not puts_down:
         return f"{node} is still joining the cluster"
     return f"{node} was cut off, and joins by itself when it has stopped what nobody hears there: {some(puts_down)}"
@@ -187,7 +188,7 @@ def _putting_down(board: Board) -> Iterator[Problem]:
 
 
 def _fenced(board: Board) -> Iterator[Problem]:
-    """Nodes that are back: what runs there was started anew, and it may happen again."""
+    """Yield a notice for each recently fenced node that has rejoined, because the cause may recur."""
     back = {node.name for node in board.nodes if node.state != "offline"}
     for event in board.fenced:
         if event.target in back:
@@ -198,7 +199,7 @@ def _fenced(board: Board) -> Iterator[Problem]:
 
 
 def _configured(board: Board) -> Iterator[Problem]:
-    """What `configure verify` warns of, as far as the configuration alone tells it."""
+    """Yield notices for the board's configuration warnings."""
     names = list(dict.fromkeys(name for name, _, _ in board.warnings))
     if len(board.warnings) > _WARNINGS:
         what = f"the configuration of {some(names)} may fail them"

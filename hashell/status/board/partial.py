@@ -1,4 +1,4 @@
-"""What a user is told who may see a part of a cluster only: that something runs, not how it is meant to be."""
+"""Status for users whose ACLs hide part of the CIB."""
 
 from __future__ import annotations
 
@@ -11,17 +11,17 @@ if TYPE_CHECKING:
 
     from hashell.status.board.views import ResourceView
 
-#: Attributes of every CIB that access rules have not cut down.
+# Attributes present in every CIB that ACLs have not filtered.
 _ALWAYS = frozenset({"epoch", "validate-with"})
 
 
 def is_partial(cib: etree._Element) -> bool:
-    """Whether access rules hide some of it from whoever has read it."""
+    """Return whether ACLs have hidden part of the CIB from the reader."""
     return not _ALWAYS & set(cib.attrib)
 
 
 def veiled(view: ResourceView) -> ResourceView:
-    """What runs and has no configuration that this user sees. Without one nobody knows its role, or what it is in."""
+    """Mark an apparent orphan as hidden by ACLs. Without its configuration, its role and parent are unknown."""
     if not view.orphan:
         return view
     return replace(view, role="Unknown", orphan=False, veiled=True, failed=False, blocked=False, managed=True)

@@ -1,4 +1,4 @@
-"""One thing that needs attention or is worth knowing, and the words in which every face tells it."""
+"""The problem and notice record, with the wording that all front ends share."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from hashell.status.times import clock
 
 @dataclass(frozen=True)
 class Problem:
-    """`kind` and `subject` say whose story tells more.
+    """A problem or notice with its remedy. `kind` and `subject` identify the affected object.
 
-    `remedy` is the command of the shell to type next, and `advice` the words around it: `: {} ends it`. Times are epoch
-    seconds, 0 = unknown.
+    `remedy` is the shell command to run next, and `advice` the text around it, such as `: {} ends it`. Times are epoch
+    seconds, or 0 if unknown.
     """
 
     what: str
@@ -25,37 +25,37 @@ class Problem:
     node: str = ""
     since: int = 0
     grave: bool = True
-    last: int = 0  #: of what happened several times, nobody knows since when
-    down: bool = False  #: something that is to run does not
-    notice: bool = False  #: it was done on purpose, and nobody has to repair it
-    by: str = ""  #: who did that
-    state: str = ""  #: of the subject, of which this tells: it dates from the event that brought it
+    last: int = 0  # latest occurrence of a repeated event whose start is unknown
+    down: bool = False  # a resource that should run is down
+    notice: bool = False  # intentional; no action is needed
+    by: str = ""  # the user responsible
+    state: str = ""  # the subject's state, used to date the problem from the matching event
 
     @property
     def sign(self) -> str:
-        """What stands before it in a list of both."""
+        """The bullet that distinguishes problems from notices in a list."""
         return "·" if self.notice else "!"
 
     @property
     def word(self) -> str:
-        """Of a palette."""
+        """The palette style for this severity."""
         return "bad" if self.grave else "mark" if self.notice else "warn"
 
     @property
     def text(self) -> str:
-        """In the words of the shell."""
+        """The full message, with the remedy as a shell command."""
         return self.worded(lambda command: f"`{command}`")
 
     def worded(self, called: Callable[[str], str]) -> str:
-        """With the remedy as it is called where this is read."""
+        """Return the full message, using `called` to render each command for the front end."""
         return self.what + advised(self.advice.replace("{}", f"`{self.remedy}`"), called)
 
     def time(self, now: float) -> str:
-        """`since 12:30:00, last at 12:40:00`, `since 12:30:00, by anna`, one of them, or nothing."""
+        """Format the known times and author, such as `since 12:30:00, last at 12:40:00, by anna`."""
         times = [f"{word} {clock(when, now)}" for word, when in (("since", self.since), ("last at", self.last)) if when]
         return ", ".join([*times, *([f"by {self.by}"] if self.by else [])])
 
 
 def some(names: Sequence[str]) -> str:
-    """The first names, and how many there are besides."""
+    """Join the first four names and append the number of remaining ones."""
     return " ".join(names[:4]) + (f" and {len(names) - 4} more" if len(names) > 4 else "")

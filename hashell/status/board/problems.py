@@ -1,4 +1,4 @@
-"""What needs attention in a cluster, worst first: each cause once, with what lifts it, since when, and who waits."""
+"""The cluster's problems, most severe first. Each cause is listed once, with its remedy and affected resources."""
 
 from __future__ import annotations
 
@@ -18,25 +18,25 @@ from hashell.status.board.views import Board, NodeView, ResourceView
 from hashell.status.board.waits import wait_problems
 from hashell.status.ring.advice import IN_VAIN
 
-#: So many names are given at once; of more there is the number.
+# Maximum number of names listed; the rest are counted.
 _NAMES = 12
 _WHY = "; {} tells why"
 _HANGS = "; it is started anew by itself, and if that does not help, {} resets the machine"
-#: A ring that is formed again and again makes a DC silent that is well, and whose machine is the last to be reset.
+# Constant membership changes make even a healthy DC unresponsive, so fencing it is the last resort.
 _UNHEARD = (
     "; it is started anew by itself. If that does not help, {{}} finds a node whose other corosync.conf holds up the"
     " ring: stop the cluster there. Only if there is none, fence {}"
 )
 _BACK = ": {} brings it back"
 _AGAIN = "; it comes back by itself once its machine runs, and {} looks for it at once"
-#: States that problems, notices and events have in common, besides those of nodes.
+# States shared by problems, notices and events, in addition to node states.
 NO_DC, NO_QUORUM, MAINTENANCE, STANDBY = "no DC", "no quorum", "maintenance", "standby"
 
 
 def problems_of(board: Board) -> list[Problem]:
-    """The one list that status, prompt, monitor and exporter tell and count: what holds all up, then what is down.
+    """Return the problems shown by the status, prompt, monitor and exporter, with cluster-wide causes first.
 
-    Who sees a part of the cluster is told that, and nothing that would be wrong for what is missing.
+    If ACLs hide part of the CIB, only that is reported, because other conclusions could be wrong.
     """
     if board.partial:
         what = "you may see a part of the cluster only, and cannot tell from here how it is"
@@ -49,7 +49,7 @@ def problems_of(board: Board) -> list[Problem]:
     found += wait_problems(board.waits)
     found += without_device(board)
     found += [problem for problem in broken if problem.node]
-    # What is wrong with a guest is wrong with its resource; whoever is at its turn brings a node back.
+    # Guest nodes are reported through their resource, and a rolling operation restarts its own node.
     half = list(_half(board))
     having = {*(turn.node for turn in board.turns), *(problem.node for problem in half)}
     found += [
@@ -80,7 +80,7 @@ def _is_doubled(view: ResourceView) -> bool:
 
 
 def _doubled(board: Board) -> Iterator[Problem]:
-    """What runs more than once and is left so: each second may destroy its data."""
+    """Yield a problem for each blocked resource that is active on several nodes, which risks data corruption."""
     for r in board.resources:
         if _is_doubled(r):
             what = f"{r.id} runs on {some(list(r.nodes))} at once, which may destroy its data"
@@ -89,7 +89,7 @@ def _doubled(board: Board) -> Iterator[Problem]:
 
 
 def _causes(board: Board) -> Iterator[Problem]:
-    """What most of the other problems follow from."""
+    """Yield the root causes of most other problems: no quorum, no working DC, and pending or impossible fencing."""
     if not board.have_quorum:
         yield _without_quorum(board)
     if not board.dc:
@@ -102,7 +102,7 @@ def _causes(board: Board) -> Iterator[Problem]:
 
 
 def nobody_to_fence(board: Board, meaning: str) -> Iterator[Problem]:
-    """meaning: what follows from it."""
+    """Yield a problem if fencing is enabled without any fence device. `meaning` describes the consequence."""
     if board.no_device and board.resources:
         what = f"fencing is enabled and nobody can be fenced: {meaning}"
         yield Problem(what, "help Fencing", "; {} tells how to set it up")
@@ -112,7 +112,7 @@ def _without_quorum(board: Board) -> Problem:
     meaning = {"stop": ": everything is stopped", "freeze": ": nothing is started or moved"}.get(board.no_quorum, "")
     serving = [r for r in board.resources if r.serves and r.kind == "primitive"]
     if board.no_quorum == "stop" and serving:
-        meaning = ": everything is to be stopped"  # what is ordered after a lost node's service cannot be
+        meaning = ": everything is to be stopped"  # ordering with a lost node's resource can block a stop
         if not all(r.managed for r in serving):
             meaning = ": only what is in maintenance goes on"
     what = f"this partition has no quorum{meaning}{' here' * any(r.lost for r in board.resources if meaning)}"
@@ -130,7 +130,7 @@ def _without_quorum(board: Board) -> Problem:
 
 
 def _down(board: Board) -> Iterator[Problem]:
-    """What is to run and does not: on its own what has failed, and the rest, which waits for something, together."""
+    """Yield problems for resources that should run but do not, grouping those that are only waiting."""
     if board.stop_all:
         remedy = "configure property stop-all-resources=false"
         yield Problem("an option keeps all resources stopped", remedy, "; {} lets them run", down=True)
@@ -152,7 +152,7 @@ def _down(board: Board) -> Iterator[Problem]:
         names = " ".join(waiting[:_NAMES]) + (f" and {len(waiting) - _NAMES} more" if len(waiting) > _NAMES else "")
         what = f"{names} does not run" if len(waiting) == 1 else f"{len(waiting)} resources do not run: {names}"
         if len(waiting) > 1 and not any(r.nodes for r in board.resources):
-            here = "" if board.have_quorum else " here"  # another part may have it, and serve
+            here = "" if board.have_quorum else " here"  # another partition may be running them
             what = f"nothing runs{here}, and {len(waiting)} resources should: {names}"
         if not board.have_quorum and board.no_quorum in ("stop", "freeze"):
             what += ", for want of quorum"
@@ -164,24 +164,24 @@ def _down(board: Board) -> Iterator[Problem]:
 
 
 def _silent(board: Board) -> Iterator[Problem]:
-    """Daemons that hang. What is said of a node whose executor does may be long past."""
+    """Yield a problem for each unresponsive daemon. If it is the executor, the node's resource states may be stale."""
     for node, daemon, since in board.silent:
         if (node, daemon) == (board.dc, CONTROLLER):
-            continue  # the first cause of all
+            continue  # already reported as a root cause
         unseen = ": nothing is started, stopped or monitored there" if daemon == EXECUTOR else ""
         what = f"{daemon} does not answer on {node}{unseen}"
         yield Problem(what, f"node fence {node}", _HANGS, "node", node, node, since)
 
 
 def _idle(board: Board) -> list[str]:
-    """The highest of what is to run and is nowhere begun, without what is told of otherwise or about to start."""
+    """Return the outermost resources that should run but are inactive, unless reported elsewhere or about to start."""
     told = {name for name, _ in board.unusable} | _unreachable(board) | told_with_nodes(board)
     down = board.highest(lambda each: each.idle and not (each.nodes or each.coming or each.unseen))
     return list(dict.fromkeys(r.id for r in down if r.id not in told and not (r.failed or r.blocked)))
 
 
 def _unreachable(board: Board) -> set[str]:
-    """The connections to lost remote nodes: they have the names of the nodes, which are told of."""
+    """Return the names of offline or unclean remote nodes, which are also the ids of their connection resources."""
     return {node.name for node in board.nodes if node.kind == "remote" and node.state in ("offline", "UNCLEAN")}
 
 
@@ -202,7 +202,7 @@ def _offline(board: Board, node: NodeView) -> Problem:
 
 
 def _missing_voters(board: Board) -> Iterator[Problem]:
-    """Whoever brings a vote back has the nodes fenced that nobody has heard of."""
+    """Yield a problem for each offline voter, warning if restoring its vote would get unreachable nodes fenced."""
     what, advice = "its vote is missing when another node is lost", _BACK
     if board.unseen:
         what, advice = "with its vote a node that has not come would be fenced", ": {} starts the others first"
@@ -222,7 +222,7 @@ def _ill(node: NodeView) -> Problem:
 
 
 def _half(board: Board) -> Iterator[Problem]:
-    """Nodes that are in the cluster by half, as a join or a removal leaves them that was broken off."""
+    """Yield a problem for each node whose join or removal was interrupted."""
     members = [node for node in board.nodes if node.kind == "member"]
     if board.lists is None or not board.dc:
         return
@@ -236,12 +236,12 @@ def _half(board: Board) -> Iterator[Problem]:
 
 
 def _broken(board: Board) -> Iterator[Problem]:
-    """Resources that are blocked, and that have failed where they run."""
+    """Yield a problem for each blocked or currently failed resource."""
     broken: dict[tuple[bool, str], list[str]] = {}
     away = _unreachable(board) | told_with_nodes(board)
     for r in board.resources:
         if r.id in away and not r.blocked:
-            continue  # the node has the name of its connection, and is told of
+            continue  # reported with the node
         if r.kind == "primitive" and (r.failed or r.blocked) and not _is_doubled(r):
             broken.setdefault((r.blocked, r.id), []).extend(r.nodes)
     for (blocked, name), nodes in sorted(broken.items(), key=lambda item: not item[0][0]):
@@ -277,21 +277,21 @@ def _unusable(board: Board) -> Iterator[Problem]:
 
 
 def _remembered(board: Board) -> Iterator[Problem]:
-    """Failures that the cluster has got over, and still counts, with what became of it."""
+    """Yield problems for failures that the cluster has recovered from but that have not been cleaned up."""
     told = {base_name(r.id) for r in board.resources if r.failed or r.blocked} | {
         base_name(name) for name, _ in board.unusable
     }
     told |= {base_name(name) for name in _idle(board)} | told_with_nodes(board)
     names = {base_name(f.resource) for f in board.failures} - told
     again = {name: _recovered(board, name) for name in names}
-    # What runs with its parameters has none that has to be corrected.
+    # If the resource is running again, its parameters need no correction.
     failures = (replace(f, parameter="") if again.get(base_name(f.resource)) else f for f in board.failures)
     for problem in alike(replace(board, failures=tuple(failures)), names):
         yield replace(problem, what=problem.what + again[problem.subject])
 
 
 def _recovered(board: Board, name: str) -> str:
-    """That a service runs all the same, which is the first thing that somebody asks who reads of its failure."""
+    """Return a clause stating that a failed resource is running again, or where it now runs; otherwise ""."""
     failed = {f.node for f in board.failures if base_name(f.resource) == name and not f.refused}
     up = [
         r for r in board.resources if r.kind == "primitive" and r.serves and not r.unwatched and base_name(r.id) == name
@@ -303,7 +303,7 @@ def _recovered(board: Board, name: str) -> str:
 
 
 def _lease(board: Board) -> Iterator[Problem]:
-    """A mute node, and one without a lease that it should have."""
+    """Yield a problem if the queried node's virtual IPs are blocked or it lacks a configured lease."""
     lease = board.lease
     if lease is None:
         return

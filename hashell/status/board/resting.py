@@ -1,4 +1,4 @@
-"""What rests because somebody has stopped it, or has stopped or demoted something that it cannot be without."""
+"""Resources that are down because the user stopped them, or stopped or demoted one of their dependencies."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _PROMOTED = ("promoted", "master")
 
 
 def demoted(ws: WorkingSet) -> list[Resource]:
-    """The promotable clones that are to have no primary, and have none."""
+    """Return the promotable clones that have target-role Unpromoted and no promoted instance."""
     found = []
     for top in ws.resources:
         leaves = list(top.leaves()) if top.promotable and top.variant == Variant.CLONE else []
@@ -29,9 +29,8 @@ def demoted(ws: WorkingSet) -> list[Resource]:
 
 
 def resting(ws: WorkingSet) -> dict[str, str]:
-    """By the keys of resources that are not to run: the name of what was stopped on purpose, which may be itself.
-
-    It may be demoted, too, if what needs its primary rests.
+    """Map the key of each deliberately inactive resource to the stopped or demoted resource responsible, possibly
+    itself.
     """
     found: dict[str, str] = {}
     for top in ws.resources:
@@ -47,7 +46,7 @@ def resting(ws: WorkingSet) -> dict[str, str]:
         return {}
     needs = list(needs_of(ws))
     before = 0
-    while before != len(found):  # who needs what rests, rests as well
+    while before != len(found):  # propagate to dependent resources
         before = len(found)
         for needing, needed in needs:
             leaves = [leaf.id for leaf in needed.leaves()]
@@ -58,13 +57,13 @@ def resting(ws: WorkingSet) -> dict[str, str]:
 
 
 def needs_of(ws: WorkingSet) -> Iterator[tuple[Resource, Resource]]:
-    """What cannot run without something else, each with that."""
+    """Yield a (dependent, dependency) pair for each mandatory dependency from groups and constraints."""
     yield from _of_groups(ws)
     yield from _of_constraints(ws)
 
 
 def _of_groups(ws: WorkingSet) -> Iterator[tuple[Resource, Resource]]:
-    """Members, each with the one before it."""
+    """Yield each member of an ordered or colocated group with its predecessor."""
     for top in ws.resources:
         for rsc in top.walk():
             if rsc.variant == Variant.GROUP and (rsc.group.ordered or rsc.group.colocated):
@@ -72,9 +71,9 @@ def _of_groups(ws: WorkingSet) -> Iterator[tuple[Resource, Resource]]:
 
 
 def _of_constraints(ws: WorkingSet, *, of_primary: bool = False) -> Iterator[tuple[Resource, Resource]]:
-    """What has to run with something else, or after it. What is only promoted so can run without.
+    """Yield (dependent, dependency) for mandatory colocations and orderings, except those that only restrict promotion.
 
-    of_primary: only what has to be where that is promoted, or has to wait until it is.
+    With `of_primary`, yield only dependencies on a promoted role.
     """
     named: dict[str, Resource] = {}
     for top in ws.resources:
@@ -90,7 +89,7 @@ def _of_constraints(ws: WorkingSet, *, of_primary: bool = False) -> Iterator[tup
 
 
 def _needed(element: etree._Element) -> tuple[str, str] | None:
-    """The names of what needs, and of what is needed."""
+    """Return the (dependent, dependency) ids of a constraint, or None if it is not mandatory for starting."""
     if element.tag == "rsc_colocation":
         own = (element.get("rsc-role") or "").lower() in _PROMOTED
         binding = score(element.get("score")) >= INF and not own

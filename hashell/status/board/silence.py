@@ -1,4 +1,4 @@
-"""A controller that hangs: its node stays DC, and the CIB then shows a cluster in which all is well."""
+"""Reporting of a hung controller, whose node stays DC while the CIB still shows a healthy cluster."""
 
 from __future__ import annotations
 
@@ -10,15 +10,15 @@ from hashell.model.silentdaemons import CONTROLLER
 if TYPE_CHECKING:
     from hashell.status.board.views import Board
 
-#: So long a controller may take to answer, in seconds.
+# Timeout for a controller's reply, in seconds.
 ANSWER_SECONDS = 5.0
 AGAIN_SECONDS = 1.0
 
 
 def with_silent(board: Board, node: str | None, since: int = 0) -> Board:
-    """The board with a controller that does not answer, named as by `Cluster.silent_controller`.
+    """Return the board with an unresponsive controller added. `node` is the result of `Cluster.silent_controller`.
 
-    since: epoch seconds, 0 = unknown. Under a DC that hangs nothing is about to start.
+    `since` is in epoch seconds, or 0 if unknown. If the DC hangs, no resource is shown as about to start.
     """
     node = board.dc if node == "" else node
     told = any(name == node and daemon == CONTROLLER for name, daemon, _ in board.silent)

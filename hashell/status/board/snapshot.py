@@ -1,4 +1,4 @@
-"""One look at a cluster with everything that the monitor's tabs need."""
+"""A snapshot of a cluster with the data for all of the monitor's tabs."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class AttributeView:
-    """One node attribute; `expected` is what a ping resource would write if it reached everything."""
+    """A node attribute. `expected` is the value that a ping resource sets when all its targets are reachable."""
 
     node: str
     name: str
@@ -45,7 +45,7 @@ class TicketView:
 
 @dataclass(frozen=True)
 class Snapshot:
-    """A board, and the CIB it was made from for whoever asks deeper questions. `when` is epoch seconds."""
+    """A status board together with the CIB it was built from. `when` is in epoch seconds."""
 
     board: Board = field(default_factory=Board)
     cib: etree._Element | None = None
@@ -54,7 +54,7 @@ class Snapshot:
     ring: RingView | None = None
     attributes: tuple[AttributeView, ...] = ()
     tickets: tuple[TicketView, ...] = ()
-    changed: frozenset[tuple[str, str]] | None = None  #: node ids and names of histories that differ; None = any
+    changed: frozenset[tuple[str, str]] | None = None  # (node id, resource) of changed histories; None if unknown
 
 
 def snapshot_of(
@@ -66,7 +66,7 @@ def snapshot_of(
     ring: RingView | None = None,
     lease: LeaseView | None = None,
 ) -> Snapshot:
-    """Everything that the CIB itself says. when: epoch seconds, the present when None."""
+    """Build a snapshot from a CIB at `when` (epoch seconds, by default the current time)."""
     moment = time.time() if when is None else when
     ws = read_whole(cib, moment)
     board = board_of(ws, cib, of_ring(fencing, ring, lease))

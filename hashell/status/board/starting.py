@@ -1,10 +1,9 @@
-"""What the cluster is about to start: right after a change, a failover or a move that is no problem yet.
+"""Resources that are about to start after a change, failover or move, and so are not yet a problem.
 
-Three things have to hold: the policy engine would start it as the cluster is now, or what it waits for; it has not
-failed; and something has just happened, by the times that the CIB has. When a start does not come in that time, it is a
-problem like any other.
+Three conditions must hold: the scheduler would now start the resource or its dependency, the resource has not failed,
+and the CIB's timestamps show recent activity. A start that misses the grace period becomes a problem.
 
-What is probed first may run already, as after a cleanup: until the nodes have answered nobody can say that it is down.
+A resource awaiting its probe, for example after a cleanup, may already be running and is not reported as down.
 """
 
 from __future__ import annotations
@@ -33,19 +32,20 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.workingset import WorkingSet
     from hashell.status.board.views import Board, ResourceView
 
-#: So long after the last thing that happened a start may still come, in seconds.
+# Seconds after the last cluster activity during which a start is still expected.
 GRACE = 15.0
-#: With more resources the engine takes longer than a word too early would matter.
+# With more resources, running the scheduler costs more than a premature problem report does.
 _MOST = 300
-#: Operations that have begun and not ended.
+# Pending non-recurring operations.
 _UNDER_WAY = "lrm_rsc_op[@interval='0'][@op-status='-1']"
 _PROBE = f"status//{_UNDER_WAY}[@operation='monitor']"
 
 
 def with_starts(board: Board, cib: etree._Element, now: float, forgotten: float = 0.0) -> Board:
-    """The board that tells what the cluster is about to start, or to probe, of what is down.
+    """Return the board with inactive resources marked if the cluster is about to start or probe them.
 
-    now: epoch seconds, as is `forgotten`: when the history of something was seen to go, which the CIB does not tell.
+    `forgotten` is when an operation history was last seen to be erased, which the CIB does not record. Both times are
+    in epoch seconds.
     """
     judged = list(_judged(board.resources, _plan(board, cib, now, forgotten), _failing(board)))
     if all(view.coming == coming for view, coming in judged):
@@ -55,12 +55,12 @@ def with_starts(board: Board, cib: etree._Element, now: float, forgotten: float 
 
 
 def _plan(board: Board, cib: etree._Element, now: float, forgotten: float) -> dict[str, set[str]]:
-    """What the cluster will start, promote and probe, as far as one can count on that."""
+    """Return the keys of the resources that the cluster can be expected to start, promote or probe, by action."""
     plan: dict[str, set[str]] = {"start": set(), "promote": set(), "monitor": set()}
     waits = any(view.idle or view.unled for view in board.resources) and len(board.resources) <= _MOST
     if not waits or not board.dc:
         return plan
-    busy = _busy(cib, now) - _failing(board)  # what fails again and again is always busy
+    busy = _busy(cib, now) - _failing(board)  # a resource that keeps failing is always busy
     happened = (forgotten, board.changed_at, *(event.when for event in board.fencing))
     recent = bool(busy) or any(abs(now - when) <= GRACE for when in happened)
     if recent or cib.find(_PROBE) is not None:
@@ -70,24 +70,24 @@ def _plan(board: Board, cib: etree._Element, now: float, forgotten: float) -> di
 
 
 def _is_well(board: Board) -> bool:
-    """Whether nothing is wrong that could put off every start again and again, such as fencing that fails."""
+    """Return whether the cluster has quorum and no unclean node, so that nothing postpones starts indefinitely."""
     return board.have_quorum and not any(node.state == "UNCLEAN" for node in board.nodes)
 
 
 def _failing(board: Board) -> set[str]:
-    """The names of what is down, if it is, because it has failed."""
+    """Return the names of resources with a failure that could still be keeping them down."""
     return {base_name(failure.resource) for failure in board.failures if not failure.refused and not failure.over}
 
 
 def _busy(cib: etree._Element, now: float) -> set[str]:
-    """The names of resources with which something is being done, or has just been done."""
+    """Return the names of resources with a pending or recently completed operation."""
     histories = cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource")
     begun = {base_name(each.get("id", "")) for each in histories if each.find(_UNDER_WAY) is not None}
     return begun | {name for name, when in latest_operations(cib, looks=True).items() if abs(now - when) <= GRACE}
 
 
 def coming(board: Board) -> dict[str, list[str]]:
-    """The highest of what is being started or probed, or is about to be, by these words."""
+    """Return the outermost resources with a pending or imminent action, grouped under "starting" and "being probed"."""
     found: dict[str, list[str]] = {}
     for view in board.highest(lambda each: bool(each.coming) or each.role == "Starting"):
         found.setdefault("being probed" if view.coming == "probe" else "starting", []).append(view.id)
@@ -97,7 +97,7 @@ def coming(board: Board) -> dict[str, list[str]]:
 def _judged(
     views: tuple[ResourceView, ...], planned: dict[str, set[str]], failing: set[str]
 ) -> Iterator[tuple[ResourceView, str]]:
-    """Each with what is coming, if that is all that it lacks."""
+    """Yield each resource with the scheduled action that will bring it up ("probe" or "start"), or ""."""
     probed = planned["monitor"]
     begun = probed | {view.key for view in views if view.key in planned["start"] and base_name(view.id) not in failing}
     comes = [(not v.idle or v.key in begun) and (not v.unled or v.key in planned["promote"]) for v in views]
@@ -115,13 +115,13 @@ def _is_within(whole: ResourceView, part: ResourceView) -> bool:
 
 
 def _planned(cib: etree._Element, now: float, busy: set[str]) -> dict[str, set[str]]:
-    """What the cluster would start, promote and probe, with all that this is part of, and with what waits for it."""
+    """Return the resources due to be started, promoted or probed, by action, including parents and dependents."""
     question = copy.deepcopy(cib)
     Questions().prepare(question, ())
     upgrade(question)
     unbound = copy.deepcopy(question)
     ws, planned = _scheduled(question, now)
-    for top in ws.resources:  # its instances say whom to promote once they run
+    for top in ws.resources:  # instances set their promotion scores only after starting
         begins = top.id in planned["start"] or any(leaf.xml_id() in busy for leaf in top.leaves())
         if top.promotable and begins and not _is_kept_down(top):
             planned["promote"].add(top.id)
@@ -136,7 +136,7 @@ def _planned(cib: etree._Element, now: float, busy: set[str]) -> dict[str, set[s
 
 
 def _scheduled(question: etree._Element, now: float) -> tuple[WorkingSet, dict[str, set[str]]]:
-    """What the scheduler itself starts, promotes and probes, with all that this is part of."""
+    """Run the scheduler and return its working set and the resources (with parents) it starts, promotes or probes."""
     planned: dict[str, set[str]] = {"start": set(), "promote": set(), "monitor": set()}
     ws = schedule(question, now=from_epoch(int(now), time.localtime(now).tm_gmtoff)).working_set
     for action in ws.actions:
@@ -147,12 +147,12 @@ def _scheduled(question: etree._Element, now: float) -> tuple[WorkingSet, dict[s
 
 
 def _is_kept_down(rsc: Resource) -> bool:
-    """Whether somebody has stopped it, or demoted it, on purpose."""
+    """Return whether the user has stopped or demoted all parts of the resource."""
     return all(map(is_disabled, rsc.leaves()))
 
 
 def _waiting(needs: list[tuple[Resource, Resource]], comes: set[str], able: set[str]) -> set[str]:
-    """What starts as soon as what it needs has come. able: what could start if it needed nothing."""
+    """Return the resources that will start after `comes`. `able` are those that could start without dependencies."""
     found: set[str] = set()
     before = -1
     while before != len(found):

@@ -1,4 +1,4 @@
-"""Problems of fencing: nodes that wait for it, and nodes that nobody could fence."""
+"""Problems for nodes that are awaiting fencing or cannot be fenced."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ STARTING = "no node has joined yet: the cluster is starting, waits a while for a
 
 
 def no_fencing(board: Board) -> Problem:
-    """Where there is no device yet, one has to come first: without it, enabled fencing would let nothing start."""
+    """Return the problem for disabled fencing.
+
+    Enabling it is suggested only if a fence device exists, because otherwise no resource could start.
+    """
     what = "fencing is disabled: services of a lost node may run twice, which destroys data, or not at all"
     if any(is_fence_agent(resource.agent) for resource in board.resources):
         return Problem(what, "configure property stonith-enabled=true", "; {} enables it", grave=False)
@@ -26,9 +29,9 @@ def no_fencing(board: Board) -> Problem:
 
 
 def without_device(board: Board) -> Iterator[Problem]:
-    """Nodes that are well, and that nobody could fence."""
+    """Yield problems for healthy nodes that could not be fenced if they were lost."""
     lost = {node.name for node in board.nodes if node.state == "UNCLEAN"}
-    well = {name: lack for name, lack in board.unfenced if name not in lost}  # the others are told of otherwise
+    well = {name: lack for name, lack in board.unfenced if name not in lost}  # `to_be_fenced` reports lost nodes
     for lack, names in by_reason(well).items():
         device = lack.device
         if lack.cause:
@@ -51,11 +54,11 @@ def _describe_cause(lack: Lack, nodes: list[str]) -> Problem:
 
 
 def in_doubt(board: Board) -> Iterator[Problem]:
-    """Nodes that are well, and whose devices have all failed. A fencer still tries them, mostly in vain."""
+    """Yield problems for healthy nodes whose fence devices have all failed. The fencer would still try them."""
     lost = {node.name for node in board.nodes if node.state == "UNCLEAN"}
     nodes: dict[tuple[str, str], list[str]] = {}
     failures = _failed_fencers(board)
-    told = {failed for name, failed in failures.items() if name in lost}  # each cause once
+    told = {failed for name, failed in failures.items() if name in lost}  # report each cause once
     for name, failed in failures.items():
         if failed not in told:
             nodes.setdefault(failed, []).append(name)
@@ -66,7 +69,7 @@ def in_doubt(board: Board) -> Iterator[Problem]:
 
 
 def to_be_fenced(board: Board) -> Iterator[Problem]:
-    """Nodes that are to be fenced, or are being fenced."""
+    """Yield a problem for each node that is unclean or being fenced."""
     newest_first = sorted(board.fencing, key=lambda event: event.moment, reverse=True)
     last = {event.target: event for event in reversed(newest_first)}
     pending = {event.target: event for event in reversed(board.fencing) if event.state == "pending"}
@@ -97,11 +100,11 @@ def to_be_fenced(board: Board) -> Iterator[Problem]:
             cause = lack.cause or "no fencing device is for it"
             what, condition = f"{what}, {'as' if board.have_quorum else 'and'} {cause}", ""
         remedy, advice = f"node clearstate {name}", f"; {condition}make sure that it is off, then {{}}"
-        if name not in unclean:  # nobody doubts its state, so there is none to clear
+        if name not in unclean:  # there is no unclean state to clear
             remedy, advice = f"history node {name}", "; its device may still switch it off and on: {} shows why"
-        if not (board.have_quorum and board.dc):  # the others may be well, and have gone on without this one
+        if not (board.have_quorum and board.dc):  # the other partition may be healthy
             remedy, advice = "corosync status", RING
-        if board.no_device and board.have_quorum:  # then nothing starts elsewhere, even if somebody says that it is off
+        if board.no_device and board.have_quorum:  # even manual confirmation would not allow recovery
             what, remedy, advice = "there is no fencing device", "help Fencing", "; {} tells how to set one up"
         if lack is not None and lack.device and not lack.barred:
             what, remedy, advice = f"{what}, as {lack}", f"resource start {lack.device}", "; {} has it fenced"
@@ -111,7 +114,7 @@ def to_be_fenced(board: Board) -> Iterator[Problem]:
         elif failed := _failed_fencers(board).get(name):
             device, why = failed
             what += f", and {device}, which is to do that, does not run ({why})"
-            # A machine without power takes its management controller with it.
+            # A power failure also takes down the node's management controller.
             dead = f"; if {name} itself has no power: make sure of that, then `node clearstate {name}`"
             remedy, advice = f"configure edit {device}", "; {} corrects it if it is wrong" + dead * (name in unclean)
         if board.maintenance and board.have_quorum and event is None and not bare:
@@ -129,7 +132,7 @@ def to_be_fenced(board: Board) -> Iterator[Problem]:
 
 
 def _failed_fencers(board: Board) -> dict[str, tuple[str, str]]:
-    """By the nodes that nobody fences because no device for them runs: the one that has failed, and how."""
+    """Map each node without a running fence device to a device that failed and a description of the failure."""
     found: dict[str, tuple[str, str]] = {}
     current = replace(board, failures=tuple(f for f in board.failures if not f.over))
     up = {r.id for r in board.resources if r.serves}
@@ -142,19 +145,19 @@ def _failed_fencers(board: Board) -> dict[str, tuple[str, str]]:
 
 
 def doubted_nodes(board: Board) -> set[str]:
-    """The nodes whose devices have all failed."""
+    """Return the nodes whose fence devices have all failed."""
     return set(_failed_fencers(board))
 
 
 def told_with_nodes(board: Board) -> set[str]:
-    """The devices that are told of with the nodes that wait for them."""
+    """Return the failed fence devices that are already reported with their target nodes."""
     return {device for device, _ in _failed_fencers(board).values()}
 
 
 def _waiting(board: Board, node: str, *, lost: bool) -> str:
-    """Who cannot start elsewhere before the node is known to be down, or still serves on one that is not `lost`."""
+    """Return a clause naming the resources that await a `lost` node's fencing, or still run on a live one."""
     alone = (r.id for r in board.resources if r.kind == "primitive" and r.nodes == (node,))
-    held = [name for name in alone if name == base_name(name)]  # the other instances of a clone run already
+    held = [name for name in alone if name == base_name(name)]  # skip clone instances: the others are already running
     if not lost:
         return f"; it still runs {some(held)}" if held else ""
     said = f"; waiting: {some(held)}" if held else ""
@@ -165,7 +168,7 @@ def _waiting(board: Board, node: str, *, lost: bool) -> str:
 
 
 def _taken_over(board: Board, node: str) -> str:
-    """Who runs elsewhere already."""
+    """Return a clause naming the node's resources that have already been recovered elsewhere."""
     places: dict[str, list[str]] = {}
     for r in board.resources:
         if r.kind == "primitive" and node in r.left:

@@ -1,7 +1,7 @@
-"""The cluster at a glance as plain data: what the monitor draws and `hashell status` prints as JSON and XML.
+"""Data classes of the status board, which the monitor draws and `hashell status` prints as JSON and XML.
 
-A board is a snapshot: building one reads a CIB, never a daemon, so it works alike for a live cluster, a file
-and a simulation.
+Building a board reads a CIB and never contacts a daemon, so it works the same for a live cluster, a file and a
+simulation.
 """
 
 from __future__ import annotations
@@ -26,38 +26,40 @@ if TYPE_CHECKING:
     from hashell.status.ring.nodelists import NodeLists
 
 
-#: Roles in which nobody is served yet, or any more.
+# Roles in which a resource provides no service.
 _NOT_UP = ("Stopped", "Starting", "Stopping")
-#: Roles that last as long as an operation.
+# Transitional roles, shown while an operation is pending.
 _UNDER_WAY = ("Starting", "Stopping", "Migrating", "Promoting", "Demoting")
-#: Of what the other part of a cluster may run.
+# Label for resources that another partition may be running.
 NOT_SEEN = "not seen from here"
-#: What the monitor of a service says that has ended by itself.
+# The monitor result for a service that exited unexpectedly.
 _DEAD = exit_words(OcfCode.NOT_RUNNING)
 
 
 @dataclass(frozen=True)
 class NodeView:
-    """One node. `state` is one of online, standby, maintenance, pending, offline, UNCLEAN, drawn."""
+    """The status of a node. `state` is online, standby, maintenance, pending, offline, UNCLEAN or drawn (only
+    configured).
+    """
 
     name: str
     id: str
     state: str
     dc: bool = False
-    kind: str = "member"  #: member, remote or guest; what is inside a bundle is a guest
+    kind: str = "member"  # member, remote or guest; bundle nodes are guests
     running: int = 0  #: active resource instances
-    within: str = ""  #: the resource that a guest ends with
+    within: str = ""  # the resource that hosts a guest node
     left: bool = False  #: the connection to a remote node was stopped on purpose
-    lost: bool = False  #: nobody hears of it, and it was not fenced yet
-    vanished: bool = False  #: it is offline and has not said that it stops, which without fencing nobody looks into
-    connecting: str = ""  #: the member that is trying to reach a remote node or guest
-    since: int = 0  #: when it began with that, epoch seconds, 0 = unknown
-    standby: bool = False  #: also where its state is something more urgent
-    fail_standby: bool = False  #: a failure has put it there (on-fail=standby)
-    maintenance: bool = False  #: also where its state is something more urgent
-    ill: str = ""  #: the attributes by which its health keeps services off it
-    cure: str = ""  #: the command that takes them back
-    puts_down: tuple[str, ...] = ()  #: what it still stops of the services that fell silent while it was cut off
+    lost: bool = False  # unreachable and not yet fenced
+    vanished: bool = False  # offline without a clean shutdown, while fencing is disabled
+    connecting: str = ""  # the cluster node that is connecting to this remote or guest node
+    since: int = 0  # start of that attempt in epoch seconds, 0 = unknown
+    standby: bool = False  # set even if `state` shows something more urgent
+    fail_standby: bool = False  # in standby because of on-fail=standby
+    maintenance: bool = False  # set even if `state` shows something more urgent
+    ill: str = ""  # the health attributes that ban resources from the node
+    cure: str = ""  # the command that deletes the worst of them
+    puts_down: tuple[str, ...] = ()  # lease-blocked resources that it must stop before rejoining
 
     @property
     def healthy(self) -> bool:
@@ -65,11 +67,11 @@ class NodeView:
 
     @property
     def can_start(self) -> bool:
-        """Whether `way_back` is enough; a lost remote node needs its machine first."""
+        """Whether a cluster command can bring the node online. A lost remote node needs its host to return first."""
         return self.kind != "remote" or self.left
 
     def way_back(self) -> str:
-        """The command that brings a node back that is offline; '' where another node decides it."""
+        """Return the command that brings this offline node back, or "" for a guest node."""
         if self.kind == "guest":
             return ""
         if self.kind == "remote":
@@ -79,7 +81,7 @@ class NodeView:
 
 @dataclass(frozen=True)
 class ResourceView:
-    """One resource or one instance of it; `depth` is its place in groups, clones and bundles (0 = top level)."""
+    """The status of a resource or instance. `depth` is its nesting level in groups, clones and bundles (0 = top)."""
 
     key: str  #: unique on the board
     id: str
@@ -88,27 +90,27 @@ class ResourceView:
     agent: str = ""  #: class:provider:type of a primitive
     role: str = ""  #: Started, Stopped, Promoted, Unpromoted, Starting …
     nodes: tuple[str, ...] = ()
-    left: tuple[str, ...] = ()  #: lost nodes that had it and are not fenced yet, while it runs elsewhere
+    left: tuple[str, ...] = ()  # lost, unfenced nodes that it has already failed over from
     target_role: str = ""
     managed: bool = True
     maintenance: bool = False
-    left_alone: bool = False  #: that runs and is in maintenance, or a part of it is
+    left_alone: bool = False  # an active part of it is in maintenance
     failed: bool = False
     blocked: bool = False
     orphan: bool = False
-    veiled: bool = False  #: access rules hide its configuration, so that nobody can say how it is
+    veiled: bool = False  # ACLs hide its configuration, so its state is unknown
     pending: str = ""
-    lost: bool = False  #: only lost nodes had it: nobody knows whether it still runs
-    idle: bool = False  #: it, or a part of it, is to run and does not
-    given_up: int = 0  #: primitives that have failed where they would run, in a clone of which others run
-    unled: bool = False  #: its instances run, one is to be promoted, and none is
-    coming: str = ""  #: what is about to end that: "start" (or a promotion), or "probe", as it may run already
-    rests: str = ""  #: what was stopped on purpose, so that it is not to run: itself, or something that it needs
-    demoted: bool = False  #: it has no primary, on purpose
-    ended: int = 0  #: when it was stopped last, of what rests, or demoted; epoch seconds, 0 = unknown
-    ticket: str = ""  #: that it needs, and this site has not
-    unseen: bool = False  #: it may run on members of which nobody knows here
-    unmonitored: int = 0  #: it runs and has no monitor for its role: a free interval for one, in seconds
+    lost: bool = False  # active only on lost nodes, so its state is unknown
+    idle: bool = False  # it, or a part of it, should run but is inactive
+    given_up: int = 0  # in a running clone, the number of primitives that failures keep stopped
+    unled: bool = False  # running, but without the promoted instance it should have
+    coming: str = ""  # the imminent action: "start" (including promotion) or "probe"
+    rests: str = ""  # the deliberately stopped resource that keeps it down: itself or a dependency
+    demoted: bool = False  # deliberately left without a promoted instance
+    ended: int = 0  # time of the deliberate stop or demotion in epoch seconds, 0 = unknown
+    ticket: str = ""  # a required ticket that this site lacks
+    unseen: bool = False  # it may be running in another partition
+    unmonitored: int = 0  # if it runs without a monitor for its role, an unused interval in seconds
 
     @property
     def problem(self) -> bool:
@@ -117,12 +119,12 @@ class ResourceView:
 
     @property
     def unwatched(self) -> bool:
-        """Whether nobody has looked since it was started, or since its maintenance began."""
+        """Whether the resource is active but unmonitored, because of maintenance or a missing monitor operation."""
         return bool(self.nodes) and (self.maintenance or self.left_alone or self.unmonitored > 0)
 
     @property
     def state(self) -> str:
-        """The role as far as it is known."""
+        """The role for display, qualified if it is unknown or out of date."""
         if self.coming == "probe" or self.unseen:
             return "Unknown"
         before = (self.maintenance or self.left_alone) and bool(self.nodes) and self.role not in _NOT_UP
@@ -130,11 +132,11 @@ class ResourceView:
 
     @property
     def serves(self) -> bool:
-        """Whether it runs for certain: neither lost nor failed, and started to the end."""
+        """Whether the resource is fully started and neither lost nor failed."""
         return bool(self.nodes) and not self.lost and not self.failed and self.role not in _NOT_UP
 
     def flags(self) -> list[str]:
-        """Marks shown behind the state, most urgent first."""
+        """Return the labels shown after the state, most urgent first."""
         disabled = self.target_role.lower() == "stopped"
         marks = {
             "FAILED": self.failed,
@@ -157,7 +159,9 @@ class ResourceView:
 
 
 def failure_text(operation: str, resource: str, node: str, result: str, reason: str, often: str = "") -> str:
-    """`monitor of db failed 3 times on node2 (Error occurred): the database is gone`, or `db died on node2`."""
+    """Describe a failure, such as `start of db failed 3 times on node2 (Error occurred): no disk` or `db died on
+    node2`.
+    """
     said = f": {reason}" if reason else ""
     if operation == "monitor" and result == _DEAD:
         return f"{resource} died{often} on {node}{said}"
@@ -166,7 +170,7 @@ def failure_text(operation: str, resource: str, node: str, result: str, reason: 
 
 @dataclass(frozen=True)
 class FailureView:
-    """One failed operation that the cluster still remembers."""
+    """A failed operation recorded in the CIB."""
 
     resource: str
     node: str
@@ -174,29 +178,29 @@ class FailureView:
     result: str  #: in words
     reason: str
     when: int  #: the last time, epoch seconds, 0 = unknown
-    count: int = 1  #: how often it failed there, as far as the cluster counts
-    refused: bool = False  #: a probe that only says that the agent cannot run there
-    parameter: str = ""  #: of the resource, that the reason names
-    log: str = ""  #: the file in which the service tells more, or the command that shows it, on that node
-    lately: int = 0  #: how often of these it failed from `began` until `when`, 0 = unknown
+    count: int = 1  # the fail count on that node
+    refused: bool = False  # a probe reporting only that the agent cannot run on that node
+    parameter: str = ""  # the resource parameter named in the reason
+    log: str = ""  # the service's log file on that node, or the command that shows it
+    lately: int = 0  # number of failures between `began` and `when`, 0 = unknown
     began: int = 0  #: epoch seconds
-    over: bool = False  #: the resource was started or stopped since, and may run there: it is no reason any more
+    over: bool = False  # superseded by a later start or stop, and the resource is not banned from the node
     output: str = ""  #: an excerpt of the output of the agent or unit
 
 
 @dataclass(frozen=True)
 class HeldView:
-    """A constraint that `move` or `ban` made and that is still in force."""
+    """An unexpired constraint created by `resource move` or `resource ban`."""
 
     id: str
     resource: str
     node: str
-    banned: bool  #: kept off the node, else drawn to it
-    until: str = ""  #: when its lifetime ends, "" = never by itself
-    promoted: bool = False  #: it is about where the resource is promoted, and not about where it runs
+    banned: bool  # a ban rather than a preference
+    until: str = ""  # expiry time, "" = never
+    promoted: bool = False  # applies only to the promoted role
 
     def text(self) -> str:
-        """What it does, and until when."""
+        """Describe the constraint's effect and expiry."""
         does = "is banned from" if self.banned else "prefers"
         if self.promoted:
             does = "cannot be promoted on" if self.banned else "prefers to be promoted on"
@@ -206,38 +210,38 @@ class HeldView:
 
 @dataclass(frozen=True)
 class ConfinedView:
-    """A service that rules keep off nodes that are up."""
+    """A resource that location constraints restrict to at most one available node."""
 
     resource: str
-    places: tuple[str, ...]  #: the one such node that is left, or none
+    places: tuple[str, ...]  # the remaining allowed node, if any
     rules: tuple[str, ...]
-    nodes: tuple[str, ...]  #: that it is kept off
+    nodes: tuple[str, ...]  # the nodes that it is banned from
 
     def text(self) -> str:
-        """`web-not-2 web-not-3 keep it off node2 node3`."""
+        """Describe the bans, such as `web-not-2 web-not-3 keep it off node2 node3`."""
         return f"{' '.join(self.rules)} keep{'s' * (len(self.rules) == 1)} it off {' '.join(self.nodes)}"
 
     def remedy(self) -> str:
-        """The command that opens one of the nodes to it."""
+        """Return the command that removes the first ban."""
         rule = self.rules[0]
         return f"resource clear {self.resource}" if rule.startswith("cli-") else f"configure delete {rule}"
 
 
 @dataclass(frozen=True)
 class Board:
-    """Everything one look shows."""
+    """The complete status of a cluster at one point in time."""
 
     cluster_name: str = ""
     dc: str = ""
     have_quorum: bool = False
-    partial: bool = False  #: access rules show this user a part: nobody can say how the cluster is
-    drawn: bool = False  #: a configuration without any state, which no cluster runs
+    partial: bool = False  # ACLs hide part of the CIB, so cluster health is unknown
+    drawn: bool = False  # a configuration file without node state
     maintenance: bool = False
     stonith_enabled: bool = True
-    unguarded: tuple[str, ...] = ()  #: nodes that no watchdog resets although the cluster counts on that
-    unfenced: tuple[tuple[str, Lack], ...] = ()  #: nodes that nobody can fence, and why
-    silent: tuple[tuple[str, str, int], ...] = ()  #: nodes, their daemons that do not answer, and since when
-    no_device: bool = False  #: it is enabled, and neither a device nor a watchdog fences anybody
+    unguarded: tuple[str, ...] = ()  # nodes that lack the watchdog that the cluster relies on
+    unfenced: tuple[tuple[str, Lack], ...] = ()  # nodes that cannot be fenced, and why
+    silent: tuple[tuple[str, str, int], ...] = ()  # (node, unresponsive daemon, since when)
+    no_device: bool = False  # fencing is enabled, but there is neither a device nor a watchdog
     version: tuple[int, int, int] = (0, 0, 0)
     last_change: str = ""
     changed_by: str = ""  #: the user who made it
@@ -245,66 +249,66 @@ class Board:
     resources: tuple[ResourceView, ...] = ()
     failures: tuple[FailureView, ...] = ()
     fencing: tuple[FencingEvent, ...] = ()
-    fenced: tuple[FencingEvent, ...] = ()  #: of these, what nodes are away since, and what was a few minutes ago
+    fenced: tuple[FencingEvent, ...] = ()  # the events that are recent or whose target is still offline
     held: tuple[HeldView, ...] = ()
-    unusable: tuple[tuple[str, str], ...] = ()  #: resources that no node can run, and what their agents say of it
-    stop_all: bool = False  #: an option keeps all resources stopped
-    no_quorum: str = ""  #: what the cluster does without quorum: stop, freeze, ignore …
+    unusable: tuple[tuple[str, str], ...] = ()  # resources that no node can run, with the probe result
+    stop_all: bool = False  # stop-all-resources
+    no_quorum: str = ""  # no-quorum-policy
     confined: tuple[ConfinedView, ...] = ()
-    resting_tickets: tuple[str, ...] = ()  #: that this site has, and does not use
-    #: Nodes and the devices that can fence them: the UNCLEAN ones, and where a device has failed the others too.
+    resting_tickets: tuple[str, ...] = ()  # granted tickets that are in standby
+    # The fence devices of each UNCLEAN node, and of all online nodes if a device has failed.
     fencers: tuple[tuple[str, tuple[str, ...]], ...] = ()
-    voters: tuple[tuple[str, bool], ...] = ()  #: nodes that only vote, and whether each is in the ring
-    shut_out: tuple[str, ...] = ()  #: nodes that try to join the ring in vain
+    voters: tuple[tuple[str, bool], ...] = ()  # each voter and whether it is a current member
+    shut_out: tuple[str, ...] = ()  # nodes that keep failing to join the membership
     membership: Membership = field(default_factory=Membership)
     risks: tuple[Problem, ...] = ()  #: missing replicas and, in the monitor, failed health checks
     storage: tuple[StorageReport, ...] = ()
-    lists: NodeLists | None = None  #: the nodes of corosync.conf and of the ring, as the node has them that is asked
-    turns: tuple[Turn, ...] = ()  #: what a migration or an upgrade is at
-    lease: LeaseView | None = None  #: of the node that is asked, if it is mute or has none though leases are wanted
-    kept: str = ""  #: the older feature set that nodes of ours keep to
-    warnings: tuple[tuple[str, str, str], ...] = ()  #: objects whose configuration may fail them, why, and what helps
+    lists: NodeLists | None = None  # the queried node's configured and running node lists
+    turns: tuple[Turn, ...] = ()  # the current steps of a rolling migration or upgrade
+    lease: LeaseView | None = None  # of the queried node, if it is blocked or lacks a configured lease
+    kept: str = ""  # the older feature set that hashell nodes are held at
+    warnings: tuple[tuple[str, str, str], ...] = ()  # configuration warnings: object id, message and remedy
     waits: tuple[Wait, ...] = ()  #: as the DC publishes them
-    foreign_dc: bool = False  #: a node of Pacemaker's leads nodes of ours
+    foreign_dc: bool = False  # the DC runs Pacemaker, while the queried node runs hashell
 
     @property
     def leader(self) -> str:
-        """The DC in a word; a user who sees only a part cannot know it."""
+        """The DC for display: its name, NONE, ? if ACLs hide it, or - for a configuration without state."""
         return "?" if self.partial else "-" if self.drawn else self.dc or "NONE"
 
     @property
     def changed_at(self) -> float:
-        """When the configuration was written last, in epoch seconds; 0 where nobody says."""
+        """The time of the last configuration change in epoch seconds, or 0 if unknown."""
         try:
             return time.mktime(time.strptime(self.last_change, "%a %b %d %H:%M:%S %Y"))
         except (ValueError, OverflowError):
             return 0.0
 
     def served(self) -> tuple[int, int]:
-        """How many resources run for certain, and how many there are; a clone of which nothing is there is one."""
+        """Return the number of running, monitored resources and the total. A fully stopped clone counts as one."""
         ends = self._ends()
         given_up = sum(r.given_up for r in self.resources)
         return sum(r.serves and not r.unwatched for r in ends), len(ends) + given_up
 
     def unwatched(self) -> int:
-        """How many more are only known to have run when somebody looked last."""
+        """Return the number of resources that were last known to be running but are not monitored."""
         return sum(r.serves and r.unwatched for r in self._ends())
 
     def probed(self) -> int:
-        """How many nobody knows of whether they run, until the nodes have answered."""
+        """Return the number of resources whose state is unknown until their probes finish."""
         return sum(r.coming == "probe" for r in self._ends())
 
     @property
     def unseen(self) -> tuple[str, ...]:
-        """The members that a part without quorum, or without a DC, does not reach: they may have both, and serve."""
+        """The nodes unreachable from a partition without quorum or DC. They may have both and be running resources."""
         known = (self.have_quorum and self.dc) or self.partial or self.drawn
         members = [] if known else [n for n in self.nodes if n.kind == "member"]
-        # A node of Pacemaker that is cut off and was not the DC has all others but that one down as stopped in order.
+        # An isolated Pacemaker node that was not DC records all peers except the DC as cleanly shut down.
         states = ("UNCLEAN", "offline") if any(n.vanished for n in members) else ("UNCLEAN",)
         return tuple(n.name for n in members if n.state in states)
 
     def unknown(self) -> int:
-        """How many may run on those."""
+        """Return the number of resources that may be running in another partition."""
         return sum(r.unseen for r in self._ends())
 
     def _ends(self) -> list[ResourceView]:
@@ -312,7 +316,7 @@ class Board:
         return [r for r, after in zip(known, [*known[1:], None]) if after is None or after.depth <= r.depth]
 
     def highest(self, is_wanted: Callable[[ResourceView], bool]) -> list[ResourceView]:
-        """The resources that are wanted, without those inside of another one of them."""
+        """Return the outermost resources that satisfy `is_wanted`."""
         found: list[ResourceView] = []
         within: int | None = None
         for view in self.resources:
@@ -323,32 +327,32 @@ class Board:
         return found
 
     def lost(self) -> set[str]:
-        """The nodes that can stop nothing, and on which nothing is known to be stopped."""
+        """Return the names of nodes that are unreachable and not yet fenced."""
         return {node.name for node in self.nodes if node.lost}
 
     def on(self, node: str) -> list[str]:
-        """The primitives that are on a node, also those that are failed, blocked or still stopping there."""
+        """Return the primitives active on a node, including failed, blocked and stopping ones."""
         return list(dict.fromkeys(r.id for r in self.resources if r.kind == "primitive" and node in r.nodes))
 
     def put_in_standby(self, name: str) -> str:
-        """The resource whose failure keeps a node in standby until it is cleaned up; '' for none."""
+        """Return the resource whose failure keeps node `name` in standby until cleanup, or ""."""
         failed = any(node.name == name and node.fail_standby for node in self.nodes)
         return next((each.resource for each in self.failures if failed and each.node == name), "")
 
     def parts(self, whole: ResourceView) -> set[str]:
-        """The names of a resource and of all that is in it, without the numbers of instances."""
+        """Return the ids of a resource and its descendants, without instance numbers."""
         after = self.resources[self.resources.index(whole) + 1 :]
         inside = itertools.takewhile(lambda view: view.depth > whole.depth, after)
         return {view.id.partition(":")[0] for view in (whole, *inside)}
 
     def is_moving(self, held: HeldView) -> bool:
-        """Whether the cluster is at it to bring a resource to where a constraint draws it."""
+        """Return whether the cluster is still carrying out the move that the constraint requests."""
         if held.banned:
             return False
         return self.is_busy(held.resource) or any(view.coming == "start" for view in self._inside(held.resource))
 
     def is_busy(self, name: str) -> bool:
-        """Whether an operation is under way that changes the state of a resource, or of something in it."""
+        """Return whether the resource or one of its descendants is changing state."""
         return any(view.role in _UNDER_WAY for view in self._inside(name))
 
     def _inside(self, name: str) -> list[ResourceView]:
@@ -356,11 +360,11 @@ class Board:
         return [view for view in self.resources if view.id.partition(":")[0] in names]
 
     def primaries(self, name: str) -> list[str]:
-        """The nodes on which a resource is promoted. Where it has some, these are what a move is about."""
+        """Return the nodes on which the resource is promoted."""
         return [node for node, promoted in self.places(name).items() if promoted]
 
     def places(self, name: str) -> dict[str, bool]:
-        """The nodes on which a resource or an instance of it is active, and whether it is promoted there."""
+        """Map each node on which the resource is active to whether it is promoted there."""
         found: dict[str, bool] = {}
         depth = -1
         for view in self.resources:

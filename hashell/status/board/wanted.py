@@ -1,4 +1,4 @@
-"""What is to run and does not, as far as configuration and history tell it; `why` has the reasons."""
+"""Detection of resources that should be running or promoted but are not. The `why` package finds the reasons."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ from hashell.status.board.views import Board, ResourceView
 
 
 def idle_parts(ws: WorkingSet, rests: Collection[str] = ()) -> set[str]:
-    """The keys of all resources, and of parts of them, that are to run and are not even begun anywhere.
+    """Return the keys of resources and their parts that should run but are not active on any node.
 
-    Of a clone or bundle that is when none of its instances runs: how many nodes may have one is not asked.
-    rests: the keys of what is not to run.
+    A clone or bundle counts only if none of its instances is active. `rests` holds the keys of deliberately stopped
+    resources.
     """
     if ws.stop_all:
         return set()
@@ -43,25 +43,26 @@ def _is_begun(leaf: Resource) -> bool:
 
 
 def _is_to_run(leaf: Resource) -> bool:
-    """Guests are left out: what they run in is a resource of its own."""
+    """Return whether a primitive should run. Guest node connections are represented by their container resource."""
     if leaf.removed or (leaf.is_remote_connection and leaf.launcher is not None):
         return False
     return parse_role(leaf.meta.get("target-role")) != Role.STOPPED and not missing_ticket(leaf)
 
 
 def is_unled(rsc: Resource) -> bool:
-    """Whether a promotable clone runs, is to be promoted somewhere, and is so nowhere, as far as anybody can say."""
+    """Return whether a running promotable clone should have a promoted instance but has none."""
     if not rsc.promotable or rsc.variant != Variant.CLONE or rsc.clone.promoted_max < 1 or is_disabled(rsc):
         return False
     active = [leaf for leaf in rsc.leaves() if leaf.active_nodes]
     leaves = [leaf for leaf in active if any(node.online for node in leaf.active_nodes)]
-    if not leaves or any(leaf.orig_role == Role.PROMOTED for leaf in active):  # one on a lost node may still be
+    # one on a lost node may still be promoted
+    if not leaves or any(leaf.orig_role == Role.PROMOTED for leaf in active):
         return False
     return not any(missing_ticket(leaf, promoted=True) or is_disabled(leaf) for leaf in leaves)
 
 
 def with_given_up(board: Board, ws: WorkingSet) -> Board:
-    """The board on which a clone tells how many instances there would be without those that have failed for good."""
+    """Return the board with each clone showing how many instances it lacks because of migration-threshold."""
     missing = {top.id: _given_up(ws, top) for top in ws.resources if top.variant == Variant.CLONE} if ws.failed else {}
     if not any(missing.values()):
         return board
@@ -76,7 +77,7 @@ def _short_of(view: ResourceView, count: int) -> ResourceView:
 
 
 def _given_up(ws: WorkingSet, rsc: Resource) -> int:
-    """How many more of the primitives in a clone would run if they had not failed on nodes that are there."""
+    """Return how many of a clone's primitives migration-threshold keeps off the available nodes."""
     if is_disabled(rsc):
         return 0
     spares = [child for child in rsc.children if not any(map(_is_begun, child.leaves()))]
@@ -88,7 +89,7 @@ def _given_up(ws: WorkingSet, rsc: Resource) -> int:
 
 
 def missing_ticket(leaf: Resource, promoted: bool = False) -> str:
-    """The ticket that a resource needs for running, or for being promoted, and that this site has not; ""."""
+    """Return a ticket that this site lacks and the resource needs to run (or to be `promoted`), or ""."""
     above: Resource | None = leaf
     while above is not None:
         for one in above.ticket_constraints:

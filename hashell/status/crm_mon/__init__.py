@@ -1,1 +1,1 @@
-"""The status of a cluster as crm_mon prints it once: as text, page, XML or JSON."""
+"""One-shot status reports in crm_mon's format, as text, HTML, XML or JSON."""

@@ -1,4 +1,4 @@
-"""What a status report is made from: a cluster, a CIB, or what was last known of a cluster that does not answer."""
+"""Input for a status report, from a live cluster, a CIB, or the last known state of an unreachable cluster."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 @dataclass(kw_only=True)
 class Facts:
-    """The model of a CIB, the CIB as it was read, what the fencer knows, and what is wanted."""
+    """The input of a status report: the raw and unpacked CIB, daemon state and display options."""
 
     ws: WorkingSet
     cib: etree._Element
@@ -40,12 +40,14 @@ class Facts:
     request: str
     beside: Beside = field(default_factory=Beside)
     host: str = ""
-    stale: str = ""  #: why this is not the state of now, and whose it is; '' for the state of now
+    stale: str = ""  # why the state is out of date and where it came from; "" if current
     daemons: str = ""  #: state of pacemakerd, for live clusters: running, shutting_down …
-    pace: Pace | None = None  #: knows how quickly things fail, for live clusters
+    pace: Pace | None = None  # failure rates, for live clusters
 
     def board(self) -> Board:
-        """For problems and notices. Lost tickets count even where the lists, like crm_mon's, say nothing of them."""
+        """Build the board for problems and notices. Lost tickets count even if the listing, like crm_mon's, ignores
+        them.
+        """
         with_all = _with_constraints(self.display) or self.cib.find("configuration/constraints/rsc_ticket") is None
         if with_all and not (self.beside.lease and self.beside.lease.silent):
             board = board_of(self.ws, self.cib, self.beside)
@@ -59,9 +61,9 @@ class Facts:
 
 
 async def gather(cluster: Cluster, display: Display, request: str) -> Facts:
-    """Facts of a connected cluster; without a fencer its part is empty.
+    """Collect report input from a connected cluster. Without a fencer, the fencing history is empty.
 
-    Raises HashellError when the CIB cannot be had or used.
+    Raises HashellError if the CIB cannot be read or is invalid.
     """
     beside, cib = await ask_beside(cluster)
     silent = beside.lease.silent if beside.lease is not None else ()
@@ -70,14 +72,14 @@ async def gather(cluster: Cluster, display: Display, request: str) -> Facts:
     if isinstance(cluster.source, LiveSource):
         import socket
 
-        # An embedded node is not called as the machine is.
+        # An embedded node's name differs from the host name.
         facts.pace = Pace(cluster.source)
         facts.daemons, facts.host = "running", cluster.source.settings.name or socket.gethostname()
     return facts
 
 
 def facts_then(known: LastKnown, display: Display, request: str) -> Facts:
-    """Facts of what was last known of a cluster that does not answer, marked as such."""
+    """Return report input for the last known state of an unreachable cluster, marked as stale."""
     facts = facts_of(known.cib, display, known.when, request)
     facts.stale = known.words
     return facts
@@ -90,15 +92,15 @@ def facts_of(
     request: str = "hashell monitor --once",
     silent: Collection[int] = (),
 ) -> Facts:
-    """Facts of a CIB alone. now: epoch seconds. silent: as in `read_status`.
+    """Return report input for a CIB alone. `now` and `silent` are as in `read_status`.
 
-    Raises HashellError for one that the policy engine refuses.
+    Raises HashellError if the scheduler rejects the CIB.
     """
     ws = read_status(cib, now, silent)
     if not ws.accepted:
         raise HashellError(*ws.messages, exit_code=ExitCode.OLD)
     if _with_constraints(display):
-        unpack_constraint_section(ws)  # as the original does: what lost tickets fence is unclean only then
+        unpack_constraint_section(ws)  # as in crm_mon, only then does a lost ticket make nodes unclean
     return Facts(ws=ws, cib=cib, display=display, now=now, request=request)
 
 

@@ -1,4 +1,4 @@
-"""Fencing in a status report: what is pending, what failed, what succeeded."""
+"""The fencing sections of a status report: pending, failed and successful actions."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _WORDS = {"reboot": "reboot", "off": "turning off", "on": "unfencing"}
 
 
 def write_fencing(facts: Facts, out: Outline) -> None:
-    """Failed, pending and, from level 2 on, successful actions; level 1 and 2 have the newest of each kind only."""
+    """Write failed, pending and (from level 2) successful fencing actions. Below level 3, repeats are omitted."""
     level = facts.display.fencing_level
     if not level:
         return
@@ -41,7 +41,7 @@ def write_fencing(facts: Facts, out: Outline) -> None:
 
 
 def _newest(events: Sequence[FencingEvent]) -> list[FencingEvent]:
-    """Of actions that are alike in target, action, state and who did it for whom, only the newest."""
+    """Keep only the newest of completed actions with the same target, action, state, delegate and requester."""
     seen: set[tuple[str, ...]] = set()
     kept = []
     for event in events:
@@ -66,7 +66,7 @@ def describe_event(event: FencingEvent, completed: str, *, last: bool) -> str:
 
 
 def fence_event(event: FencingEvent, completed: str) -> etree._Element:
-    """One action as XML; completed: when it ended, "" to leave that out."""
+    """Return a fencing action as XML. The completion time is omitted if `completed` is ""."""
     element = etree.Element(
         "fence_event",
         action=event.action,
@@ -82,7 +82,7 @@ def fence_event(event: FencingEvent, completed: str) -> etree._Element:
 
 
 def add_fencing(facts: Facts, root: etree._Element) -> None:
-    """The section `fence_history`; only where a fencer was asked and has something to say."""
+    """Add the `fence_history` section, unless the history is empty."""
     if not facts.beside.fencing:
         return
     section = etree.SubElement(root, "fence_history")

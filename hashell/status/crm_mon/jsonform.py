@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from lxml import etree
 
-#: Elements that stand once: a member that is an object. All others are lists, so that one entry looks like many.
+# Elements that occur once and become objects. All others become lists, even with a single entry.
 _SINGLE = frozenset(
     {
         "summary",
@@ -29,7 +29,7 @@ _TEXTS = frozenset({"name", "id", "version", "value", "time", "exitreason", "ori
 
 
 def report_json(element: etree._Element) -> dict[str, Any]:
-    """The members of an element; numbers and booleans are JSON's own but in names, ids and attribute values."""
+    """Convert a report element to a JSON object, with native numbers and booleans except in free-text fields."""
     out: dict[str, Any] = {name: _value(name, value) for name, value in map(_plain, element.attrib.items())}
     for child in element:
         tag = str(child.tag)

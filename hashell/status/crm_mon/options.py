@@ -9,7 +9,7 @@ from hashell.status.listing.display import Display
 
 
 def add_options(add: Callable[..., object]) -> None:
-    """add: the `add_argument` of a parser, or of a group in it."""
+    """Register crm_mon's display options through `add`, the `add_argument` method of a parser or group."""
 
     def switch(short: str, long: str, text: str) -> None:
         add(short, long, action="store_true", help=text)
@@ -47,7 +47,7 @@ def add_options(add: Callable[..., object]) -> None:
 
 
 def display_of(options: argparse.Namespace, form: str) -> Display:
-    """What to show. XML and JSON always have every section."""
+    """Return the display settings for parsed options. XML and JSON always include every section."""
     everything = form in ("xml", "json")
     return Display(
         inactive=options.inactive or everything,

@@ -1,4 +1,4 @@
-"""One status report in one of its forms."""
+"""Rendering of a complete status report in each output format."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from hashell.status.listing.resourcelist import write_resources
 
 
 def status_report(facts: Facts, form: str) -> str:
-    """The whole report; `form` is text, html, xml or json."""
+    """Render the status report. `form` is text, html, xml or json."""
     if form == "text":
         return str(_written(facts, Outline()))
     if form == "html":
@@ -40,10 +40,10 @@ def status_report(facts: Facts, form: str) -> str:
 
 
 def full_report(facts: Facts, form: str, directed: Callable[[str], str] = str) -> str:
-    """The report, and what needs attention behind it, which crm_mon does not say.
+    """Render the status report followed by problems and notices, which crm_mon does not have.
 
-    directed: writes the commands in a text as they are typed where it is read.
-    XML goes without, because Pacemaker's schema has no place for it, and so do pages.
+    `directed` adapts the commands in a message to the front end. HTML omits the additions, as does XML, because
+    Pacemaker's schema has no place for them.
     """
     if form in ("xml", "html"):
         return status_report(facts, form).rstrip("\n")
@@ -63,7 +63,7 @@ def full_report(facts: Facts, form: str, directed: Callable[[str], str] = str) -
 
 
 def list_of_resources(cib: etree._Element) -> str:
-    """All resources with their states, and nothing else."""
+    """Render only the `Full List of Resources` section."""
     out = Outline()
     out.begin("Full List of Resources")
     write_resources(read_status(cib, time.time()), out, Display(lost=True))

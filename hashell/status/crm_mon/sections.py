@@ -1,4 +1,4 @@
-"""The lists of a status report behind the resources: operations, fencing, tickets and bans."""
+"""The operations, tickets and bans sections of a status report."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ if TYPE_CHECKING:
 
 
 class HistoryLine:
-    """What the history of one node knows about one resource, as far as it is shown."""
+    """The displayed operation history of one resource on one node."""
 
     def __init__(self, node: Node, name: str, rsc: Resource, entries: list[Entry]) -> None:
         self.node, self.name, self.rsc, self.entries = node, name, rsc, entries
 
 
 def histories(facts: Facts) -> Iterator[tuple[Node, list[HistoryLine]]]:
-    """The nodes that are online and have something to show, in the order of the status section."""
+    """Yield each online node that has operations to show, with its histories, in status section order."""
     for node in nodes_with_state(facts.ws):
         lines = []
         for name, rsc, lrm in node_histories(facts.ws, node):
@@ -41,7 +41,7 @@ def histories(facts: Facts) -> Iterator[tuple[Node, list[HistoryLine]]]:
 
 
 def _shown_entries(lrm: etree._Element) -> list[Entry]:
-    """Without probes that found nothing, notifications and operations that failed later on."""
+    """Return a resource's sorted history entries, except notifications and probes that found it stopped."""
     entries = [Entry(xml) for xml in lrm.iterchildren("lrm_rsc_op")]
     entries.sort(key=cmp_to_key(compare_entries))
     return [e for e in entries if e.task != "notify" and not (e.is_probe() and e.xml_rc == 7)]
@@ -94,7 +94,7 @@ def write_tickets(facts: Facts, out: Outline) -> None:
 
 
 def bans(facts: Facts) -> Iterator[tuple[str, Resource, Node, int, bool]]:
-    """Constraints that keep a resource from a node: id, resource, node, score, only in the promoted role."""
+    """Yield each negative location score as (constraint id, resource, node, score, promoted role only)."""
     from hashell.stack.pengine.kinds import Role
 
     for location in reversed(facts.ws.location_constraints):

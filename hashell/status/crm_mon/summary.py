@@ -1,4 +1,4 @@
-"""The head of a status report: stack, DC, quorum, times, numbers of nodes and resources."""
+"""The summary of a status report: stack, DC, quorum, timestamps, and node and resource counts."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Head:
-    """The facts of the summary as words."""
+    """The fields of the cluster summary, formatted for display."""
 
     name: str
     stack: str
@@ -52,13 +52,13 @@ def head_of(facts: Facts) -> Head:
 
 
 def _mixed(facts: Facts) -> bool:
-    """Whether the full nodes that are online say different feature sets."""
+    """Return whether the online cluster nodes report different feature sets."""
     versions = [n.attrs.get("#feature-set") or "" for n in facts.ws.nodes if n.online and not n.is_pacemaker_remote()]
     return any(version != versions[0] for version in versions)
 
 
 def write_summary(facts: Facts, out: Outline) -> None:
-    """The list `Cluster Summary`; without headers nothing but that there is no DC."""
+    """Write the `Cluster Summary` section. With headers hidden, report only a missing DC."""
     head = head_of(facts)
     if not facts.display.headers:
         if facts.ws.dc_node is None:
@@ -95,7 +95,7 @@ def _write_mode(facts: Facts, out: Outline) -> None:
 
 
 def _pair(out: Outline, name: str, *value: str, gap: str = " ") -> None:
-    """A name and a value, whose pieces are spans of their own on a page."""
+    """Write a labelled value. In HTML, each piece of the value gets its own span."""
     out.item(f"{name}:{gap}{''.join(value)}", spans=[("bold", f"{name}: "), *(("", piece) for piece in value)])
 
 

@@ -28,7 +28,7 @@ API_VERSION = "2.38"
 
 
 def report_xml(facts: Facts) -> etree._Element:
-    """`<pacemaker-result>` with every section that has something in it."""
+    """Return the `<pacemaker-result>` element with all non-empty sections."""
     root = etree.Element("pacemaker-result", {"api-version": API_VERSION, "request": facts.request})
     _add_summary(facts, root)
     _add_nodes(facts, root)

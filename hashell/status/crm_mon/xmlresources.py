@@ -23,7 +23,7 @@ def word(flag: bool) -> str:
 
 
 def add_resources(facts: Facts, root: etree._Element) -> None:
-    """All resources; with `by_node` those that do not run in all their parts."""
+    """Add the `resources` section. With `by_node`, it lists only resources that are not fully active."""
     resources = etree.Element("resources")
     for rsc in facts.ws.resources:
         if is_wanted(rsc, facts.display, brief=False):

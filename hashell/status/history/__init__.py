@@ -1,1 +1,1 @@
-"""What a cluster did: saved inputs of the policy engine, logs and transitions, of one node or of all."""
+"""Cluster history: scheduler inputs, logs and transitions from one or all nodes."""

@@ -1,4 +1,4 @@
-"""Unpacking what somebody else has packed: a report, or the records of another node."""
+"""Safe extraction of untrusted archives: reports and history fetched from other nodes."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from pathlib import Path, PurePosixPath
 
 
 def unpack(tar: tarfile.TarFile, folder: Path) -> None:
-    """Write the files of an archive below `folder`, and nothing else. Raises tarfile.TarError and OSError.
+    """Extract an archive without writing outside `folder`. Raises tarfile.TarError and OSError.
 
-    Links and devices are left out. Python has a filter for this from 3.11.4 on; Debian 12 has 3.11.2.
+    Links and devices are skipped. Python's extraction filter needs 3.11.4, but Debian 12 has 3.11.2.
     """
     tar.extraction_filter = getattr(tarfile, "data_filter", None)
     for member in tar:

@@ -1,4 +1,4 @@
-"""Where unpacked reports and the records of other nodes stay, so that the paths that commands print go on existing."""
+"""A cache for extracted reports and fetched history, so that paths printed by commands remain valid."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from pathlib import Path
 from hashell.settings import cache_dir
 
 _OWNED = re.compile(r"of-(\d+)-")
-_KEPT = 7 * 86400.0  #: seconds after which nobody looks at a path any more
+_KEPT = 7 * 86400.0  # seconds after which an unused directory is deleted
 
 
 def cache_folder() -> Path:
-    """A folder of the user's own, which is made; a temporary one where there is no place for it."""
+    """Create and return the user's history cache directory, or a temporary directory if that is not writable."""
     folder = cache_dir(os.environ) / "records"
     try:
         folder.mkdir(parents=True, exist_ok=True, mode=0o700)
@@ -29,7 +29,7 @@ def cache_folder() -> Path:
 
 
 def new_folder() -> Path:
-    """An empty folder for this process alone. It stays; of those whose process has ended the newest does."""
+    """Create an empty cache directory for this process. Of those left by exited processes, keep only the newest."""
     base = cache_folder()
     ended = []
     for old in base.iterdir():
@@ -47,7 +47,9 @@ def new_folder() -> Path:
 
 
 def kept_folder(name: str, fill: Callable[[Path], None]) -> Path:
-    """The folder of that name, filled when it is first needed. What `fill` raises is handed on, and nothing is left."""
+    """Return the cache directory `name`, populating it with `fill` on first use. If that raises, nothing is left
+    behind.
+    """
     target = cache_folder() / name
     if not target.is_dir():
         made = new_folder()
@@ -56,7 +58,7 @@ def kept_folder(name: str, fill: Callable[[Path], None]) -> Path:
             made.rename(target)
         except BaseException:
             shutil.rmtree(made, ignore_errors=True)
-            if not target.is_dir():  # else somebody else was faster
+            if not target.is_dir():  # otherwise another process created it first
                 raise
     os.utime(target)
     return target

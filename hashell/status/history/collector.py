@@ -1,12 +1,12 @@
-"""Packs what one node keeps of the past: logs, scheduler inputs, configuration and state, as a tar stream.
+"""A standalone script that writes a node's logs, scheduler inputs, configuration and state as a tar stream.
 
-It is sent to each node and run there by `python3 -`, also where hashell is not installed. So it uses the standard
-library alone, and nothing newer than Python 3.7.
+It is piped to `python3 -` on each node, where hashell may not be installed, so it uses only the standard library of
+Python 3.7.
 
-Its one argument is JSON: `start` and `end` (epoch seconds), `inputs` (folder), `logs` (glob patterns), `files`, `skip`
-(patterns of names that are left out), `units` (whose journal is read), `programs` (whose words are looked for in the
-journal or else in `syslogs`, however they were started) and `commands` (name: words). The last member of the stream,
-`collected.json`, has what could not be read.
+Its single argument is a JSON object: `start` and `end` (epoch seconds), `inputs` (a directory), `logs` (glob patterns),
+`files`, `skip` (name patterns to omit), `units` (whose journal is read), `programs` (whose messages are taken from the
+journal, or else from `syslogs`, however they were started) and `commands` (name: argument list). The last archive
+member, `collected.json`, lists the unreadable paths.
 """
 
 from __future__ import annotations
@@ -28,17 +28,17 @@ import time
 import zlib
 from typing import Any
 
-#: The first bytes of an answer, so that whoever waits knows that the node is at work.
+# Sent first, to show the client that collection has started.
 GREETING = b"hashell-collector\n"
 LOG_BYTES = 64 << 20
-#: The program that a line of the system's log is from.
+# Matches the program name in a syslog line.
 SPEAKER = re.compile(rb" ([^ :\[\]]+)(?:\[\d+\])?: ")
 _SECONDS = 20
 _PACKED: dict[str, Any] = {".gz": gzip.open, ".bz2": bz2.open, ".xz": lzma.open}
 
 
 def end_of(path: str) -> tuple[bytes, bool]:
-    """The last 64 MiB of a log, unpacked if it is packed, and whether that is all of it. Raises OSError, ValueError."""
+    """Return a log's last 64 MiB, decompressed, and whether it is complete. Raises OSError and ValueError."""
     suffix = os.path.splitext(path)[1]
     with _PACKED.get(suffix, open)(path, "rb") as file:
         if suffix not in _PACKED:
@@ -54,13 +54,13 @@ def end_of(path: str) -> tuple[bytes, bool]:
 
 
 class Collector:
-    """One answer. Names in the stream are those of the files, without folders."""
+    """Writes one node's history to a tar stream, naming the members without their source directories."""
 
     def __init__(self, wanted: dict[str, Any], tar: tarfile.TarFile) -> None:
         self.wanted, self.tar = wanted, tar
         self.names: set[str] = set()
         self.unreadable: list[list[str]] = []  #: pairs of path and reason
-        self.cut: list[str] = []  #: logs of which only the end is there
+        self.cut: list[str] = []  # logs that were truncated
 
     def run(self) -> None:
         for pattern in self.wanted["logs"]:
@@ -83,7 +83,7 @@ class Collector:
         self.add("collected.json", json.dumps(about).encode(), time.time())
 
     def hidden(self, pattern: str) -> list[str]:
-        """Note the folder of a pattern if it lets nobody look."""
+        """Record the directory of an unmatched glob pattern if it is unreadable, and return no paths."""
         self.names_in(os.path.dirname(pattern))
         return []
 
@@ -103,7 +103,7 @@ class Collector:
     def add(self, name: str, data: bytes, when: float) -> None:
         if any(fnmatch.fnmatchcase(os.path.basename(name), p) for p in self.wanted["skip"]):
             return
-        while name in self.names:  # files of one name in several folders
+        while name in self.names:  # same file name in different directories
             name += "+"
         self.names.add(name)
         entry = tarfile.TarInfo(name)
@@ -111,7 +111,7 @@ class Collector:
         self.tar.addfile(entry, io.BytesIO(data))
 
     def log(self, path: str) -> None:
-        """The end of a log that was written to in the period; packed ones are unpacked."""
+        """Add the tail of a log, decompressed, if it was modified since the start of the period."""
         try:
             if not os.path.isfile(path) or os.path.getmtime(path) < self.wanted["start"]:
                 return
@@ -138,12 +138,12 @@ class Collector:
             try:
                 when = os.path.getmtime(path)
             except OSError:
-                continue  # thrown away meanwhile
+                continue  # deleted meanwhile
             if re.match(r"pe-(input|warn|error)-\d+", name) and self.wanted["start"] <= when <= self.wanted["end"]:
                 self.file(path, "pengine/" + name)
 
     def output(self, words: list[str], errors: int = subprocess.STDOUT) -> bytes | None:
-        """What a command prints; None where it is not installed."""
+        """Return a command's output, or None if it cannot be run."""
         try:
             done = subprocess.run(
                 words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors, timeout=_SECONDS
@@ -155,7 +155,7 @@ class Collector:
         return done.stdout
 
     def journal(self) -> bool:
-        """The journal of the cluster's services, and of its programs that run outside of them; False without any."""
+        """Add the journal entries of the cluster's units and programs, and return whether there were any."""
         words = [
             "journalctl",
             "--quiet",
@@ -179,7 +179,7 @@ class Collector:
         return bool(known or further)
 
     def syslog(self) -> None:
-        """What the cluster's programs have said to the system's log, and nothing of others."""
+        """Add the syslog lines written by the cluster's programs."""
         programs = {name.encode() for name in self.wanted["programs"]}
         for path in sorted(path for pattern in self.wanted["syslogs"] for path in glob.glob(pattern)):
             try:

@@ -1,4 +1,4 @@
-"""What all nodes of a cluster keep of the past, fetched from them at once, and an answer for those that are silent."""
+"""Parallel fetching of history from all nodes, with a diagnosis for each node that fails."""
 
 from __future__ import annotations
 
@@ -21,25 +21,28 @@ from hashell.settings import NodeSettings
 from hashell.status.history import collector
 from hashell.status.history.archive import unpack
 
-#: Whose words are in the journal, besides those of the ring and the resource manager of either make.
+# The systemd units whose journal is collected.
 UNITS = ("hashelld", "corosync", "pacemaker", "corosync-qdevice", "corosync-qnetd", "sbd", "booth@*")
-#: The names under which the programs of a cluster speak in the journal and in syslog. A new corosync.conf has Corosync
-#: write there alone.
+# The names under which cluster programs log to the journal and syslog. With a new corosync.conf, Corosync logs nowhere
+# else.
 PROGRAMS = (
     "corosync", "corosync-qdevice", "corosync-qnetd", "pacemakerd", "pacemaker-based", "pacemaker-attrd",
     "pacemaker-fenced", "pacemaker-execd", "pacemaker-controld", "pacemaker-schedulerd", "hashelld", "sbd", "boothd",
 )  # fmt: skip
 SYSLOGS = ("/var/log/syslog*", "/var/log/messages*")
 _CONNECT_SECONDS = 5
-_BEGIN_SECONDS = 30.0  #: from a connection to the first byte, on a machine that is busy
+_BEGIN_SECONDS = 30.0  # from connecting to the first byte, allowing for a busy host
 _STALL_SECONDS = 90.0
 _CHUNK = 1 << 18
-Progress = Callable[[str, int, bool], None]  #: told of a node, how many bytes it has sent, and whether that is all
+Progress = Callable[[str, int, bool], None]  # called with the node, the bytes received, and whether it is done
 
 
 @dataclass(frozen=True)
 class Wanted:
-    """What is asked of every node. start, end: epoch seconds; extra: further logs; skip: patterns of names."""
+    """The history to fetch from each node, from `start` to `end` (epoch seconds).
+
+    `extra` lists additional logs, and `skip` patterns of file names to omit.
+    """
 
     start: float
     end: float
@@ -48,7 +51,7 @@ class Wanted:
     commands: dict[str, list[str]] = field(default_factory=dict)
 
     def of(self, settings: NodeSettings) -> dict[str, Any]:
-        """The collector's argument for one node."""
+        """Return the collector script's argument for one node."""
         return {
             "start": self.start,
             "end": self.end,
@@ -65,7 +68,7 @@ class Wanted:
 
 @dataclass(frozen=True)
 class Answer:
-    """What came of one node: a folder with its files, or the reason why there is none."""
+    """The result of fetching from one node: a directory with its files, or the reason for failure."""
 
     node: str
     folder: Path
@@ -75,21 +78,21 @@ class Answer:
     cut: tuple[str, ...] = ()
     user: str = ""
     size: int = 0
-    offset: float | None = None  #: seconds that its time of day is ahead of UTC
+    offset: float | None = None  # the node's UTC offset in seconds
 
 
 def log_folders(settings: NodeSettings) -> list[Path]:
-    """Where a node's logs are: ours, or Pacemaker's and Corosync's."""
+    """Return a node's log directories for hashell, Pacemaker and Corosync."""
     if settings.embedded:
         return [settings.log_dir]
     return [settings.log_dir, Path("/var/log/pacemaker"), Path("/var/log/cluster"), Path("/var/log/corosync")]
 
 
 class Gathering:
-    """Asks nodes for what they keep. Leaving it ends what still runs."""
+    """Runs the collector script on nodes in parallel, killing the remaining processes if interrupted."""
 
     def __init__(self, wanted: Wanted, folder: Path, progress: Progress, ssh: Sequence[str] = ()) -> None:
-        """folder: gets one for each node. ssh: further options of ssh."""
+        """Prepare to fetch into one subdirectory of `folder` per node. `ssh` holds additional ssh options."""
         self._wanted, self._folder, self._progress = wanted, folder, progress
         self._ssh = (
             "ssh",
@@ -106,7 +109,7 @@ class Gathering:
         self._lock = threading.Lock()
 
     def run(self, hosts: list[Host]) -> list[Answer]:
-        """The answers in the order of the hosts."""
+        """Fetch from all hosts and return the results in the same order."""
         pool = ThreadPoolExecutor(max_workers=32)
         try:
             return list(pool.map(self._ask, hosts))
@@ -143,7 +146,7 @@ class Gathering:
             process.stdin.write(Path(collector.__file__).read_bytes())
             process.stdin.close()
         except OSError:
-            pass  # it has ended, and says why
+            pass  # the process has exited; its error output is reported below
         stream = _Stream(process.stdout, lambda count: self._progress(host.name, count, False))
         try:
             if not stream.skip_to(collector.GREETING):
@@ -181,7 +184,7 @@ class _Silent(Exception):
 
 
 class _Stream:
-    """Bytes from a process that may stop sending them."""
+    """A buffered reader for a process's output that times out if the output stalls."""
 
     def __init__(self, pipe: IO[bytes], progress: Callable[[int], None]) -> None:
         self._pipe, self._progress = pipe, progress
@@ -189,14 +192,16 @@ class _Stream:
         self.count = 0
 
     def read(self, size: int) -> bytes:
-        """That many bytes, fewer only at the end. Raises _Silent."""
+        """Read `size` bytes, or fewer at the end of the stream. Raises `_Silent` on timeout."""
         while len(self._buffer) < size and self._more():
             pass
         taken, self._buffer = self._buffer[:size], self._buffer[size:]
         return taken
 
     def skip_to(self, mark: bytes) -> bool:
-        """Read on behind a mark; before it may be what a login prints. False if it never comes. Raises _Silent."""
+        """Discard input through `mark`, such as a login banner, and return whether it was found. Raises `_Silent` on
+        timeout.
+        """
         while mark not in self._buffer:
             if not self._more():
                 return False
@@ -215,7 +220,7 @@ class _Stream:
 
 
 def _refused(host: Host, folder: Path, code: int, errors: bytes) -> Answer:
-    """In the words of whoever refused: ssh, or the shell of the node."""
+    """Return a failed result based on the exit code and error output of ssh or the remote shell."""
     lines = errors.decode(errors="replace").strip().splitlines()
     reason = next((line for line in reversed(lines) if line.strip()), "it said nothing")
     if "timed out" in reason or "imeout" in reason:

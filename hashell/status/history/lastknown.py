@@ -1,8 +1,8 @@
-"""What a node last knew of its cluster, read from its files when its daemons do not answer.
+"""The last known cluster state, read from a node's files when its daemons do not respond.
 
-The configuration alone would show every node as offline; a saved input of the policy engine has the status, too. The
-DC saves one whenever something has to be decided: it is the state from which the cluster last decided, before it did
-what followed. Other nodes have what they saw as DC.
+The configuration alone would show every node as offline, but a saved scheduler input includes the status. The DC saves
+one per transition, so it shows the state before the last transition's actions. Other nodes only have inputs from when
+they were DC.
 """
 
 from __future__ import annotations
@@ -22,9 +22,9 @@ if TYPE_CHECKING:
 
 
 def last_known(source: Source, error: HashellError) -> LastKnown | None:
-    """What may be shown in place of a cluster that is there and does not answer; None when there is nothing.
+    """Return the newest saved state of a live cluster that timed out, or None if there is none.
 
-    A cluster that is not running, or that refuses the user, is no such case.
+    Also return None for other errors, such as a stopped cluster or denied access.
     """
     if not isinstance(source, LiveSource) or error.exit_code != ExitCode.TIMEOUT:
         return None

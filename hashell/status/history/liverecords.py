@@ -1,4 +1,4 @@
-"""The past of the running cluster, fetched from all its nodes; files of embedded ones are read in place."""
+"""The history of a running cluster, fetched from all nodes. Files of embedded nodes are read in place."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from hashell.status.history.cache import new_folder
 from hashell.status.history.gathering import Answer, Gathering, Progress, Wanted
 from hashell.status.history.records import Records, logs_in, logs_of
 
-PERIOD = 12 * 3600.0  #: seconds that are looked at where nobody says how many
-_FRESH = 10.0  #: seconds for which the answers of the other nodes are good
+PERIOD = 12 * 3600.0  # default length of the history, in seconds
+_FRESH = 10.0  # seconds for which fetched files are reused
 
 
 def hosts_with_records(source: Source, environ: Mapping[str, str]) -> list[Host]:
-    """Every node of the cluster, or this machine alone where it knows of no others. Raises HashellError for a file."""
+    """Return all cluster nodes, or only this host if they are unknown. Raises HashellError for a CIB file."""
     if not isinstance(source, LiveSource):
         raise failed(
             "the past of a cluster is in its nodes' files, and this is a CIB file",
@@ -40,7 +40,7 @@ def hosts_with_records(source: Source, environ: Mapping[str, str]) -> list[Host]
 
 
 def named_hosts(names: Sequence[str], known: list[Host]) -> list[Host]:
-    """Hosts by name; those that the cluster does not know are machines to be reached over ssh. Raises HashellError."""
+    """Resolve host names, treating unknown ones as ssh hosts. Raises HashellError."""
     by_name = {host.name: host for host in known}
     embedded = any(host.settings.embedded for host in known)
     for name in names:
@@ -49,23 +49,25 @@ def named_hosts(names: Sequence[str], known: list[Host]) -> list[Host]:
     return [by_name.get(name) or Host(name, NodeSettings(), local=name == this_machine()) for name in names]
 
 
-#: Given the names of the nodes that are asked, a block in which their progress is told.
+# Takes the names of the nodes to fetch from and returns a context manager that reports their progress.
 Told = Callable[[list[str]], AbstractContextManager[Progress]]
 
 
 @dataclass
 class LiveRecords(Records):
-    """Records that follow the cluster."""
+    """History records that can be refreshed from a running cluster."""
 
     hosts: list[Host] = field(default_factory=list)
-    silent: set[str] = field(default_factory=set)  #: nodes that did not answer, and are not asked again by themselves
-    _known: set[str] = field(default_factory=set)  #: nodes whose first answer was handed out
+    silent: set[str] = field(default_factory=set)  # nodes that failed, and are retried only when forced
+    _known: set[str] = field(default_factory=set)  # nodes whose first result has been returned
     _fetched: float = 0.0
-    _since: float = float("inf")  #: from when on the fetched files are
+    _since: float = float("inf")  # start of the fetched period
     _folder: Path | None = None
 
     def renew(self, told: Told, *, force: bool = False) -> list[Answer]:
-        """Fetch the files anew where those at hand are old, or do not go back far enough; the new answers."""
+        """Fetch the files again if they are stale or do not cover the period. Return the results of nodes not yet
+        reported.
+        """
         if force:
             self.silent.clear()
             self._known.clear()
@@ -91,7 +93,7 @@ class LiveRecords(Records):
 
 
 def live_records(source: Source, environ: Mapping[str, str], names: Sequence[str] = ()) -> LiveRecords:
-    """The cluster's records of the last twelve hours, of all nodes or those named; `renew` fetches them."""
+    """Return records for the last twelve hours of all or the named nodes. Call `renew` to fetch them."""
     try:
         known = hosts_with_records(source, environ)
     except HashellError:

@@ -1,7 +1,7 @@
-"""Lines of cluster logs as moments and texts: our log, Pacemaker's, Corosync's, syslog, and the system's journal. Pure.
+"""Parsing and merging of hashell, Pacemaker, Corosync, syslog and journal lines, without I/O.
 
-Journals name their distance from UTC, the others write their node's time of day, syslog even without the year. What a
-node has written to a log and to the journal is one line.
+Journal timestamps include a UTC offset. The others use the node's local time, and syslog also omits the year. A message
+found in both a log file and the journal counts once.
 """
 
 from __future__ import annotations
@@ -26,9 +26,9 @@ _SYSLOG = re.compile(r"([A-Z][a-z]{2} +\d{1,2} \d\d:\d\d:\d\d)([.,]\d+)? +(?:\[(
 _PROCESS = re.compile(r"(\S+?)\s*\[(\d+)\]:?\s+(.*)", re.DOTALL)
 _FUNCTION = re.compile(r"\([\w.:@-]+\)\s+")
 _SEVERITY = re.compile(r"(?:trace|debug|info|notice|warning|error|crit(?:ical)?|alert|emerg)\b:?\s*", re.IGNORECASE)
-#: How far apart, in seconds, a program's own log and the journal may date one line.
+# Maximum difference in seconds between a message's timestamps in a log file and in the journal.
 _SAME = 2.0
-#: Characters by which a line is known again: the journal gets only the begin of long ones.
+# Number of characters compared to find duplicates, because long messages are truncated in the journal.
 _ENOUGH = 120
 _DAY = 86400.0
 _ERROR_LEVEL = re.compile(r"\b(?:error|crit|critical|ERROR|CRITICAL):")
@@ -90,15 +90,15 @@ class LogLine:
 
 
 class Clock:
-    """Turns the times of day that one node wrote into epoch seconds."""
+    """Converts one node's local timestamps to epoch seconds."""
 
     def __init__(self, offset: float | None = None) -> None:
-        """offset: seconds that the node was ahead of UTC; None: it is in the zone of this machine."""
+        """Use the node's UTC `offset` in seconds, or this host's time zone if it is None."""
         self._offset = offset
         self._known: dict[tuple[str, float], float] = {}
 
     def epoch(self, text: str, latest: float) -> float:
-        """`2026-12-17 11:50:45` or `Dec 17 11:50:45`, which was in the year before `latest`. Raises ValueError."""
+        """Parse `2026-12-17 11:50:45` or `Dec 17 11:50:45`, inferring the year from `latest`. Raises ValueError."""
         key = (text, latest)
         if key not in self._known:
             if len(self._known) > 1000:
@@ -110,7 +110,7 @@ class Clock:
         if text[0].isdigit():
             return self._absolute(datetime.fromisoformat(text))
         year = datetime.fromtimestamp(latest + _DAY).year
-        for candidate in range(year, year - 9, -1):  # a 29th of February may be eight years ago
+        for candidate in range(year, year - 9, -1):  # leap years can be eight years apart
             try:
                 when = self._absolute(datetime.strptime(f"{candidate} {text}", "%Y %b %d %H:%M:%S"))
             except ValueError:
@@ -129,7 +129,7 @@ class Clock:
 
 
 def offset_in(text: str) -> float | None:
-    """How far, in seconds, a journal's node was ahead of UTC at its end; None where it does not say."""
+    """Return the UTC offset in seconds of a journal's last entry, or None if it has none."""
     for line in reversed(text.splitlines()[-50:]):
         if (found := _JOURNAL.match(line)) is not None:
             offset = datetime.fromisoformat(f"2000-01-01T00:00:00{found[3]}").utcoffset()
@@ -138,9 +138,9 @@ def offset_in(text: str) -> float | None:
 
 
 def read_lines(text: str, node: str, clock: Clock, latest: float) -> Iterator[LogLine]:
-    """The lines of one log. Those without a time belong to the one before.
+    """Parse a log into lines. A line without a timestamp inherits that of the previous one.
 
-    node: whose log it is, for lines that name none. latest: epoch seconds, when the last line was written.
+    `node` is the default node name, and `latest` the time of the last write in epoch seconds.
     """
     when, name, process = 0.0, node, ""
     structured: set[str] = set()
@@ -162,12 +162,12 @@ def read_lines(text: str, node: str, clock: Clock, latest: float) -> Iterator[Lo
 
 
 def nearest(lines: Iterable[LogLine], when: float, most: int) -> list[LogLine]:
-    """Those that were written nearest to a moment, in order of time."""
+    """Return up to `most` lines closest in time to `when`, in chronological order."""
     return sorted(sorted(lines, key=lambda line: abs(line.when - when))[:most], key=lambda line: line.when)
 
 
 def within(text: str, clock: Clock, latest: float, start: float, end: float) -> str:
-    """The lines of one log from `start` to `end` (epoch seconds), as they are; all of it if no line has a time."""
+    """Return the raw log lines from `start` to `end` (epoch seconds), or the whole text if it has no timestamps."""
     kept, dated, inside = [], False, False
     for raw in text.splitlines(keepends=True):
         try:
@@ -189,7 +189,7 @@ def _parts(raw: str, clock: Clock, latest: float) -> tuple[float, str, str]:
     elif found := _SYSLOG.match(raw):
         stamp, fraction, process, name, rest = found.groups()
         when = clock.epoch(stamp, latest)
-        if process:  # Corosync writes its number before the host's name
+        if process:  # Corosync writes its process id before the host name
             program, _, rest = rest.partition(" ")
             rest = f"{program}[{process}] {rest.lstrip()}"
     else:
@@ -198,7 +198,7 @@ def _parts(raw: str, clock: Clock, latest: float) -> tuple[float, str, str]:
 
 
 def merged(logs: Iterable[Iterable[LogLine]]) -> list[LogLine]:
-    """The lines of one node's logs in order of time, each once; the first log that has a line has the say."""
+    """Merge one node's logs chronologically. For duplicate messages, keep the version from the first log."""
     waiting: dict[tuple[str, str], list[float]] = defaultdict(list)
     lines: list[LogLine] = []
     for log in logs:
@@ -212,7 +212,7 @@ def merged(logs: Iterable[Iterable[LogLine]]) -> list[LogLine]:
 
 
 def _taken(times: deque[float] | None, when: float) -> bool:
-    """Whether a line of that time is among those not yet paired; it is now."""
+    """Remove a timestamp close to `when` from the unmatched `times`, and return whether there was one."""
     while times and times[0] < when - _SAME:
         times.popleft()
     if times and times[0] <= when + _SAME:
@@ -222,7 +222,7 @@ def _taken(times: deque[float] | None, when: float) -> bool:
 
 
 def _sense(text: str) -> tuple[str, str]:
-    """What a line says, without what only one of the logs adds: function, severity, and details after a bar."""
+    """Return a key for finding duplicates: the process id and the message without log-specific additions."""
     found = _PROCESS.match(text)
     process, rest = (found[2], found[3]) if found else ("", text)
     rest = _SEVERITY.sub("", _FUNCTION.sub("", rest, count=1), count=1) if found else rest

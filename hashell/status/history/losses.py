@@ -1,6 +1,6 @@
-"""What the nodes' logs say of a lost node, from its last sign of life until the cluster is at rest again. Pure.
+"""Reconstruction of failovers from logs, from a lost node's last token until the cluster is idle. Does no I/O.
 
-A node that is lost before the cluster is at rest belongs to the same outage.
+A node that is lost before the cluster is idle again belongs to the same outage.
 """
 
 from __future__ import annotations
@@ -15,17 +15,17 @@ from hashell.model.values import integer
 from hashell.status.history.logtext import LogLine
 from hashell.status.history.names import Names
 
-RING = "ring"  #: who takes the steps that all nodes take together
+RING = "ring"  # the actor shown for cluster-wide steps
 JOINT = ", "  #: between the names of several nodes
-#: Seconds by which the clocks of two nodes may differ before one of them is put right.
+# Clock skew in seconds above which a node's timestamps are corrected.
 _AGREED = 0.1
-#: Seconds that pass at most from the first doubt to the new ring.
+# Maximum seconds from token loss to the new membership.
 _FORMING = 60.0
-#: Seconds within which a controller has heard of a new ring.
+# Maximum seconds until a controller is notified of a new membership.
 _TOLD = 1.0
-#: Seconds after which a cluster that has all its nodes again counts as at rest.
+# Seconds after which a cluster whose nodes have all rejoined counts as idle.
 _SETTLED = 20.0
-#: Seconds after which whatever still happens belongs to something else.
+# Maximum duration of a failover in seconds; later events are unrelated.
 _LONGEST = 600.0
 
 
@@ -58,7 +58,9 @@ _UP = (Stage.STARTED, Stage.PROMOTED)
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """`after`: seconds since the last sign of the first lost node; `about`: a resource, or nodes."""
+    """One step of a failover, `after` seconds since the first lost node was last seen. `about` names resources or
+    nodes.
+    """
 
     after: float
     who: str
@@ -68,26 +70,26 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class Loss:
-    """Nodes that went without a goodbye, one shortly after the other.
+    """An outage in which one or more nodes left uncleanly in quick succession.
 
-    `when` is epoch seconds, at the first's last sign. `unheard` are nodes that stayed or came back meanwhile, and
-    whose logs nobody has.
+    `when` is the time the first was last seen, in epoch seconds. `unheard` lists surviving or rejoined nodes whose logs
+    are missing.
     """
 
     nodes: tuple[str, ...]
     when: float
     steps: tuple[Step, ...]
     unheard: tuple[str, ...] = ()
-    homes: Mapping[str, str] = field(default_factory=dict)  #: on which of the nodes a resource ran, where that is known
+    homes: Mapping[str, str] = field(default_factory=dict)  # the lost node that each resource ran on, if known
     cause: Event | None = None  #: the failed operation for which one of the nodes was fenced
 
     def last_sign(self, node: str) -> float:
-        """Of one of the nodes, in epoch seconds."""
+        """Return when a lost node was last seen, in epoch seconds."""
         signs = (step for step in self.steps if step.event in (Stage.LAST, Stage.FORMED))
         return self.when + next((step.after for step in signs if node in step.about.split(JOINT)), 0.0)
 
     def taken_over(self, resources: Collection[str] = ()) -> list[Step]:
-        """The steps in which services, or these of them, were up where they could stay."""
+        """Return the starts and promotions (of `resources`, if given), except on nodes that were lost later."""
         gone = {
             name: step.after for step in self.steps if step.event is Stage.FORMED for name in step.about.split(JOINT)
         }
@@ -96,9 +98,9 @@ class Loss:
         return [step for step in up if not resources or step.about in resources]
 
     def away(self, resource: str) -> float:
-        """For how many seconds in all nobody ran a resource that was started elsewhere, perhaps more than once."""
+        """Return the total downtime in seconds of a resource that failed over one or more times."""
         up = (step.who for step in self.steps if step.event in (*_UP, Stage.STOPPED) and step.about == resource)
-        # What came back with its own node was down since that was lost.
+        # A resource that restarted on its original node was down since that node was lost.
         total, since, where = 0.0, 0.0, self.homes.get(resource) or next(up, "")
         for step in self.steps:
             if (
@@ -113,12 +115,12 @@ class Loss:
         return total
 
     def quorum_gone(self) -> Step | None:
-        """The loss of quorum after which nothing was up again."""
+        """Return the step in which quorum was lost, if no resource came up after it."""
         last = next((step for step in reversed(self.steps) if step.event in (*_UP, Stage.NO_QUORUM)), None)
         return last if last is not None and last.event is Stage.NO_QUORUM else None
 
     def proofs(self) -> list[str]:
-        """By what it was certain of all lost nodes that they did nothing any more."""
+        """Return the mechanisms ("lease", "fencing") that confirmed all lost nodes as inactive."""
         silent = {name for step in self.steps if step.event is Stage.SILENT for name in step.about.split(JOINT)}
         fenced = {step.about for step in self.steps if step.event is Stage.FENCED}
         found = {"lease": silent, "fencing": fenced}
@@ -178,22 +180,22 @@ def _is_decision(line: LogLine) -> bool:
 
 @dataclass
 class _Ring:
-    """A ring that was formed without nodes that had said no goodbye."""
+    """A membership formed after nodes failed without sending a leave message."""
 
     name: str
-    ids: str  #: theirs
-    before: str  #: the name of the ring that had them all; "" if that is not known
-    formed: dict[str, float] = field(default_factory=dict)  #: when, by the clock of each member
-    quorate: bool = True  #: unless a member says otherwise, and not the contrary later
+    ids: str  # the ids of the failed nodes
+    before: str  # the ring id of the previous membership; "" if unknown
+    formed: dict[str, float] = field(default_factory=dict)  # formation time by each member's clock
+    quorate: bool = True  # as last logged by a member
 
     @property
     def when(self) -> float:
-        """By the clock in the middle."""
+        """The median of the formation times that the members logged."""
         return sorted(self.formed.values())[(len(self.formed) - 1) // 2]
 
 
 def losses(lines: list[LogLine], names: Names) -> Iterator[Loss]:
-    """What happened at each loss that lines in order of time tell of, the last one first."""
+    """Yield each outage found in chronologically ordered log lines, newest first."""
     seen = sorted(_rings(lines, {*names.voters.values()}), key=lambda ring: ring.when)
 
     def is_own_view(ring: _Ring) -> bool:
@@ -211,7 +213,7 @@ def losses(lines: list[LogLine], names: Names) -> Iterator[Loss]:
 
 
 def fencing_seconds(lines: list[LogLine], node: str) -> float | None:
-    """How long the last fencing of a node took that lines in order of time tell of, from the request to its end."""
+    """Return the seconds from request to completion of the node's last logged fencing, or None."""
     asked: float | None = None
     took: float | None = None
     for line in lines:
@@ -223,18 +225,18 @@ def fencing_seconds(lines: list[LogLine], node: str) -> float | None:
 
 
 def _is_over(lines: list[LogLine], ring: _Ring, following: _Ring, names: Names) -> bool:
-    """Whether the cluster was at rest between two losses."""
+    """Return whether the cluster became idle between two node losses."""
     if following.when - ring.when > _LONGEST:
         return True
     moments = _of_members(lines, [ring])
     whole = _whole(moments, ring)
     if any(whole < line.when < following.when - _TOLD and line.match(EventId.DC_IDLE) for line in lines):
-        return True  # the DC may be one that came back
+        return True  # the DC may be a rejoined node
     return min(_rest(moments, ring, names), whole + _SETTLED) < following.when
 
 
 def _whole(moments: list[tuple[float, LogLine]], ring: _Ring) -> float:
-    """When all that were lost were back. One of them may be the DC then, and those who stayed log no rest."""
+    """Return when all lost nodes had rejoined. If one of them became DC, the survivors do not log the idle state."""
     away = set(ring.ids.split())
     for when, line in moments:
         if when >= ring.when and (back := _read_joined(line)):
@@ -245,17 +247,17 @@ def _whole(moments: list[tuple[float, LogLine]], ring: _Ring) -> float:
 
 
 def _something_else(moments: list[tuple[float, LogLine]], rings: Sequence[_Ring]) -> float:
-    """When the cluster began something new, long after all were back."""
+    """Return when unrelated activity began, well after all lost nodes had rejoined."""
     whole = max(_whole(moments, ring) for ring in rings) + _SETTLED
     late = ((when, line) for when, line in moments if when > whole)
     return next((when for when, line in late if _is_decision(line) or "stop" in dict(_moved(line)).values()), math.inf)
 
 
 def _rest(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names, before: Sequence[_Ring] = ()) -> float:
-    """When the cluster had dealt with a loss: nothing was left to do, and that not for want of quorum or of fencing.
+    """Return when recovery ended: the cluster was idle and not merely waiting for quorum or fencing.
 
-    Where nobody has the log of the DC, it is over when a node is back. For a voter nothing is to be done.
-    `before`: earlier losses of the same outage.
+    If the DC's log is missing, it ends when a node rejoins. A lost voter needs no recovery. `before` lists earlier
+    losses of the same outage.
     """
     if names.only_vote(ring.ids) and not before:
         soon = (line for when, line in moments if ring.when <= when < ring.when + _TOLD)
@@ -274,7 +276,7 @@ def _rest(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names, befor
 
 
 def _sure(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names) -> float:
-    """When the last of the lost nodes was known to be down that ever were before they came back; else 0."""
+    """Return when the last lost node was fenced, ignoring nodes that rejoined first; 0 if none was fenced."""
     sure, lost = 0.0, {*names.of_ids(ring.ids)}
     for when, line in moments:
         if when < ring.when:
@@ -288,16 +290,18 @@ def _sure(moments: list[tuple[float, LogLine]], ring: _Ring, names: Names) -> fl
 
 
 def _cut_off(ring: _Ring, other: _Ring, lines: list[LogLine], names: Names) -> bool:
-    """A node that was cut off has lost all the others, in its own eyes. They have lost it, and are more, or as many and
-    have fenced it."""
+    """Return whether `ring` is the isolated side of the same split as `other`.
+
+    Each side logs the other as lost. The isolated side is the smaller one or, in a tie, the one that was fenced.
+    """
     if abs(ring.when - other.when) >= _FORMING or not set(ring.formed) <= set(names.of_ids(other.ids)):
         return False
     first, second = sorted((ring.when, other.when))
     if any(first < line.when < second - _TOLD and _read_joined(line) for line in lines):
-        return False  # they were together again in between
+        return False  # the partitions merged in between
     if len(other.formed) != len(ring.formed) or not set(other.formed) <= set(names.of_ids(ring.ids)):
         return len(other.formed) > len(ring.formed)
-    if more := len(ring.ids.split()) - len(other.ids.split()):  # nobody may have the log of a voter
+    if more := len(ring.ids.split()) - len(other.ids.split()):  # a voter's log may be missing
         return more > 0
     after = (line for line in lines if 0 < line.when - other.when < _LONGEST)
     fenced = (down for line in after if (down := _read_fenced(line)))
@@ -305,7 +309,7 @@ def _cut_off(ring: _Ring, other: _Ring, lines: list[LogLine], names: Names) -> b
 
 
 def _concerns_servers(ring: _Ring, lines: list[LogLine], names: Names) -> bool:
-    """A server has seen it, or may have: a voter's word counts where one stayed whose log nobody has."""
+    """Return whether a full node saw the loss. A voter's log counts only if the survivors' logs are missing."""
     if ring.formed.keys() - names.voters.values():
         return True
     stayed = {*names.nodes.values()}.difference(names.of_ids(ring.ids))
@@ -313,18 +317,18 @@ def _concerns_servers(ring: _Ring, lines: list[LogLine], names: Names) -> bool:
 
 
 def _fell_apart(ring: _Ring, rings: list[_Ring], names: Names) -> bool:
-    """It is one of the parts of a ring of which none had the quorum, as when a switch fails."""
+    """Return whether `ring` comes from a split that left no partition with quorum, as after a switch failure."""
     parts = [part for part in rings if part.before == ring.before and abs(part.when - ring.when) < _FORMING]
-    parts = [part for part in parts if part.formed.keys() - names.voters.values()]  # a voter tells of no quorum
+    parts = [part for part in parts if part.formed.keys() - names.voters.values()]  # voters do not log quorum
     everybody = {*ring.formed, *names.of_ids(ring.ids)}
     unheard = everybody.difference(*(part.formed for part in parts))
     return 2 * len(unheard) < len(everybody) and not any(part.quorate for part in parts)
 
 
 def _was_away(ring: _Ring, lines: list[LogLine]) -> bool:
-    """The same without the logs of the others: several went at once, took the quorum along, and came back at once.
+    """Infer from a node's own log that it was isolated: several peers left together, quorum was lost, and all rejoined.
 
-    Who did not run meanwhile sees them go and come with one ring, and never lacks the quorum.
+    A node that was paused sees them leave and rejoin in a single membership change and never loses quorum.
     """
     lost, quorate = set(ring.ids.split()), True
     for line in lines if len(lost) > 1 else ():
@@ -347,7 +351,7 @@ def _rings(lines: list[LogLine], voters: set[str]) -> list[_Ring]:
         elif line.node in latest and latest[line.node][0] in found and (said := line.match(*_QUORUM)):
             found[latest[line.node][0]].quorate = said.id is EventId.QUORUM_GAINED
     for line in lines if voters else ():
-        # Who joins just as another one is lost does not miss that one, and may be all that is left to serve.
+        # A node that joins just as another fails does not log the failure, but may be the only full node left.
         ring = found.get(formed) if (formed := _read_ring(line)) else None
         if ring is not None and ring.formed.keys() <= voters and abs(line.when - ring.when) < _FORMING:
             ring.formed.setdefault(line.node, line.when)
@@ -367,7 +371,7 @@ def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
         formed = [(last, Stage.LAST), (missed, Stage.MISSED)] if missed else []
         steps += [Step(when - begin, RING, event, about) for when, event in (*formed, (ring.when, Stage.FORMED))]
         stayed = {name for part in rings if part is ring or part.before == ring.before != "" for name in part.formed}
-        away = {name: since for name, since in gone.items() if name not in stayed}  # one may be back by now
+        away = {name: since for name, since in gone.items() if name not in stayed}  # some may have rejoined
         heard = [(when, line) for when, line in moments if ring.when <= when < min(end, away.get(line.node, math.inf))]
         told = [(when, line) for when, line in heard if when <= rest or _read_joined(line)]
         so_far.update(names.of_ids(ring.ids))
@@ -376,7 +380,7 @@ def _loss(lines: list[LogLine], rings: list[_Ring], names: Names) -> Loss:
         steps += _came_back(lines, moments, (node, lost, rest), begin, steps, names)
     steps = _of_takeover(sorted(steps, key=lambda step: step.after), names)
     back = {name for step in steps[:-1] if step.event is Stage.BACK for name in step.about.split(JOINT)}
-    heard_of = {line.node for line in lines} | set(gone).difference(back)  # who came back may have run something
+    heard_of = {line.node for line in lines} | set(gone).difference(back)  # rejoined nodes may have run resources
     unheard = tuple(name for name in names.nodes.values() if name not in heard_of)
     homes = {name: node for node in reversed(gone) for name in names.running.get(node, ())}
     return Loss(tuple(gone), begin, tuple(steps), unheard, homes, _find_cause(lines, rings[0], names))
@@ -391,7 +395,7 @@ def _find_cause(lines: list[LogLine], ring: _Ring, names: Names) -> Event | None
     last: LogLine | None = None
     for line in (line for line in recent if is_fenced and line.when < ring.when - _AGREED):
         if (failure := line.failure) and failure["node"] in lost:
-            # The request may be missing: a DC that has itself fenced takes its log along.
+            # The request may be missing, because a DC that requests its own fencing loses its log.
             cause, last = failure if failure["action"] == "stop" else cause, line
         elif last and line.field(EventId.FENCING_REQUESTED, "node") in lost and line.when - last.when < _SETTLED:
             cause = cause or last.failure
@@ -401,10 +405,10 @@ def _find_cause(lines: list[LogLine], ring: _Ring, names: Names) -> Event | None
 
 
 def _of_takeover(steps: list[Step], names: Names) -> list[Step]:
-    """Without the starts and stops that only fell into the same time.
+    """Return the steps without starts and stops that merely coincided with the failover.
 
-    What was being started when the node was lost is up before anything is decided, and a copy that a node had before
-    has not come for a lost one. A stop matters only where the service was started, too.
+    These are starts that were already in progress, starts of clone instances that do not replace a lost one, and stops
+    of resources that were not also started.
     """
     decided = next((step.after for step in steps if step.event is Stage.DECIDED), -math.inf) + _AGREED
     ordered = {name for step in steps if step.event is Stage.ORDERED for name in step.about.split(JOINT)}
@@ -429,9 +433,9 @@ def _came_back(
     known: list[Step],
     names: Names,
 ) -> list[Step]:
-    """What was down until a lost node that was back started it again. Those who stayed have logged nothing of that.
+    """Return the steps for resources that stayed down until the lost node rejoined. Only its own log has them.
 
-    loss: the node, when it was lost, and when the cluster was at rest.
+    `loss` holds the node, the time it was lost, and the time recovery ended.
     """
     node, lost, rest = loss
     back = (
@@ -457,13 +461,13 @@ def _came_back(
 
 
 def _moved(line: LogLine) -> list[tuple[str, str]]:
-    """The resource that was started or stopped, and which of the two."""
+    """Return [(resource, action)] if the line reports a start or stop, otherwise an empty list."""
     result = line.match(EventId.OPERATION_RESULT)
     return [(result["resource"], result["action"])] if result and result["action"] in ("start", "stop") else []
 
 
 def _steps(moments: list[tuple[float, LogLine]], begin: float, lost: set[str], names: Names) -> Iterator[Step]:
-    """From a new ring to the next one."""
+    """Yield the failover steps between one membership change and the next."""
     seen: set[tuple[Stage, str]] = set()
     for when, line in moments:
         step = _step(line, when - begin, lost, names)
@@ -477,7 +481,7 @@ def _steps(moments: list[tuple[float, LogLine]], begin: float, lost: set[str], n
 
 
 def _of_members(lines: list[LogLine], rings: list[_Ring]) -> list[tuple[float, LogLine]]:
-    """What those who stayed, at first at least, have logged around the losses, by one clock."""
+    """Return the surviving members' log lines around the losses, with timestamps corrected for clock skew."""
     ahead: dict[str, float] = {}
     for ring in rings:
         for node, when in ring.formed.items():
@@ -488,13 +492,13 @@ def _of_members(lines: list[LogLine], rings: list[_Ring]) -> list[tuple[float, L
 
 
 def _doubt(moments: list[tuple[float, LogLine]], ring: _Ring) -> tuple[float, float]:
-    """When the nodes that a ring has lost were last heard of, and when they were missed; 0 if nobody says it."""
+    """Return when the lost nodes were last seen and when the token timed out (0 if that was not logged)."""
     begin, missed = ring.when, 0.0
     for when, line in moments:
         if when > ring.when:
             break
         if line.node in ring.formed and (formed := _read_ring(line)) and formed != ring.name:
-            begin, missed = ring.when, 0.0  # whatever was missed before
+            begin, missed = ring.when, 0.0  # earlier timeouts belong to that membership change
         elif not missed and (lost := line.match(EventId.TOKEN_LOST)):
             begin, missed = when - integer(lost["elapsed_ms"]) / 1000, when
     return begin, missed

@@ -1,4 +1,4 @@
-"""The names that logs do not have, out of the configuration. Pure."""
+"""Node and resource names from the CIB, needed to interpret logs."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from hashell.model.query.fencing import find_fence_primitives
 
 @dataclass(frozen=True)
 class Names:
-    """What logs leave to the configuration: whose the ring's node ids are, and which resources are fence devices."""
+    """CIB data that logs lack, such as the names for node ids and which resources are fence devices."""
 
     nodes: Mapping[str, str] = field(default_factory=dict)
     devices: frozenset[str] = frozenset()
     members: Mapping[str, frozenset[str]] = field(default_factory=dict)  #: the primitives of each group and clone
-    copied: frozenset[str] = frozenset()  #: the primitives that run on several nodes
-    voters: Mapping[str, str] = field(default_factory=dict)  #: by their ids, as far as the ring was asked
+    copied: frozenset[str] = frozenset()  # the primitives in clones and bundles
+    voters: Mapping[str, str] = field(default_factory=dict)  # names by node id, if the membership was queried
     running: Mapping[str, tuple[str, ...]] = field(default_factory=dict)  #: the resources of each node
 
     @classmethod
@@ -38,17 +38,17 @@ class Names:
         return cls(nodes, frozenset(each.get("id", "") for each in devices), members, copied, running=running)
 
     def beside(self, former: Names) -> Names:
-        """With the nodes and devices of an earlier configuration, which may be gone by now, and what ran then."""
+        """Return a copy that adds an earlier CIB's nodes and fence devices and uses its resource placement."""
         nodes = {**self.nodes, **former.nodes}
         return replace(self, nodes=nodes, devices=self.devices | former.devices, running=former.running)
 
     def resources(self, name: str) -> frozenset[str]:
-        """The primitives that a name stands for: itself, or what is in a group or clone."""
+        """Return the primitives in the group or clone `name`, or just `name` for a primitive."""
         return self.members.get(name, frozenset((name,)))
 
     def of_ids(self, ids: str) -> tuple[str, ...]:
         return tuple(self.nodes.get(id) or self.voters.get(id) or f"node {id}" for id in ids.split())
 
     def only_vote(self, ids: str) -> bool:
-        """Whether the CIB has nodes, and none of these."""
+        """Return whether all node ids belong to voters, that is, are absent from a non-empty CIB node list."""
         return bool(self.nodes) and self.nodes.keys().isdisjoint(ids.split())

@@ -1,4 +1,4 @@
-"""How long operations take, and how near that is to their timeouts."""
+"""Statistics on operation durations relative to their timeouts."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ class Run:
     took: int
     queued: int
     timeout: int
-    status: int = 0  #: whether the agent came to its end
+    status: int = 0  # the execution status (op-status)
 
 
 @dataclass
@@ -48,26 +48,26 @@ class AgentTimes:
 
     @property
     def share(self) -> float:
-        """The slowest run as a part of its timeout."""
+        """The duration of the slowest run as a fraction of its timeout."""
         return self.slowest.took / self.slowest.timeout if self.slowest and self.slowest.timeout else 0.0
 
 
 def operation_name(task: str, interval: int) -> str:
-    """`monitor every 10s`, or the task alone without an interval (ms)."""
+    """Return a label such as `monitor every 10s`, or just the task if `interval` (ms) is 0."""
     return f"{task} every {readable_interval(interval)}" if interval else task
 
 
 class OperationLog:
-    """Remembers the runs of every look, so that a history grows while the monitor is open."""
+    """Accumulates the operations from successive CIB snapshots while the monitor is open."""
 
     def __init__(self, most: int = 20_000) -> None:
         self._runs: dict[tuple[str, str, str, int, int, int], Run] = {}
         self._most = most
 
     def add(self, cib: etree._Element, when: float, changed: frozenset[tuple[str, str]] | None = None) -> None:
-        """Remember what a CIB tells at a time (epoch seconds).
+        """Record the completed operations in a CIB that was read at `when` (epoch seconds).
 
-        changed: node ids and names of the histories to look at; None is all.
+        `changed` limits this to the given (node id, resource) histories; None means all.
         """
         if changed is not None and not changed:
             return
@@ -77,11 +77,11 @@ class OperationLog:
             del self._runs[next(iter(self._runs))]
 
     def runs(self) -> list[Run]:
-        """Newest first."""
+        """Return the recorded operations, newest first."""
         return sorted(self._runs.values(), key=lambda run: (run.when, run.call), reverse=True)
 
     def by_agent(self) -> list[AgentTimes]:
-        """One entry for each agent and operation, those nearest their timeout first."""
+        """Return timing statistics per agent and operation, with those closest to their timeout first."""
         table: dict[tuple[str, str], AgentTimes] = {}
         for run in reversed(self.runs()):
             name = operation_name(run.task, run.interval)
@@ -95,7 +95,7 @@ class OperationLog:
 
 
 def runs_of(cib: etree._Element, timeouts: Timeouts, only: frozenset[tuple[str, str]] | None = None) -> Iterator[Run]:
-    """Every finished operation in the histories, or in those of these node ids and names."""
+    """Yield the completed operations in the CIB, optionally `only` for the given (node id, resource) pairs."""
     for state in cib.iterfind("status/node_state"):
         node = state.get("uname") or ""
         for lrm in state.iterfind("lrm/lrm_resources/lrm_resource"):

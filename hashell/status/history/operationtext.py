@@ -1,4 +1,4 @@
-"""The history of resources in short lines: recorded operations, and fail counts."""
+"""Compact text for a resource's recorded operations and fail counts."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from hashell.status.history.operations import operation_name
 
 
 def operation_lines(cib: etree._Element, resource: str = "", node: str = "") -> list[str]:
-    """The recorded operations, in the order they were done."""
+    """Return a line for each recorded operation, in call order per node and resource."""
     lines = []
     for state in cib.findall("status/node_state"):
         if node and state.get("uname") != node:
@@ -32,7 +32,7 @@ def operation_lines(cib: etree._Element, resource: str = "", node: str = "") -> 
 
 
 def failcounts(cib: etree._Element, resource: str, node: str) -> dict[str, str]:
-    """The attributes that count the failures of a resource on a node, one for each operation that failed."""
+    """Return a resource's fail count attributes on a node, one per failed operation."""
     return {
         name: pair.get("value", "0")
         for state in cib.findall("status/node_state")
@@ -44,6 +44,6 @@ def failcounts(cib: etree._Element, resource: str, node: str) -> dict[str, str]:
 
 
 def failcount_of(cib: etree._Element, resource: str, node: str) -> str:
-    """The sum of the failures of a resource on a node."""
+    """Return a resource's total fail count on a node."""
     values = list(failcounts(cib, resource, node).values())
     return "INFINITY" if "INFINITY" in values else str(sum(int(value) for value in values if value.isdigit()))

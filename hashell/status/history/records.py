@@ -1,4 +1,4 @@
-"""What nodes keep of the past: scheduler inputs and logs, in folders of nodes or in a report."""
+"""Access to saved scheduler inputs and logs, in node directories or in a report."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from hashell.status.history.legacy import is_verbose
 from hashell.status.history.logtext import Clock, LogLine, merged, offset_in, read_lines
 
 _NAME = re.compile(r"pe-(input|warn|error)-(\d+)(\.bz2)?\Z")
-_PROMPT = 2.0  #: seconds within which an input is saved after it was made
+_PROMPT = 2.0  # maximum seconds between creating and saving an input
 
 
 @dataclass(frozen=True)
@@ -45,30 +45,30 @@ class PeInput:
 
 @dataclass
 class Records:
-    """The past of one source between two times (epoch seconds)."""
+    """The scheduler inputs and logs of one source between `start` and `end` (epoch seconds)."""
 
     source: str
-    places: list[tuple[str, list[Path], list[Path]]]  #: node, folders of inputs, logs
+    places: list[tuple[str, list[Path], list[Path]]]  # node, input directories, log files
     start: float = 0.0
     end: float = float("inf")
     exclude: list[str] = field(default_factory=list)
     view: str = ""  #: the saved session it belongs to
-    detail: int = 0  #: 1: events with every line of the log
+    detail: int = 0  # 1 shows every log line
     _read: dict[str, tuple[object, list[LogLine]]] = field(default_factory=dict, repr=False)
     _dates: dict[Path, float] = field(default_factory=dict, repr=False)
 
     def without_logs(self) -> Records:
-        """The saved inputs alone."""
+        """Return a copy that contains only the scheduler inputs."""
         return replace(self, places=[(node, folders, []) for node, folders, _ in self.places], _read={})
 
     def more(self) -> str:
-        """What to type when these do not have what is looked for."""
+        """Return a hint for the user when a search of these records finds nothing."""
         if self.start or self.end != float("inf"):
             return "`history limit` widens the period"
         return "`history info` shows of which nodes something is known"
 
     def inputs(self) -> list[PeInput]:
-        """Saved inputs in order of time; each once, though several nodes have been DC."""
+        """Return the scheduler inputs of all nodes within the period, in chronological order."""
         found: dict[tuple[str, str], PeInput] = {}
         for node, folders, _ in self.places:
             for path in sorted(p for folder in folders for p in folder.glob("pe-*")):
@@ -84,7 +84,7 @@ class Records:
         return sorted(found.values(), key=lambda one: (one.when, one.number))
 
     def _saved(self, path: Path) -> float:
-        """When an input was saved. What was masked for a report has its own date inside only. Raises OSError."""
+        """Return when an input was saved, using its execution-date in a sanitized report. Raises OSError."""
         when = path.stat().st_mtime
         if self.source == "live":
             return when
@@ -97,7 +97,7 @@ class Records:
         return self._dates[path]
 
     def choose(self, word: str) -> PeInput:
-        """An input by number, name or path; '' and 0 are the newest, -1 the one before it. Raises HashellError."""
+        """Find an input by number, name or path. "" and 0 mean the newest, -1 the previous one. Raises HashellError."""
         inputs = self.inputs()
         if word in ("", "0") or re.fullmatch(r"-\d+", word):
             back = 1 + int(word[1:] or 0)
@@ -129,7 +129,7 @@ class Records:
         )
 
     def several(self, word: str) -> list[PeInput]:
-        """Inputs by a range of numbers, both ends included, or one as `choose` finds it. Raises HashellError."""
+        """Find the inputs in an inclusive range of numbers, or a single one as in `choose`. Raises HashellError."""
         if (match := re.fullmatch(r"(\d+)[:-](\d+)", word)) is None:
             return [self.choose(word)]
         first, last = sorted((int(match[1]), int(match[2])))
@@ -143,7 +143,7 @@ class Records:
         return found
 
     def lines(self, nodes: list[str] | None = None, *, agents: bool = False) -> list[LogLine]:
-        """Log lines of the nodes (all by default) in order of time, excluded ones left out.
+        """Return the log lines of `nodes` (all by default) in chronological order, without excluded lines.
 
         Agent output is included only with `agents`: a database's "quorum lost" must not be parsed as the cluster's.
         """
@@ -160,7 +160,7 @@ class Records:
         return sorted(found, key=lambda line: line.when)
 
     def _lines_of(self, node: str, logs: list[Path]) -> list[LogLine]:
-        """Every line of one node once; files that have not changed are not read again."""
+        """Return a node's merged log lines, cached until one of its files changes."""
         stamps: dict[Path, tuple[int, int]] = {}
         for path in logs:
             try:
@@ -174,12 +174,12 @@ class Records:
         return known[1]
 
     def events(self, nodes: list[str] | None = None, *, agents: bool = False) -> list[LogLine]:
-        """Lines that tell what happened, rather than how; with `agents` also all agent output."""
+        """Return the log lines that report changes or failures, plus all agent output if `agents` is set."""
         lines = self.lines(nodes, agents=agents)
         return [line for line in lines if self.detail or line.is_notable or line.is_agent_output]
 
     def shown(self, lines: list[LogLine]) -> list[LogLine]:
-        """What of a log is shown at the level of detail that is set."""
+        """Filter log lines by the current detail level."""
         return [line for line in lines if self.detail or not is_verbose(line.text)]
 
     def nodes(self) -> list[str]:
@@ -187,7 +187,7 @@ class Records:
 
 
 def _rank(path: Path) -> tuple[bool, str]:
-    """Programs' own logs before those that many write to: they have more of each line."""
+    """Return a sort key that puts dedicated log files first, because they have more detail than system logs."""
     return path.name.startswith(("journal", "messages", "syslog")), path.name
 
 
@@ -203,7 +203,7 @@ def _read_logs(paths: list[Path], node: str) -> list[LogLine]:
 
 
 def _offset(logs: list[tuple[Path, str]]) -> float | None:
-    """How far the clock of a stored node was ahead of UTC, in seconds: by our report, or by its journal."""
+    """Return a node's UTC offset in seconds from the report's metadata or its journal, or None."""
     for path, text in logs:
         try:
             return float(json.loads((path.parent / "collected.json").read_bytes())["offset"])
@@ -214,7 +214,7 @@ def _offset(logs: list[tuple[Path, str]]) -> float | None:
 
 
 def read_input(path: Path) -> etree._Element:
-    """The CIB of a saved input. Raises HashellError (UnreadableFile)."""
+    """Read the CIB from a saved scheduler input. Raises HashellError (UnreadableFile)."""
     try:
         root = parse(unpacked(path.read_bytes()))
     except (OSError, ValueError, etree.XMLSyntaxError) as error:
@@ -226,17 +226,17 @@ def read_input(path: Path) -> etree._Element:
 
 
 def logs_of(settings: NodeSettings) -> list[Path]:
-    """The log files of a node: ours, or Pacemaker's and Corosync's."""
+    """Return a node's hashell, Pacemaker and Corosync log files."""
     return [path for folder in log_folders(settings) for path in logs_in(folder)]
 
 
 def records_in_place(nodes: Iterable[NodeSettings]) -> Records:
-    """Records of nodes whose files can be read from here."""
+    """Return the records of nodes whose files are on this host."""
     return Records("live", [(node.name, [node.pengine_dir], logs_of(node)) for node in nodes])
 
 
 def logs_in(folder: Path) -> list[Path]:
-    """With those that a rotation has put aside, and under the names that reports of others have."""
+    """Return the log files in a directory, including rotated ones and those of other tools' reports."""
     return [
         path
         for pattern in ("*.log*", "ha-log.txt", "messages", "syslog")
@@ -246,7 +246,7 @@ def logs_in(folder: Path) -> list[Path]:
 
 
 def stored_records(path: Path) -> Records:
-    """Records of a folder or of a report's tar file. Raises HashellError."""
+    """Open the records in a directory or report archive. Raises HashellError."""
     folder = path
     if path.is_file():
         stat = path.stat()

@@ -1,4 +1,4 @@
-"""Saved inputs of the policy engine to step through, as the monitor does with [ and ], and the logs beside them."""
+"""Saved scheduler inputs and their logs, which the monitor steps through with [ and ]."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from hashell.status.board.snapshot import Snapshot, snapshot_of
 from hashell.status.history.logtext import nearest
 from hashell.status.history.records import PeInput, Records, read_input, records_in_place, stored_records
 
-#: Log lines that are quoted at most, and how far from a moment they are looked for, in seconds.
+# Maximum number of log lines shown, and the search window around a point in time, in seconds.
 LOG_LINES = 30
 AROUND = 120.0
 
 
 class Replay:
-    """The inputs and logs of one source. Files that come later are seen by the next `refresh`."""
+    """The scheduler inputs and logs of one source. `refresh` picks up new files."""
 
     def __init__(self, records: Records) -> None:
         self.records = records
@@ -29,14 +29,16 @@ class Replay:
         self.inputs = self.records.inputs()
 
     def load(self, index: int) -> Snapshot:
-        """The board of one input, as of when it was made. Raises HashellError when it cannot be read."""
+        """Return a snapshot of an input as of its execution date. Raises HashellError if it is unreadable."""
         chosen = self.inputs[index]
         cib = read_input(chosen.path)
         when = float(integer(cib.get("execution-date")) or chosen.when)
         return snapshot_of(cib, when=when, title=f"{chosen.name} of {chosen.node}" if chosen.node else chosen.name)
 
     def log_lines(self, words: tuple[str, ...], when: float) -> list[str]:
-        """Lines that have one of the words, the newest, or those nearest to a moment (epoch seconds)."""
+        """Return the log lines containing any of `words` that are closest to `when` (epoch seconds), or the newest if
+        it is 0.
+        """
         lines = self.records.shown(self.records.lines(agents=True))
         found = [line for line in lines if any(word in line.text for word in words)]
         if when:
@@ -45,7 +47,7 @@ class Replay:
 
 
 def replay_of(source: Source) -> Replay:
-    """What belongs to a source: the nodes' own folders, none for a CIB file."""
+    """Return a replay of the source's locally stored history, which is empty for a CIB file."""
     if isinstance(source, FileSource):
         return Replay(Records(str(source), []))
     settings = source.settings
@@ -57,7 +59,7 @@ def replay_of(source: Source) -> Replay:
 
 
 def replay_in(folder: Path) -> Replay:
-    """A folder of inputs, or a report. Raises HashellError when there is nothing in it."""
+    """Return a replay of a directory or report. Raises HashellError if it has no scheduler inputs."""
     replay = Replay(stored_records(folder))
     if not replay.inputs:
         raise failed(f"{folder} holds no saved policy inputs (pe-input-N, pe-warn-N, pe-error-N)", reason="no-history")

@@ -1,4 +1,4 @@
-"""A loss as a time line: what happened after how long, and where the time went. As text, JSON or XML."""
+"""Rendering of a failover as a timeline in text, JSON or XML."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from hashell.model.dates import stamp
 from hashell.status.board.fenced import describe_failure
 from hashell.status.history.losses import JOINT, RING, Loss, Stage, Step
 
-_WIDTH = 24  #: columns for the time until the last service was up
+_WIDTH = 24  # width in columns of the time axis, which ends when the last resource is up
 
-#: {about} is what the step is about, and {be} what is said of it: is, or are for several.
+# {about} is the step's subject, and {be} is "is" or "are" to match.
 _TEXTS = {
     Stage.LAST: "last sign of {about}",
     Stage.MISSED: "{about} {be} missed",
@@ -37,7 +37,9 @@ _TEXTS = {
 
 
 def drawn(loss: Loss, form: str, resources: Collection[str] = ()) -> str:
-    """form: text, json or xml. resources: the primitives that were asked for, if it is about some."""
+    """Render a failover timeline. `form` is text, json or xml; `resources` limits the reported downtime to those
+    primitives.
+    """
     if form == "text":
         return "\n".join(_lines(loss, resources))
     up = loss.taken_over(resources)
@@ -67,7 +69,7 @@ def _moment(loss: Loss) -> str:
 
 
 def _headline(loss: Loss, up: Sequence[Step]) -> str:
-    """Which service was down for how long, when and why, and what confirms it."""
+    """Summarize the downtime, the lost nodes, and how their loss was confirmed."""
     proofs = " and ".join(loss.proofs())
     lost = f"{_joined(loss.nodes)} {'were' if len(loss.nodes) > 1 else 'was'} lost"
     sure = f" (confirmed by {proofs})" if proofs else ""
@@ -103,12 +105,12 @@ def _text(step: Step) -> str:
 
 
 def _joined(names: Sequence[str]) -> str:
-    """`node1, node2 and node3`."""
+    """Join names as in `node1, node2 and node3`."""
     return " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))
 
 
 def _since(before: tuple[Step, ...], step: Step) -> float:
-    """When its node, or all of them together, took the step before."""
+    """Return the time of the previous step on the same node or the whole cluster."""
     return next((each.after for each in reversed(before) if each.who in (step.who, RING)), 0.0)
 
 

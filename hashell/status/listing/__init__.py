@@ -1,4 +1,4 @@
-"""The state of a cluster as text: the lists that status commands and simulations print.
+"""The node, resource and failure lists that status commands and simulations print, in Pacemaker's format.
 
 See docs/reference/scheduler-actions.md 18.
 """

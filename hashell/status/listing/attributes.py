@@ -1,4 +1,4 @@
-"""Node attributes of a status display, and whether ping resources see less than they should."""
+"""The node attributes section of a status display, including ping connectivity warnings."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _HIDDEN_PREFIXES = ("#", "fail-count", "last-failure")
 
 
 def shown_attributes(node: Node) -> dict[str, str]:
-    """The attributes of a node by name, sorted, without those that only daemons use."""
+    """Return a node's attributes sorted by name, without internal ones."""
     return {
         name: value
         for name, value in sorted(node.attrs.items())
@@ -30,7 +30,7 @@ def shown_attributes(node: Node) -> dict[str, str]:
 
 
 def expected_value(ws: WorkingSet, node: Node, name: str) -> int | None:
-    """What a ping resource that is running on the node writes into the attribute when it reaches everything."""
+    """Return the value that a ping resource on the node gives attribute `name` at full connectivity, or None."""
     return next((found for rsc in node.running_rsc if (found := _expected(rsc, name)) is not None), None)
 
 
@@ -45,7 +45,7 @@ def _expected(rsc: Resource, name: str) -> int | None:
 
 
 def write_attributes(ws: WorkingSet, out: Outline, display: Display) -> None:
-    """The attributes of every node that is online."""
+    """Write the attributes of every online node."""
     start = out.begin_some("Node Attributes", blank=True)
     for node in ws.nodes:
         shown = shown_attributes(node)

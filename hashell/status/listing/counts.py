@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def write_briefly(resources: list[Resource], out: Outline, display: Display, *, totals: bool) -> None:
-    """One item for each agent and node. totals: with the number of all resources of that agent, started or not."""
+    """Write the number of active resources per agent and node. With `totals`, add the number configured."""
     active: dict[str, Counter[str]] = {}
     known: Counter[str] = Counter()
     for rsc in resources:

@@ -1,4 +1,4 @@
-"""What a status display shows, and how much of it: the display options of crm_mon and crm_simulate."""
+"""The display options of crm_mon and crm_simulate."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from hashell.lightclass import dataclass, field
 class Display:
     """Display options. The defaults are those of crm_simulate; `hashell.status.crm_mon` has those of crm_mon."""
 
-    inactive: bool = True  #: resources that run nowhere, too (-r)
-    pending: bool = False  #: operations under way as states of their own
+    inactive: bool = True  # include inactive resources (-r)
+    pending: bool = False  # show pending operations as states, such as Starting
     detail: bool = False  #: node ids and every instance of a clone (-R)
     by_node: bool = False  #: resources below their nodes (-n)
     brief: bool = False  #: numbers of resources by agent (-b)
@@ -22,12 +22,12 @@ class Display:
     attributes: bool = False  #: (-A)
     tickets: bool = False  #: (-c)
     bans: bool = False  #: negative location constraints (-L)
-    ban_prefix: str = ""  #: only constraints whose id begins so
-    headers: bool = True  #: off: nothing of the summary but the DC (-D)
+    ban_prefix: str = ""  # show only bans with this id prefix
+    headers: bool = True  # if False, omit the summary except for a missing DC (-D)
     omitted: tuple[str, ...] = ()  #: any of summary, nodes, resources, failures, and locations of primitives
     fencing_level: int = 1  #: 0 none, 1 failed and pending, 2 last successes too, 3 everything (-m)
     description: bool = False  #: descriptions of resources (--show-description)
-    lost: bool = False  #: in hashell's own words: what only a lost node had is lost, where crm_mon says Started
+    lost: bool = False  # show resources on lost nodes as Lost, where crm_mon shows Started
     unknown: Mapping[str, str] = field(
         default_factory=dict
-    )  #: ids of what nobody knows the state of, and why; not so crm_mon
+    )  # why a resource's state is unknown, by id; a hashell extension

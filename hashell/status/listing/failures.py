@@ -1,4 +1,4 @@
-"""Failures in a status display: fail counts, and the failed operations that the history still holds."""
+"""The fail count and failed action sections of a status display."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 def failcount_text(ws: WorkingSet, node: Node, rsc: Resource, name: str = "") -> tuple[str, int]:
-    """`migration-threshold=3 fail-count=1 last-failure='…'` behind the name of a resource, and the count."""
+    """Return a line such as `db: migration-threshold=3 fail-count=1 last-failure='…'`, and the fail count."""
     count, last = failcount(ws, node, rsc, effective=False)
     text = f"{name or rsc.display_id()}: migration-threshold={rsc.ban_after_failures}"
     if count:
@@ -34,7 +34,7 @@ def failcount_text(ws: WorkingSet, node: Node, rsc: Resource, name: str = "") ->
 
 
 def write_failcounts(ws: WorkingSet, out: Outline, display: Display) -> None:
-    """How often each resource has failed on each node that is online."""
+    """Write the `Migration Summary` section with the fail counts on each online node."""
     nodes = nodes_with_state(ws)
     if not nodes:
         return
@@ -52,14 +52,14 @@ def write_failcounts(ws: WorkingSet, out: Outline, display: Display) -> None:
 
 
 def nodes_with_state(ws: WorkingSet) -> list[Node]:
-    """The nodes that are online, in the order of the status section."""
+    """Return the online nodes in the order of the status section."""
     by_id = {node.id: node for node in ws.nodes if node.online}
     states = (state.get("id") or "" for state in ws.cib.iterfind("status/node_state"))
     return [by_id[id] for id in states if id in by_id]
 
 
 def node_histories(ws: WorkingSet, node: Node) -> list[tuple[str, Resource, etree._Element]]:
-    """The histories of a node in document order: name, resource, element. Those of unknown resources are left out."""
+    """Return (name, resource, lrm_resource element) for each known resource in a node's history, in document order."""
     found = []
     for state in ws.cib.iterfind("status/node_state"):
         if state.get("id") != node.id:
@@ -82,12 +82,12 @@ def _failcount_lines(ws: WorkingSet, node: Node) -> list[str]:
 
 
 def shown_failures(ws: WorkingSet) -> list[Entry]:
-    """The failed operations, without probes that only say that an agent is not there."""
+    """Return the failed operations, except probes that only report that the agent cannot run on a node."""
     return [entry for entry in map(Entry, ws.failed) if not entry.is_masked_probe()]
 
 
 def write_failed_actions(ws: WorkingSet, out: Outline, *, detail: bool = True) -> None:
-    """The failed operations that the history still holds."""
+    """Write the `Failed Resource Actions` section."""
     out.begin("Failed Resource Actions")
     for entry in shown_failures(ws):
         out.item(_technical(ws, entry) if detail else _friendly(ws, entry))
@@ -126,7 +126,7 @@ def _friendly(ws: WorkingSet, entry: Entry) -> str:
 
 
 def _parts(entry: Entry) -> tuple[str, str, int]:
-    """Resource, operation and interval in ms, as the key of the operation has them."""
+    """Split an operation key into resource, action and interval in ms."""
     head, _, interval = entry.key.rpartition("_")
     for task in (entry.task, head.rpartition("_")[2]):
         if task and head.endswith(f"_{task}"):
@@ -135,12 +135,12 @@ def _parts(entry: Entry) -> tuple[str, str, int]:
 
 
 def when(ws: WorkingSet, epoch: int) -> str:
-    """A time of the history in words, in the zone of the machine."""
+    """Format epoch seconds in ctime style, in the host's time zone."""
     return _moment(ws, epoch).strftime("%a %b %e %H:%M:%S %Y")
 
 
 def iso_time(ws: WorkingSet, epoch: int, microseconds: int | None = None) -> str:
-    """The same as `2026-01-31 14:30:00 +01:00`, or with a Z for UTC."""
+    """Format epoch seconds as `2026-01-31 14:30:00 +01:00`, or with Z for UTC."""
     moment = _moment(ws, epoch)
     zone = moment.strftime(" %z")
     fraction = "" if microseconds is None else f".{microseconds:06d}"

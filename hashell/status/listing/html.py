@@ -23,7 +23,7 @@ _STYLE = """\
 
 
 class HtmlOutline(Outline):
-    """Collects list items in a page. Blank lines mean nothing here."""
+    """An outline that renders as an HTML page and ignores blank lines."""
 
     is_page = True
 
@@ -43,7 +43,7 @@ class HtmlOutline(Outline):
         self._lists.append(etree.SubElement(place, "ul"))
 
     def begin_in_item(self, heading: str) -> None:
-        """A list in the last item."""
+        """Open a list nested in the last item."""
         place = etree.SubElement(self._lists[-1][-1], "li")
         etree.SubElement(place, "h3").text = heading
         self._lists.append(etree.SubElement(place, "ul"))

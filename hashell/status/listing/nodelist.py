@@ -21,7 +21,7 @@ _HEALTH_CLASS = {-1: "health_red", 0: "health_yellow"}
 
 
 def node_status(node: Node) -> str:
-    """The status of one node in words."""
+    """Return a node's status in crm_mon's wording."""
     if node.unclean:
         if node.online:
             return "UNCLEAN (online)"
@@ -40,14 +40,14 @@ def node_status(node: Node) -> str:
 
 
 def node_kind(node: Node) -> str:
-    """Node, GuestNode or RemoteNode."""
+    """Return the node's type label: Node, GuestNode or RemoteNode."""
     if node.is_guest():
         return "GuestNode"
     return "RemoteNode" if node.is_remote() else "Node"
 
 
 def node_title(node: Node, display: Display) -> str:
-    """The name of a node; with details the host of a guest and the id of others."""
+    """Return a node's display name. Detail mode adds its id and, for a guest node, its host."""
     if not display.detail:
         return node.name
     name = node.name
@@ -59,7 +59,7 @@ def node_title(node: Node, display: Display) -> str:
 
 
 def feature_set(node: Node) -> str:
-    """The feature set that a full node in the cluster runs; nodes that do not say run one before 3.15.1."""
+    """Return an active cluster node's feature set (`<3.15.1` if unreported), or "" for other nodes."""
     if not node.online or node.shutdown or not node.expected_up or node.is_pacemaker_remote():
         return ""
     return node.attrs.get("#feature-set") or "<3.15.1"
@@ -77,10 +77,10 @@ def _special(node: Node, health: int) -> bool:
 
 
 def write_nodes(ws: WorkingSet, out: Outline, display: Display, voters: Mapping[str, bool] | None = None) -> bool:
-    """The list of all nodes, those in a special state one a line; nothing without nodes. `voters`: nodes that only
-    vote, which no configuration has, and whether each is in the ring.
+    """Write the node list, with a separate line for each node in a special state. Return False if there are no nodes.
 
-    With `by_node` each node has a list of what runs there. Returns whether there is a list.
+    `voters` maps the voters, which are not in the CIB, to whether they are online. With `by_node`, each node is
+    followed by its resources.
     """
     if not ws.nodes:
         return False

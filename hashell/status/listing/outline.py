@@ -7,7 +7,7 @@ from __future__ import annotations
 
 
 class Outline:
-    """Collects lines. `fancy` is off where a program reads the items: then there are no headings and no indents."""
+    """A builder for nested text lists. With `fancy` off, headings and indentation are omitted for machine parsing."""
 
     is_page = False
 
@@ -18,7 +18,7 @@ class Outline:
         self._bodies: list[int] = []
 
     def begin(self, heading: str, html: str | None = None) -> None:
-        """Open a list; items up to `end` belong to it. html: another heading for pages."""
+        """Open a list that lasts until `end`. `html` overrides the heading in HTML output."""
         if self.fancy:
             self.lines.append(f"{self._bullet()}{heading}:")
         self._depth += 1
@@ -27,13 +27,13 @@ class Outline:
         self._depth -= 1
 
     def begin_part(self, heading: str) -> None:
-        """Open a list below an item; '' stands for no item."""
+        """Open a nested list under a new item `heading`, or without one if that is ""."""
         if heading:
             self.item(heading)
         self._depth += 1
 
     def begin_some(self, heading: str, blank: bool = False, html: str | None = None) -> int:
-        """Open a list that is left out, with the blank line before it, when nothing comes; for `end_some`."""
+        """Open a list that is dropped if it stays empty, and return the marker to pass to `end_some`."""
         start = len(self.lines)
         if blank:
             self.blank()
@@ -42,7 +42,7 @@ class Outline:
         return start
 
     def end_some(self, start: int) -> bool:
-        """Close such a list; whether it has items."""
+        """Close a list opened by `begin_some` and return whether it has items."""
         self.end()
         if len(self.lines) > self._bodies.pop():
             return True
@@ -54,16 +54,17 @@ class Outline:
         self.begin(heading)
 
     def page_only(self, spans: list[tuple[str, str]]) -> None:
-        """An item that only pages have."""
+        """Add an item that appears only in HTML output."""
 
     def count(self) -> int:
-        """How much there is already; to see whether something came."""
+        """Return the size of the output so far, for detecting whether anything was added."""
         return len(self.lines)
 
     def item(self, text: str, css: str = "", spans: list[tuple[str, str]] | None = None, item_css: str = "") -> None:
-        """One item. css and item_css: the class of its text and of itself on a page.
+        """Add a list item.
 
-        spans: the page's own (class, text) pieces in place of the text.
+        In HTML, `css` is the class of the text and `item_css` that of the item; `spans` replaces the text with (class,
+        text) pieces.
         """
         self.lines.append(self._bullet() + text)
 
@@ -71,11 +72,11 @@ class Outline:
         self.lines.append("")
 
     def text(self, text: str) -> None:
-        """A line as it is."""
+        """Add a line verbatim."""
         self.lines.append(text)
 
     def info(self, text: str) -> None:
-        """A remark, which no level indents and which readers of the items alone do not get."""
+        """Add an unindented remark, which is omitted if `fancy` is off."""
         if self.fancy:
             self.lines.append(text)
 

@@ -29,7 +29,7 @@ _PENDING = {
 
 
 def failed_probe(ws: WorkingSet, rsc: Resource, node_name: str | None) -> str | None:
-    """What a probe that could not run says, on a node or on any with None; None when there is no such probe."""
+    """Return the result of a probe that could not run on the node (on any node if None), or None if there was none."""
     top = rsc.top()
     wanted: str | None = rsc.id
     if top.variant == Variant.CLONE:
@@ -47,19 +47,19 @@ def failed_probe(ws: WorkingSet, rsc: Resource, node_name: str | None) -> str | 
 
 
 def shown_role(rsc: Resource) -> int:
-    """The current role, as what it is called in a promotable clone."""
+    """Return the role to display. In a promotable clone, Started becomes Unpromoted."""
     if rsc.orig_role == Role.STARTED and rsc.top().promotable:
         return Role.UNPROMOTED
     return rsc.orig_role
 
 
 def is_lost(rsc: Resource) -> bool:
-    """Whether a resource was on lost nodes only, so that nobody knows whether it still runs."""
+    """Return whether the resource is recorded as active only on offline nodes, so that its state is unknown."""
     return bool(rsc.active_nodes) and not any(node.online for node in rsc.active_nodes)
 
 
 def resource_class(rsc: Resource) -> str:
-    """The class of a resource's text on a page."""
+    """Return the CSS class for a resource in HTML output."""
     if not rsc.managed:
         return "rsc-managed"
     if rsc.failed:
@@ -72,7 +72,7 @@ def resource_class(rsc: Resource) -> str:
 
 
 def pending_word(rsc: Resource) -> str:
-    """The state that an operation under way makes of a resource, or ''."""
+    """Return the transitional state for a pending operation, such as Starting, or ""."""
     return _PENDING.get(rsc.pending_action or "", "")
 
 
@@ -104,7 +104,7 @@ def _flags(rsc: Resource, node: Node | None, pending: bool) -> list[str]:
 def primitive_line(
     ws: WorkingSet, rsc: Resource, *, name: str | None = None, node: Node | None = None, display: Display
 ) -> str:
-    """The line of a primitive; a bundle's replica gives its own name and its container's node."""
+    """Format the status line of a primitive. For a bundle replica, pass its `name` and its container's `node`."""
     pending = display.pending
     several = len(rsc.active_nodes) > 1
     if name is None:
@@ -144,5 +144,5 @@ def primitive_line(
 
 
 def is_hidden(rsc: Resource) -> bool:
-    """Whether the resource is an implied part of something else."""
+    """Return whether the resource was created implicitly as part of another."""
     return is_true(rsc.meta.get("internal_rsc"))

@@ -21,10 +21,10 @@ if TYPE_CHECKING:
 
 
 def write_resources(ws: WorkingSet, out: Outline, display: Display) -> None:
-    """The resources that `display` wants, as items of the list that is open.
+    """Write the resources selected by `display` into the open list.
 
-    Collectives whose active members are all on lost nodes and unmanaged count as active nowhere: they are left out.
-    With `by_node` only what does not run in all its parts is of interest.
+    Collective resources whose active members are all unmanaged on lost nodes are omitted. With `by_node`, only
+    resources that are not fully active are listed.
     """
     start = out.count()
     inside = replace(display, by_node=False)
@@ -40,7 +40,7 @@ def write_resources(ws: WorkingSet, out: Outline, display: Display) -> None:
 
 
 def is_wanted(rsc: Resource, display: Display, *, brief: bool | None = None) -> bool:
-    """Whether a top-level resource is listed, and not only counted."""
+    """Return whether a top-level resource is listed individually."""
     if (display.brief if brief is None else brief) and not display.by_node and rsc.variant == Variant.PRIMITIVE:
         return False
     partly = is_active(rsc, False)
@@ -52,7 +52,7 @@ def is_wanted(rsc: Resource, display: Display, *, brief: bool | None = None) -> 
 
 
 def write_resource(ws: WorkingSet, rsc: Resource, out: Outline, display: Display) -> None:
-    """One resource with its parts."""
+    """Write one resource and its members."""
     if rsc.variant == Variant.GROUP:
         _write_group(ws, rsc, out, display)
     elif rsc.variant == Variant.CLONE:
@@ -64,7 +64,7 @@ def write_resource(ws: WorkingSet, rsc: Resource, out: Outline, display: Display
 
 
 def _attributes(rsc: Resource, first: list[str]) -> str:
-    """The parenthesis behind the name of a collective."""
+    """Return the parenthesized flags that follow the name of a group or clone."""
     words = list(first)
     if is_disabled(rsc):
         words.append("disabled")
@@ -93,7 +93,7 @@ def _write_group(ws: WorkingSet, rsc: Resource, out: Outline, display: Display) 
 
 
 def _hidden_members(rsc: Resource, display: Display) -> list[str]:
-    """How many members are left out because they run nowhere."""
+    """Return a flag with the number of omitted inactive group members, if there are any."""
     count = 0 if display.inactive or not is_active(rsc) else sum(not is_active(child, False) for child in rsc.children)
     return [f"{count} member{'s' * (count != 1)} inactive"] if count else []
 
@@ -103,7 +103,7 @@ def _any_part(rsc: Resource, test: Callable[[Resource], bool]) -> bool:
 
 
 def _irregular(instance: Resource) -> bool:
-    """Whether an instance has to be shown in full."""
+    """Return whether any part of a clone instance is orphaned, failed or unmanaged."""
     return _any_part(instance, lambda part: part.removed or part.failed or not part.managed)
 
 
@@ -126,12 +126,12 @@ def _write_clone(ws: WorkingSet, rsc: Resource, out: Outline, display: Display) 
 
 
 def _nowhere(rsc: Resource) -> bool:
-    """Whether the active parts of a collective are all unmanaged on lost nodes: it then counts as active nowhere."""
+    """Return whether all active parts of a collective resource are unmanaged on lost nodes."""
     return is_active(rsc, False) and not rsc.active_nodes
 
 
 def _in_full(rsc: Resource, instance: Resource, promoted: list[str], started: list[str], display: Display) -> bool:
-    """Whether the instance needs lines of its own; otherwise its node's name goes into one of the lists."""
+    """Return whether a clone instance needs its own lines. If not, add its node to `promoted` or `started`."""
     if display.detail:
         return True
     partly = is_active(instance, False)
@@ -151,7 +151,7 @@ def _in_full(rsc: Resource, instance: Resource, promoted: list[str], started: li
 
 
 def configured_role_text(rsc: Resource) -> str | None:
-    """What target-role says for a clone, or for what it clones."""
+    """Return the target-role of a clone, falling back to that of the cloned resource."""
     text = rsc.meta.get("target-role")
     if text is None and rsc.children:
         text = rsc.children[0].meta.get("target-role")

@@ -24,7 +24,7 @@ def write_status(
     attributes: bool = False,
     failures: bool = False,
 ) -> None:
-    """The node and resource lists below a heading, with node attributes and failures when asked for."""
+    """Write the node and resource lists under `heading`, optionally with node attributes and failures."""
     out.begin(heading)
     display = Display(pending=pending)
     if write_nodes(ws, out, display):

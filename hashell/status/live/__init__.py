@@ -1,1 +1,1 @@
-"""Following a running cluster: cheap looks one after the other, what happened between them, looks from elsewhere."""
+"""Live monitoring of a cluster: incremental snapshots, the events between them, and streaming from another host."""

@@ -1,4 +1,4 @@
-"""All that was seen to happen in one cluster: each thing once, at its own time, whatever became of the connection."""
+"""A deduplicated log of the events observed in a cluster, kept across reconnections."""
 
 from __future__ import annotations
 
@@ -10,19 +10,19 @@ from hashell.status.board.snapshot import Snapshot
 from hashell.status.board.views import Board
 from hashell.status.live.events import events_between, events_of
 
-#: Events that are kept.
+# Maximum number of events kept.
 MOST = 2_000
-#: By how many seconds two fencers may differ on when something was fenced.
+# Maximum difference in seconds between two fencers' timestamps for the same event.
 _AGREED = 2
 
 
 def is_settled(board: Board) -> bool:
-    """Whether a node knows how its cluster is: one that has just started knows neither its DC nor what runs."""
+    """Return whether the board has an active DC. Until then, a newly started node lacks the cluster's state."""
     return any(node.dc and node.state not in ("offline", "UNCLEAN", "pending") for node in board.nodes)
 
 
 class Chronicle:
-    """Takes one look after the other; in order of time."""
+    """Derives a chronological list of events from successive snapshots."""
 
     def __init__(self) -> None:
         self._events: list[Event] = []
@@ -33,7 +33,10 @@ class Chronicle:
         return iter(self._events)
 
     def take(self, shot: Snapshot, *, anew: bool = False) -> None:
-        """anew: nobody looked for a while. Then the state is compared with that of before once a node knows it."""
+        """Record the events since the previous snapshot.
+
+        Set `anew` after a gap in observation; the comparison then waits until the node knows the cluster's state.
+        """
         if shot.cib is None:
             return
         self._anew = self._anew or anew
@@ -56,7 +59,7 @@ class Chronicle:
 
 
 def _in_order(event: Event, before: list[Event]) -> Event:
-    """The end of a fencing has a time in whole seconds, which may lie before its beginning."""
+    """Keep a fencing result after its request. Its timestamp has whole seconds only, so it can appear earlier."""
     latest = max((old.when for old in before if old.subject == event.subject), default=0.0)
     return replace(event, when=latest) if event.kind == "fencing" and 0 < latest - event.when <= _AGREED else event
 

@@ -1,4 +1,4 @@
-"""What happened: the differences of two boards in words, what a CIB's history tells, and since when problems last."""
+"""Events derived from status board differences or the CIB's operation history, and the start times of problems."""
 
 from __future__ import annotations
 
@@ -23,17 +23,17 @@ if TYPE_CHECKING:
 
     from hashell.client.fencing import FencingEvent
 
-#: In which order one transition does these things with a service.
+# The order in which one transition applies these actions to a resource.
 _TASKS = ("demote", "migrate_to", "migrate_from", "stop", "start", "promote")
-#: The state of the cluster that begins with an event, as problems name it.
+# The `Problem.state` that each event begins.
 _STATES = {EventId.DC_LOST: NO_DC, EventId.QUORUM_LOST: NO_QUORUM, EventId.MAINTENANCE_STARTED: MAINTENANCE}
 _FENCING = {"success": EventId.FENCING_SUCCEEDED, "failed": EventId.FENCING_FAILED}
 
 
 def events_between(old: Board, new: Board, when: float, cib: etree._Element | None = None) -> list[Event]:
-    """What changed from one board to the next one. when: that of the newer one, for what has no time of its own.
+    """Return the events between two boards. `when` is the time of `new`, used for events without their own timestamp.
 
-    cib: the newer one's, which tells what has stopped from what is looked for again, as after a refresh.
+    With the `cib` of `new`, stopped instances can be distinguished from those being reprobed, as after a refresh.
     """
     found = [*_cluster(old, new, when), *_nodes(old, new, when), *_resources(old, new, when, cib)]
     known = {(f.resource, f.node, f.operation, f.when) for f in old.failures}
@@ -102,7 +102,7 @@ def _nodes(old: Board, new: Board, when: float) -> Iterator[Event]:
 
 
 def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) -> Iterator[Event]:
-    same = set(map(id, old.resources)) & set(map(id, new.resources))  # looks share what did not change
+    same = set(map(id, old.resources)) & set(map(id, new.resources))  # snapshots share unchanged views
     changed = [[r for r in board.resources if r.kind == "primitive" and id(r) not in same] for board in (old, new)]
     clones = {r.id for views in changed for r in views if r.key != r.id}
     before, after = (_by_place(views, clones) for views in changed)
@@ -115,7 +115,7 @@ def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) 
             yield _report_resource(when, name, f"{name}{':' if node else ' is new:'} {_where(r, node)}", r.problem)
         elif (was.state != r.state or was.nodes != r.nodes) and _where(was, node) != _where(r, node):
             yield _report_resource(when, name, f"{name}: {_step(was, r, node)}", r.problem)
-        elif was.problem != r.problem and not r.coming:  # what is about to start says so when it does
+        elif was.problem != r.problem and not r.coming:  # an imminent start gets its own event
             yield _report_resource(
                 when,
                 name,
@@ -129,19 +129,19 @@ def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) 
 
 
 def _step(was: ResourceView, now: ResourceView, node: str) -> str:
-    """The CIB records a reload as a start. So it looks like a restart whose stop fell between two looks."""
+    """Describe a resource's state change. The CIB records a reload as a start, so it resembles a quick restart."""
     if was.serves and now.role == "Starting" and not now.failed and was.nodes == now.nodes:
         return f"reload on {node or ' '.join(now.nodes)} (or a restart whose stop was not seen)"
     return f"{_where(was, node)} → {_where(now, node)}"
 
 
 def _by_place(views: Iterable[ResourceView], clones: Collection[str]) -> dict[tuple[str, str], ResourceView]:
-    """By name and ""; of anonymous clones by name and node, as the numbers of their instances change hands."""
+    """Index views by (id, ""), or by (id, node) for anonymous clones, whose instance numbers are not stable."""
     return {(r.id, node): r for r in views for node in (r.nodes if r.id in clones else ("",))}
 
 
 def _forgotten(places: Iterable[tuple[str, str]], new: Board, cib: etree._Element) -> set[tuple[str, str]]:
-    """Instances of which the nodes that had them, and are there, know nothing any more: they will look."""
+    """Return the (resource, node) pairs whose history on an online node was erased, and which will be probed again."""
     online = {node.name for node in new.nodes if node.state not in ("offline", "UNCLEAN")}
     known = {
         (base_name(history.get("id", "")), state.get("uname"))
@@ -154,7 +154,7 @@ def _forgotten(places: Iterable[tuple[str, str]], new: Board, cib: etree._Elemen
 def _gone(
     places: Iterable[tuple[str, str]], old: Board, new: Board, when: float, forgotten: Collection[tuple[str, str]]
 ) -> Iterator[Event]:
-    """An instance that has stopped is not shown any more, as little as what was deleted."""
+    """Yield events for entries that left the board: stopped or reprobed instances, and deleted resources."""
     wholes = {r.key: r for r in new.resources if not r.depth}
     within: dict[str, str] = {}
     whole = ""
@@ -174,13 +174,13 @@ def _gone(
 
 
 def _where(view: ResourceView, node: str = "") -> str:
-    """Of what has failed nobody can say that it is started."""
+    """Describe a resource's state and location, showing FAILED instead of the role if it has failed."""
     role = "FAILED" if view.failed and view.nodes else view.state
     return f"{role} on {node or ' '.join(view.nodes)}" if view.nodes else role
 
 
 def events_of(cib: etree._Element, board: Board, most: int = 300) -> list[Event]:
-    """The newest things that the history of operations and the fencer still know, oldest first."""
+    """Return the `most` recent events in the operation and fencing histories, oldest first."""
     done: list[tuple[tuple[int, int, int], Event]] = []
     for state in cib.iterfind("status/node_state"):
         node = state.get("uname") or state.get("id") or ""
@@ -195,7 +195,7 @@ def events_of(cib: etree._Element, board: Board, most: int = 300) -> list[Event]
 
 
 def _turn(op: etree._Element) -> tuple[int, int, int]:
-    """What orders the operations of one second: a start told before its stop would mean that a service ran twice."""
+    """Return a sort key for operations in the same second, so that a start is not shown before the preceding stop."""
     key, task = TransitionKey.parse(op.get("transition-key")), op.get("operation")
     return (
         key.transition if key else 0,
@@ -223,11 +223,11 @@ def _operation(op: etree._Element, lrm: etree._Element, node: str) -> Event | No
 def dated(
     problems: Iterable[Problem], events: Sequence[Event], before: Iterable[Problem] = (), now: int = 0
 ) -> list[Problem]:
-    """The problems, or notices, with since when they last.
+    """Return the problems or notices with their start times filled in.
 
-    Those that were there `before`, at the look before this one, last since then. Of the others, those without a time of
-    their own date from the last event that brought their state, or from the last bad one about their subject. That is
-    not what began a notice: it dates from `now`, epoch seconds, if it was not there at a look shortly before; else 0.
+    Those already in `before`, from the previous snapshot, keep their time. Others without a time use the last event
+    that caused their state or, for problems, the last bad event about their subject. Remaining notices use `now` (epoch
+    seconds), which should be 0 unless the previous snapshot was recent.
     """
     began = {(e.kind, e.subject, ""): int(e.when) for e in events if e.bad and e.subject}
     began |= {(e.kind, e.subject, state): int(e.when) for e in events if (state := _STATES.get(e.id, e["state"]))}
@@ -235,7 +235,7 @@ def dated(
     found = []
     for p in problems:
         if earlier := known.get(matter_of(p)):
-            # What was stopped or lost again was that then; a service that fails again has the same trouble still.
+            # A new stop or node loss resets the time, but a repeated failure continues the same problem.
             own = p.since if p.notice or p.kind == "node" else 0
             found.append(replace(p, since=max(own, earlier.since), by=p.by or earlier.by))
             continue
@@ -245,6 +245,6 @@ def dated(
 
 
 def matter_of(problem: Problem) -> tuple[str, ...]:
-    """What stays the same of a problem from look to look. An outage goes on when another node fails as well."""
+    """Return a key that identifies a problem across snapshots, even if an outage spreads to another node."""
     state = problem.state or (problem.what if problem.kind == "cluster" else "")
     return problem.kind, problem.subject, state, "" if problem.down else problem.node, problem.remedy

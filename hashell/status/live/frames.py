@@ -1,8 +1,8 @@
-"""Looks at a cluster on the way from one machine to another: XML texts with a NUL behind each.
+"""The format for streaming cluster status between hosts: NUL-terminated XML frames.
 
-A frame is a CIB, a list of fencing actions as `stonith_admin --history='*' --output-as=xml` prints it, or empty: a sign
-of life. That list says of a controller that does not answer and of the ring's votes, too, in words of ours. XML cannot
-contain a NUL, so a shell loop around the original's tools can write frames as well.
+A frame is a CIB, a fencing history as printed by `stonith_admin --history='*' --output-as=xml`, or an empty keepalive.
+hashell extends the fencing frame with any hung controller and the membership's votes. XML cannot contain NUL, so a
+shell loop around Pacemaker's tools can also write frames.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ from hashell.model.xmltext import parse
 from hashell.status.crm_mon.fencing import fence_event
 from hashell.status.ring.view import RingView, Votes
 
-#: A frame that is longer is no look at a cluster.
+# Maximum frame size.
 MOST_BYTES = 64 * 1024 * 1024
 SIGN_OF_LIFE = b"\0"
-_TIMES = ("token", "configured_token", "coefficient")  #: of a ring, sent in milliseconds
+_TIMES = ("token", "configured_token", "coefficient")  # Totem timings, sent in milliseconds
 
 Silent = tuple[str, int]  #: a node, and since when in epoch seconds, 0 = unknown
 
@@ -33,7 +33,7 @@ def cib_frame(cib: etree._Element) -> bytes:
 
 
 def fencing_frame(events: Iterable[FencingEvent], silent: Silent | None = None, ring: RingView | None = None) -> bytes:
-    """silent: the controller that does not answer."""
+    """Encode the fencing history as a frame, with the hung controller `silent` and the membership if given."""
     root = etree.Element("fence_history")
     if silent is not None:
         root.set("silent", silent[0])
@@ -46,7 +46,7 @@ def fencing_frame(events: Iterable[FencingEvent], silent: Silent | None = None, 
 
 
 def add_ring(root: etree._Element, ring: RingView | None) -> None:
-    """Add its members and votes, where they are known, for `ring_in`."""
+    """Add the members and votes to a frame, if known. `ring_in` decodes them."""
     if ring is None or (votes := ring.votes) is None:
         return
     counts = {"expected": votes.expected, "total": votes.total, "quorum": votes.quorum}
@@ -60,7 +60,7 @@ def add_ring(root: etree._Element, ring: RingView | None) -> None:
 
 
 def ring_in(root: etree._Element) -> RingView | None:
-    """The members and votes of the sender's ring, without its links, according to a list of fencing actions."""
+    """Decode the sender's members and votes from a fencing frame. Link states are not included."""
     ring = root.find("ring")
     if ring is None:
         return None
@@ -68,7 +68,7 @@ def ring_in(root: etree._Element) -> RingView | None:
     token, configured, coefficient = (integer_of(ring, name) / 1000 for name in _TIMES)
     of = {number: integer_of(node, "votes") for number, node in nodes.items()}
     return RingView(
-        here=0,  # it is read on another machine
+        here=0,  # the reader is on another host
         names={number: node.get("name", "") for number, node in nodes.items()},
         transport=ring.get("transport", ""),
         token=token,
@@ -81,13 +81,13 @@ def ring_in(root: etree._Element) -> RingView | None:
 
 
 def silent_in(root: etree._Element) -> Silent | None:
-    """The controller that does not answer, according to a list of fencing actions."""
+    """Decode the hung controller from a fencing frame, or return None."""
     node = root.get("silent")
     return None if node is None else (node, integer(root.get("since")))
 
 
 def fencing_of(root: etree._Element) -> tuple[FencingEvent, ...]:
-    """The actions of a list of them, in its order; times that cannot be read are 0."""
+    """Decode the events of a fencing frame in order. Invalid timestamps become 0."""
     return tuple(_event(element) for element in root.iter("fence_event"))
 
 
@@ -120,14 +120,14 @@ def _moment(text: str) -> tuple[int, int]:
 
 
 class Frames:
-    """Takes bytes as they come and gives what is complete: None for a sign of life, otherwise the XML."""
+    """An incremental decoder for a stream of status frames."""
 
     def __init__(self, sender: str) -> None:
         self._sender = sender
         self._rest = bytearray()
 
     def feed(self, data: bytes) -> Iterator[etree._Element | None]:
-        """Raises HashellError, with the beginning of what came, for anything but frames."""
+        """Yield the XML of each completed frame, or None for a keepalive. Raises HashellError for invalid data."""
         self._rest += data
         while (end := self._rest.find(0)) >= 0:
             text = bytes(self._rest[:end])

@@ -1,8 +1,8 @@
-"""Looks at a cluster that changes often: what did not change since the last look is not read again.
+"""Incremental status snapshots for clusters that change often.
 
-Only histories of resources change in daily life. When nothing else did, the resources they belong to are read as a
-small cluster of their own and take the place of the old ones on the board. Whatever could reach further (failures,
-nodes that change, remote nodes, bundles, lost tickets, many changes at once) is read as a whole.
+Usually only resource histories change. The affected resources are then unpacked as a small CIB of their own and
+replaced on the board. Anything with wider effects (failures, node changes, remote nodes, bundles, lost tickets, many
+simultaneous changes) causes a full read.
 """
 
 from __future__ import annotations
@@ -26,15 +26,15 @@ from hashell.status.board.views import Board, ResourceView
 from hashell.status.ring.lease import LeaseView
 from hashell.status.ring.view import RingView
 
-#: From this part of all histories on, reading everything is not slower.
+# The fraction of changed histories above which a full read is just as fast.
 _MANY = 0.2
 _RESOURCES = ("primitive", "group", "clone", "master", "bundle")
 
-Histories = dict[tuple[str, str], bytes]  #: node id and history name -> its text
+Histories = dict[tuple[str, str], bytes]  # serialized history by (node id, resource)
 
 
 class Reader:
-    """Makes snapshots of one cluster, one after the other. `whole` counts those that were read as a whole."""
+    """Builds successive snapshots of one cluster. `whole` counts the full reads."""
 
     def __init__(self) -> None:
         self._shot: Snapshot | None = None
@@ -53,7 +53,7 @@ class Reader:
         when: float | None = None,
         lease: LeaseView | None = None,
     ) -> Snapshot:
-        """A look at the cluster now. `cib` must not be changed afterwards."""
+        """Return a snapshot of `cib`, which must not be modified afterwards."""
         moment = time.time() if when is None else when
         rest, histories = _prints(cib)
         shot = self._patched(cib, rest, histories, moment) if self._shot is not None else None
@@ -64,7 +64,7 @@ class Reader:
             shot = snapshot_of(cib, fencing, when=moment, ring=ring, lease=lease)
             shot = replace(shot, board=with_warnings(shot.board, cib, old))
             self._tops = _tops(cib)
-            for device in find_fence_devices(CibQuery(cib)):  # whether one is missed depends on the constraints
+            for device in find_fence_devices(CibQuery(cib)):  # their status depends on constraints
                 self._tops.pop(device.id, None)
         else:
             shot = replace(shot, board=with_beside(shot.board, cib, of_ring(fencing, ring, lease), moment), ring=ring)
@@ -75,7 +75,7 @@ class Reader:
         return shot
 
     def _patched(self, cib: etree._Element, rest: bytes, histories: Histories, moment: float) -> Snapshot | None:
-        """The old look with new resources where histories changed; None when that could be wrong."""
+        """Return the previous snapshot with the changed resources updated, or None if a full read is needed."""
         old = self._shot
         assert old is not None
         if rest != self._rest or old.board.failures or any(node.kind != "member" for node in old.board.nodes):
@@ -101,7 +101,7 @@ class Reader:
 
 
 def _prints(cib: etree._Element) -> tuple[bytes, Histories]:
-    """The text of everything but the histories and update counters, and that of each history."""
+    """Serialize a CIB for comparison: everything except histories and update counters, and each history separately."""
     histories: Histories = {}
     rest = [etree.tostring(child) for child in cib if child.tag != "status"]
     rest += [repr(pair).encode() for pair in cib.attrib.items() if pair[0] not in _COUNTERS]
@@ -121,7 +121,7 @@ _COUNTERS = frozenset({"num_updates", "cib-last-written", "update-origin", "upda
 
 
 def _tops(cib: etree._Element) -> dict[str, etree._Element]:
-    """The top-level resource of each primitive."""
+    """Map each primitive's id to its top-level resource element."""
     found: dict[str, etree._Element] = {}
     for top in cib.iterfind("configuration/resources/*"):
         if top.tag in _RESOURCES:
@@ -131,7 +131,7 @@ def _tops(cib: etree._Element) -> dict[str, etree._Element]:
 
 
 def _part(cib: etree._Element, tops: dict[str, etree._Element]) -> etree._Element:
-    """The cluster with these top-level resources only, and without constraints, which the board does not need."""
+    """Return a reduced CIB with only the top-level resources `tops` and no constraints."""
     root = etree.Element("cib", _attributes(cib))
     configuration = etree.SubElement(root, "configuration")
     for section in cib.iterfind("configuration/*"):
@@ -162,11 +162,11 @@ def _attributes(element: etree._Element) -> dict[str, str]:
 
 
 def _merged(old: Board, part: Board, tops: list[str]) -> Board | None:
-    """The old board with the blocks of `tops` from the part; None when the part shows more than that."""
+    """Return the old board with `tops` replaced from `part`, or None if the change may affect anything else."""
     if part.failures or [(n.name, n.state) for n in part.nodes] != [(n.name, n.state) for n in old.nodes]:
         return None
     if any(view.idle for view in part.resources) and any(view.rests or view.demoted for view in old.resources):
-        return None  # it may rest with something that is not in the part
+        return None  # it may depend on a disabled resource outside `part`
     fresh = _blocks(part.resources)
     known = _blocks(old.resources)
     if any(top not in fresh or top not in known for top in tops) or len(fresh) != len(tops):
@@ -186,7 +186,7 @@ def _merged(old: Board, part: Board, tops: list[str]) -> Board | None:
 
 
 def _blocks(views: tuple[ResourceView, ...]) -> dict[str, list[ResourceView]]:
-    """Each top-level resource with its parts."""
+    """Group resource views by the key of their top-level resource."""
     found: dict[str, list[ResourceView]] = {}
     block: list[ResourceView] = []
     for view in views:

@@ -1,1 +1,1 @@
-"""The past of a cluster on one line of time, each thing in words, and what differs between two moments."""
+"""The monitor's history timeline, with details for each entry and comparison of two points in time."""

@@ -1,4 +1,4 @@
-"""What differs between two moments of a cluster: what ran where, and how it was configured."""
+"""Comparison of resource placement and configuration at two points in time."""
 
 from __future__ import annotations
 
@@ -19,22 +19,22 @@ from hashell.status.live.events import events_between
 from hashell.status.simulation.run import Request, Simulation
 from hashell.status.times import host_now
 
-#: Seconds within which a cluster decides what to do about something that happened.
+# Maximum seconds between an event and the transition that it triggers.
 _PROMPT = 5.0
 
 
 @dataclass(frozen=True)
 class State:
-    """A cluster at one moment; `words` say how that is known."""
+    """A cluster's CIB at one point in time. `words` describes where it came from."""
 
     cib: etree._Element
     words: str
 
 
 def state_at(inputs: Sequence[PeInput], when: float) -> State | None:
-    """How a cluster was when something had just happened. None where nothing of that time is kept.
+    """Return the cluster state just after `when`, or None if there are no scheduler inputs.
 
-    If it decided on that at once, it is what it decided on. Else all was done by then that had been decided before.
+    This is the input of a transition that followed immediately, or else the simulated outcome of the previous one.
     """
     after = next((one for one in inputs if one.when >= when - 0.5), None)
     before = next((one for one in reversed(inputs) if one.when < when - 0.5), None)
@@ -47,7 +47,7 @@ def state_at(inputs: Sequence[PeInput], when: float) -> State | None:
 
 
 def outcome_of(cib: etree._Element) -> etree._Element:
-    """The CIB when all is done that is decided on it; as it is where that cannot be told."""
+    """Return the CIB after simulating its transition, or the original if the simulation fails."""
     simulation = Simulation(
         deepcopy(cib), Request(schedule=True, execute=True, quiet=True), host_now(), lambda text: None
     )
@@ -61,7 +61,7 @@ def outcome_of(cib: etree._Element) -> etree._Element:
 
 
 def compared(old: State, new: State) -> list[str]:
-    """The differences in words, and below them the configuration's as text."""
+    """Return lines describing the status changes between two states, followed by a configuration diff."""
     before, after = (replace(build_board(state.cib), version=(0, 0, 0)) for state in (old, new))
     lines = ["Before", f"  {old.words}", "After", f"  {new.words}", "", "What is another way"]
     lines += [f"  {event.text}" for event in events_between(before, after, 0.0)] or ["  nothing: all runs where it ran"]
@@ -69,7 +69,7 @@ def compared(old: State, new: State) -> list[str]:
 
 
 def difference(old: etree._Element, new: etree._Element) -> list[str]:
-    """A unified difference of two configurations in the crm language."""
+    """Return a unified diff of two configurations in crm syntax, with secrets masked."""
     texts = [_configuration(cib).show(reveal=True) for cib in (old, new)]
     before, after = (text.splitlines() for text in texts)
     lines = masked_lines(difflib.unified_diff(before, after, lineterm="", n=1), *texts)[2:]
@@ -77,7 +77,7 @@ def difference(old: etree._Element, new: etree._Element) -> list[str]:
 
 
 def _configuration(cib: etree._Element) -> Configuration:
-    """The configuration alone: the status may be large."""
+    """Copy only the configuration section, because the status section may be large."""
     root = etree.Element("cib")
     root.extend(deepcopy(section) for section in cib.iterfind("configuration"))
     return Configuration(root)

@@ -1,4 +1,4 @@
-"""What saved inputs of the policy engine tell: what was decided, and what was configured between them."""
+"""Timeline entries for transitions and configuration changes, derived from saved scheduler inputs."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ from hashell.status.history.records import PeInput, read_input
 from hashell.status.past.moments import Kind, Moment
 from hashell.status.simulation.plans import Plan, plan_of
 
-#: So many resources are named at once.
+# Maximum number of resources named per action.
 _NAMES = 3
-#: A change comes before the decision that it causes, also on a list.
+# Offset in seconds that sorts a change before the transition it caused.
 _BEFORE = 0.001
 
 
 def undecided(one: PeInput) -> Moment:
-    """A decision of which nobody has looked yet what it was."""
+    """Return a placeholder entry for a transition that has not been analysed yet."""
     return Moment(one.when, Kind.DECISION, f"{one.node or 'the DC'} decided ({one.name})", place=str(one.path))
 
 
 def decisions(inputs: Sequence[PeInput], own: Sequence[Change]) -> Iterator[Moment]:
-    """Each decision in words and each change of the configuration, newest first. own: changes made on this machine."""
+    """Yield entries for the changes made on this host (`own`), then for transitions and other changes, newest first."""
     newer: tuple[PeInput, etree._Element] | None = None
     yield from (_own(change) for change in own)
     for one in reversed(inputs):
@@ -49,12 +49,12 @@ def _own(change: Change) -> Moment:
 
 
 def _between(older: etree._Element, one: PeInput, newer: etree._Element, own: Sequence[Change]) -> Moment | None:
-    """What was configured between two inputs, besides what was done from here."""
+    """Return an entry for the configuration changes between two inputs, excluding those made on this host."""
     first, last = CibVersion.of(older), CibVersion.of(newer)
     if first[:2] == last[:2]:
         return None
     told = newer
-    with contextlib.suppress(HashellError):  # somebody changed the same again, and is told with it
+    with contextlib.suppress(HashellError):  # if the same objects changed again, report both changes
         told = put_back([change for change in own if first[:2] <= change.version[:2] < last[:2]], newer)
     change = change_between(older, told, "", one.when, "")
     if change.is_empty:
@@ -66,9 +66,9 @@ def _between(older: etree._Element, one: PeInput, newer: etree._Element, own: Se
 
 
 def in_short(plan: Plan, devices: Collection[str] = ()) -> str:
-    """`fence node3; move web, ip; start db`, or that nothing was to be done.
+    """Summarize a plan, such as `fence node3; move web, ip; start db`.
 
-    devices: those for fencing, which are called so: `start fencing` would read like an alarm.
+    The fence `devices` are labelled as such, because `start fencing` would read like an alarm.
     """
     steps: dict[str, list[str]] = {}
     for change in plan.told():

@@ -1,4 +1,4 @@
-"""One moment of the past in words: what was decided and why, what was changed, what the nodes wrote."""
+"""Details for a timeline entry: the transition and its reasons, configuration changes and log lines."""
 
 from __future__ import annotations
 
@@ -19,16 +19,16 @@ from hashell.status.past.reading import Past
 from hashell.status.simulation.plans import plan_of
 from hashell.status.why.fenced import headline, story_of
 
-#: Seconds around a moment whose lines are shown, and how many of them.
+# The window in seconds around an entry in which log lines are shown, and their maximum number.
 _AROUND, _LINES = 10.0, 40
-#: Seconds within which a cluster decides what to do about something.
+# Maximum seconds between an event and the transition that it triggers.
 _PROMPT = 5.0
 
 Section = tuple[str, list[str]]
 
 
 def explained(past: Past, moment: Moment, fencing: FencingEvent | None = None) -> list[str]:
-    """Headings with indented lines. fencing: what the fencer remembers of it."""
+    """Return an entry's details as headings with indented lines. `fencing` is the matching fencing event, if any."""
     lines = [f"{stamp(moment.when)} {moment.text}"]
     for title, said in _sections(past, moment, fencing):
         if said:
@@ -71,7 +71,7 @@ def _plan(one: PeInput) -> list[str]:
 
 
 def _changed(inputs: list[PeInput], followed: PeInput | None) -> list[str]:
-    """The difference between the decisions before and after it."""
+    """Return the configuration diff between the input `followed` and the previous one."""
     place = inputs.index(followed) if followed is not None else 0
     if not place:
         return ["the configuration of before is not kept here"]
@@ -88,7 +88,7 @@ def _loss(past: Past, moment: Moment) -> list[str]:
 
 
 def _around(past: Past, moment: Moment) -> list[str]:
-    """What was written at that time: of the resources and nodes that it is about, if anything."""
+    """Return the log lines around an entry, preferring those that mention its resources and nodes."""
     near = [line for line in past.records.lines() if abs(line.when - moment.when) <= _AROUND]
     lines = past.records.shown(near)
     names = past.names()

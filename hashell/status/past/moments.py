@@ -1,4 +1,4 @@
-"""What happened to a cluster, on one line of time: from its logs, and from what a monitor saw itself. Pure."""
+"""Timeline entries, merged from cluster logs and the events that the monitor observed. Does no I/O."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from hashell.status.history.happened import happenings
 from hashell.status.history.logtext import LogLine
 from hashell.status.history.names import Names
 
-#: Seconds by which two sources may differ on when something happened.
+# Maximum difference in seconds between two sources' timestamps for the same event.
 _AGREED = 10.0
-#: Lines of logs that are listed at most, the newest.
+# Maximum number of log lines listed; the newest are kept.
 LINES = 5_000
 
 
 class Kind(StrEnum):
-    """What a moment is about."""
+    """The category of a timeline entry."""
 
     CHANGE = "change"  #: of the configuration
     DECISION = "decision"
@@ -42,7 +42,7 @@ class Moment:
     kind: Kind
     text: str
     bad: bool = False
-    place: str = ""  #: tells decisions and changes apart
+    place: str = ""  # identifies the scheduler input or change
     event: str = ""  #: the id of its event
     subject: str = ""
 
@@ -53,32 +53,34 @@ class Moment:
 
     @property
     def key(self) -> str:
-        """What stays when more is known of it."""
+        """An identifier that stays the same when a placeholder entry is filled in."""
         return f"{self.kind}/{self.place or self.text}/{self.when:.3f}"
 
 
 def from_logs(lines: list[LogLine], names: Names) -> list[Moment]:
-    """What the lines of all nodes come down to, and the newest of those that tell what happened."""
+    """Return entries for the merged events of all nodes and for the newest notable log lines."""
     notable = [line for line in lines if line.is_notable][-LINES:]
     rows = [Moment(line.when, Kind.LOG, f"{line.node} {line.text}", line.is_error) for line in notable]
     return [*map(Moment.of, happenings(lines, names)), *rows]
 
 
 def one_line(read: Iterable[Moment], seen: Sequence[Event], until: float) -> list[Moment]:
-    """All of it, newest first. seen: by the monitor itself; until: up to when the logs have told it already."""
+    """Merge entries from the logs with the events `seen` by the monitor, newest first. The logs cover the time to
+    `until`.
+    """
     own = [Moment.of(event) for event in seen if event.when > until or event.kind == "fencing"]
     fenced = [(one.when, one.subject) for one in own if one.kind is Kind.FENCING]
     kept = [one for one in read if not (one.kind is Kind.FENCING and _is_told(one, fenced))]
-    return sorted([*kept, *own], key=lambda one: one.when)[::-1]  # of one second, too, the last comes first
+    return sorted([*kept, *own], key=lambda one: one.when)[::-1]  # also reverses entries with equal times
 
 
 def _is_told(one: Moment, fenced: Iterable[tuple[float, str]]) -> bool:
-    """Whether the fencer itself says the same, and more."""
+    """Return whether the more detailed fencing history already has this entry."""
     return any(abs(one.when - when) <= _AGREED and node == one.subject for when, node in fenced)
 
 
 def about(names: Collection[str]) -> re.Pattern[str]:
-    """What finds the texts that are about one of these resources or nodes. Operations are called web_start_0."""
+    """Return a pattern that matches any of the resource or node names, also in operation keys such as web_start_0."""
     every = "|".join(re.escape(name) for name in sorted(names))
     return re.compile(
         rf"(?<![\w.-])(?:{every})(?=$|[^\w.-]|\.(?!\w)|_(?:start|stop|monitor|promote|demote|migrate|notify)_)"
@@ -86,7 +88,7 @@ def about(names: Collection[str]) -> re.Pattern[str]:
 
 
 def age(when: float, now: float) -> str:
-    """How long ago something was: `< 1 min`, `5 min`, `3 h`, `12 days`."""
+    """Format the time elapsed since `when`: `< 1 min`, `5 min`, `3 h` or `12 days`."""
     seconds = max(now - when, 0.0)
     for size, word in ((86400.0, "days"), (3600.0, "h"), (60.0, "min")):
         if seconds >= size * (2 if word == "days" else 1):

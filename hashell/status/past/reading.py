@@ -1,4 +1,4 @@
-"""Reads the past of a cluster piece by piece: the files of each node as they come, then the decisions."""
+"""Incremental loading of the timeline: first each node's logs as they arrive, then the transitions."""
 
 from __future__ import annotations
 
@@ -24,15 +24,16 @@ from hashell.status.history.replay import replay_of
 from hashell.status.past.decisions import decisions, undecided
 from hashell.status.past.moments import Moment, from_logs
 
-#: Decisions that are told at once take so many seconds.
+# Seconds spent analysing transitions before a batch is delivered.
 _PORTION = 0.5
 
 
 @dataclass(frozen=True)
 class Portion:
-    """What was read. `part` is logs or decisions; `anew`: it takes the place of all that was told of this part before.
+    """A batch of timeline entries for `part` (logs or decisions). With `anew`, it replaces that part's earlier batches.
 
-    until: up to when the logs have been read, epoch seconds. gaps: nodes that are missing, and why. whole: that is all.
+    `until` is the end of the logs read, in epoch seconds. `gaps` lists missing nodes with the reason, and `whole` marks
+    the final batch.
     """
 
     part: str
@@ -45,7 +46,7 @@ class Portion:
 
 @dataclass
 class Past:
-    """The records of one cluster since `start` (epoch seconds), in pieces. `own`: changes that were made here."""
+    """Loads a cluster's history since `start` (epoch seconds). `own` lists the changes made on this host."""
 
     pieces: Sequence[Records]
     start: float
@@ -57,7 +58,7 @@ class Past:
         self.records = Records(self.source, [], start=self.start)
 
     def read(self) -> Iterator[Portion]:
-        """Portions as they are there."""
+        """Yield batches of entries as they become available."""
         with ThreadPoolExecutor(max(len(self.pieces), 1)) as pool:
             waiting = {pool.submit(_fetched, piece) for piece in self.pieces}
             while waiting:
@@ -87,7 +88,7 @@ class Past:
         yield Portion("decisions", found)
 
     def names(self) -> Names:
-        """What the logs leave to the configuration, by its last state that can be read."""
+        """Return the node and resource names from the newest readable scheduler input."""
         for one in reversed(self.records.inputs()[-2:]):
             with contextlib.suppress(HashellError):
                 return Names.of(read_input(one.path))
@@ -95,7 +96,7 @@ class Past:
 
 
 def _fetched(piece: Records) -> tuple[Records, list[str]]:
-    """A piece with its files at hand, and what is missing of it."""
+    """Fetch the records' files if necessary, and return the records with a message for each node that failed."""
     if not isinstance(piece, LiveRecords):
         return piece, []
     answers = piece.renew(_unheard)
@@ -108,9 +109,10 @@ def _unheard(_nodes: list[str]) -> Iterator[Progress]:
 
 
 def open_past(kind: str, what: Sequence[str], start: float) -> Past:
-    """What there is since a time. Raises HashellError when there is nothing.
+    """Open a source's history since `start`. Raises HashellError if there is none.
 
-    kind: `folder` or `file` (a path), `node` (its settings), or `hosts` (names as ssh takes them).
+    `kind` determines the meaning of `what`: a path for `folder` and `file`, JSON settings for `node`, and ssh host
+    names for `hosts`.
     """
     match kind:
         case "folder":
@@ -119,12 +121,12 @@ def open_past(kind: str, what: Sequence[str], start: float) -> Past:
         case "hosts":
             return _of_hosts([Host(name, NodeSettings()) for name in what], start)
     source: Source = FileSource(Path(what[0])) if kind == "file" else LiveSource(NodeSettings.from_json(what[0]))
-    own = Record(source).changes()  # of a file nothing else is kept
+    own = Record(source).changes()  # the only history that a CIB file has
     if isinstance(source, FileSource) or source.settings.embedded:
         return Past([replay_of(source).records], start, own)
     return _of_hosts(hosts_with_records(source, os.environ), start, own)
 
 
 def _of_hosts(hosts: Sequence[Host], start: float, own: Sequence[Change] = ()) -> Past:
-    """Each is a piece of its own, so that nobody waits for one that is silent."""
+    """Return a history that fetches each host separately, so that an unresponsive one does not delay the others."""
     return Past([LiveRecords("live", [], start=start, hosts=[host]) for host in hosts], start, own)

@@ -1,7 +1,7 @@
-"""The past of a cluster as a program: it reads beside a face, tells what it finds, and answers questions meanwhile.
+"""A helper process that loads the history timeline for a front end and answers queries meanwhile.
 
-Lines of JSON, in and out. The first line in says what to read; each further one is a question with a number. It ends
-when nobody asks any more.
+Input and output are JSON lines. The first input line selects the source, and each later one is a numbered query. The
+process exits at the end of its input.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ from hashell.status.past.explaining import explained
 from hashell.status.past.moments import Kind, Moment
 from hashell.status.past.reading import Past, open_past
 
-#: It must not take from the cluster what that needs.
+# Low priority, so as not to take CPU time from the cluster daemons.
 _NICE = 10
 
 
 class Service:
-    """Tells on `out`, one line at a time."""
+    """Writes timeline batches and query results to `out` as JSON lines."""
 
     def __init__(self, past: Past, out: TextIO) -> None:
         self._past, self._out = past, out
@@ -40,7 +40,7 @@ class Service:
             self._out.flush()
 
     def read(self) -> None:
-        """Tell all that there is."""
+        """Load the history and send each batch."""
         try:
             for portion in self._past.read():
                 self.tell(**{field.name: getattr(portion, field.name) for field in fields(portion)})
@@ -68,7 +68,7 @@ class Service:
 
 
 def _state(inputs: Any, end: dict[str, Any]) -> State | None:
-    """An end of a comparison: a time, or the CIB of the present."""
+    """Return the state for one side of a comparison, given as a time or as the current CIB."""
     return State(parse(end["cib"].encode()), "as it is now") if "cib" in end else state_at(inputs, end["when"])
 
 
@@ -77,12 +77,12 @@ def _plain(value: object) -> object:
 
 
 def moment_of(told: dict[str, Any]) -> Moment:
-    """Inverse of what is told."""
+    """Decode a timeline entry from its JSON form."""
     return Moment(**{**told, "kind": Kind(told["kind"])})
 
 
 def main() -> None:
-    """Serve the face that holds the other ends of the streams."""
+    """Serve a front end over standard input and output."""
     os.nice(_NICE)
     wanted = json.loads(sys.stdin.readline())
     try:
@@ -93,7 +93,7 @@ def main() -> None:
     threading.Thread(target=service.read, daemon=True).start()
     for line in sys.stdin:
         service.answer(json.loads(line))
-    os._exit(0)  # what is still being read is for nobody
+    os._exit(0)  # abandon any loading still in progress
 
 
 if __name__ == "__main__":

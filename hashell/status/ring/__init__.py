@@ -1,1 +1,1 @@
-"""The ring as one node sees it: links, stalls, what they mean, and which token timeout fits them."""
+"""The membership layer as seen from one node: links, stalls, votes, advice and token tuning."""

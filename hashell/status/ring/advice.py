@@ -1,4 +1,4 @@
-"""One sentence of advice on a ring: the most urgent of what its measures show (pure)."""
+"""One-sentence advice on the most urgent problem in a node's membership statistics."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 _RECENT = 3600.0
 _LOSSY = 0.02
-_SLOW = 0.1  #: part of the token timeout that one round trip may take
+_SLOW = 0.1  # fraction of the token timeout that one token rotation may take
 _SMALL_MTU = 1000
 _IGNORED = {
     "key": "{n} packets signed with another key came in: copy one authkey to all nodes and reload",
@@ -20,12 +20,12 @@ _IGNORED = {
     "source": "{n} packets came from addresses that are no node's: another cluster uses this network and port",
     "magic": "{n} packets were of another protocol, or encrypted: compare transport and crypto settings of all nodes",
 }
-#: Of a node that is shut out.
+# Message for a node that keeps failing to join.
 IN_VAIN = "{} runs, but gets into no ring with this node: not all nodes hear each other"
 
 
 def advice(view: RingView) -> str:
-    """What to do first; praise when there is nothing."""
+    """Return the most urgent advice, or a statement that the ring is healthy."""
     rules: tuple[Callable[[RingView], str], ...] = (
         _explain_absence,
         _stall,

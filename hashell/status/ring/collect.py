@@ -1,4 +1,4 @@
-"""Asks a node's ring services for everything that `view` puts together."""
+"""Collection of the data for a `RingView` from a node's membership services."""
 
 from __future__ import annotations
 
@@ -28,9 +28,9 @@ _OF_A_LINK = (
 
 
 async def collect(settings: NodeSettings) -> RingView:
-    """The ring as this node sees it. Raises IpcError, CorosyncError, TimeoutError.
+    """Return this node's view of the ring. Raises IpcError, CorosyncError or TimeoutError.
 
-    Keys are asked for by name where the names are known: to list them costs more than to read them.
+    Known cmap keys are requested by name, because listing keys is slower than reading them.
     """
     config = await read_map(settings, prefix="nodelist.")
     numbers = [*listed_nodes(config)]
@@ -52,7 +52,7 @@ async def collect(settings: NodeSettings) -> RingView:
 
 
 async def read_ring(settings: NodeSettings) -> RingView | None:
-    """The ring of a running node; None when its services do not answer."""
+    """Return this node's view of the ring, or None if the membership daemon does not answer."""
     try:
         async with asyncio.timeout(PATIENCE):
             return await collect(settings)
@@ -61,13 +61,13 @@ async def read_ring(settings: NodeSettings) -> RingView | None:
 
 
 async def _votes(settings: NodeSettings, nodes: list[int]) -> Votes | None:
-    """None where the ring runs without votequorum."""
+    """Return the vote counts, or None if votequorum is unavailable."""
     of: dict[int, int] = {}
     try:
         async with connected(VotequorumClient(settings)) as client:
             own = await client.info(0)
             for node in nodes:
-                with contextlib.suppress(CorosyncError):  # it was never there
+                with contextlib.suppress(CorosyncError):  # the node has never joined
                     of[node] = (await client.info(node)).votes
     except (IpcError, CorosyncError):
         return None
@@ -79,7 +79,7 @@ async def _links(client: CfgClient, node: int) -> tuple[LinkView, ...]:
         reply = await client.node_status(node)
     except CorosyncError:
         return ()
-    # Over udpu the answer has one address only, the other node's, at the place of the own one.
+    # With udpu, the reply has only the peer's address, in the source field.
     return tuple(
         LinkView(
             node=node,

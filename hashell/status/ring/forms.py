@@ -1,4 +1,4 @@
-"""A ring's state and a token proposal as text, JSON and XML (pure)."""
+"""Text, JSON and XML output for the ring status and token timeout proposals."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from hashell.status.ring.advice import advice
 from hashell.status.ring.tune import Proposal
 from hashell.status.ring.view import LinkView, RingView
 
-#: copies of tokens come with every busy moment and every change of the ring
+# Duplicate tokens are normal under load and during membership changes.
 _EVERYDAY = ("old-token", "foreign-token")
 
 
@@ -40,7 +40,7 @@ def status_text(view: RingView) -> str:
 
 
 def token_text(view: RingView) -> str:
-    """Who chooses the token timeout, for a ring that can do it itself."""
+    """Describe whether the token timeout is fixed or tuned automatically."""
     if view.false_alarms is None:
         return (
             "the token timeout is the one of corosync.conf; `hashell help Token` tells how the ring chooses it itself"

@@ -1,4 +1,4 @@
-"""This node's lease as its ring tells it: may services start elsewhere before the node was fenced?"""
+"""The state of this node's fencing lease, which determines whether its resources can fail over before fencing."""
 
 from __future__ import annotations
 
@@ -26,35 +26,35 @@ _STATE, _REASON, _LENGTH = f"{_KEYS}state", f"{_KEYS}reason", f"{_KEYS}ms"
 _SILENT, _DOUBLES = f"{_KEYS}silent.", f"{_KEYS}doubles."
 _FAILURES = (IpcError, CorosyncError, TimeoutError, OSError)
 
-#: What the ring says where no lease is wanted: it does not know why.
+# The reason that the membership daemon reports when leases are disabled. It does not know which option is responsible.
 _UNWANTED = "an option is against it"
-#: What it says on a node that is cut off.
+# The reason that it reports on an isolated node.
 _OUTVOTED = "silent until there is a majority"
-#: Values with which a cluster has leases, of the options that can be against them.
+# For each option that can disable leases, the value that permits them.
 _IN_FAVOUR = {"fencing-lease": "auto", "stonith-enabled": "true", "fencing-enabled": "true", "no-quorum-policy": "stop"}
-#: These are not switched on before there is a fencing device.
+# Enabling these is suggested only if a fencing method exists.
 _FENCING = ("stonith-enabled", "fencing-enabled")
 
 
 @dataclass(frozen=True)
 class LeaseView:
-    """`state` is held, muted or none; `reason` why it is not held, or of no use at present."""
+    """A node's fencing lease. `state` is held, muted or none; `reason` explains why it is missing or ineffective."""
 
     state: str
     reason: str = ""
-    command: str = ""  #: of the shell, that ends the reason
-    seconds: float = 0.0  #: how long after its last token the node is heard at floating addresses
-    silent: frozenset[int] = frozenset()  #: the ids of lost nodes whose leases are over
-    spare: bool = True  #: the others have quorum when one more node is lost, or need none
-    doubles: tuple[tuple[int, str], ...] = ()  #: node ids, each with an address there that another node has, too
-    stale: tuple[str, ...] = ()  #: addresses on this node's cards that are silent until they are started anew
+    command: str = ""  # the shell command that removes the reason
+    seconds: float = 0.0  # how long the node may send from its virtual IPs after its last token
+    silent: frozenset[int] = frozenset()  # the ids of lost nodes whose leases have expired
+    spare: bool = True  # the cluster keeps quorum after another node failure, or ignores quorum
+    doubles: tuple[tuple[int, str], ...] = ()  # (node id, address) for addresses also present on another node
+    stale: tuple[str, ...] = ()  # local addresses that stay blocked until their resource restarts
 
     @property
     def held(self) -> bool:
         return self.state == "held" and not self.reason
 
     def under(self, cib: _Element) -> LeaseView:
-        """As it is, or will soon be, with this CIB; where that is against a lease, it says what."""
+        """Return the lease state that results from `cib`, naming any setting that disables leases."""
         against, command = _against(cib)
         if against and self.state != "muted":
             spare = self.spare or against == "no-quorum-policy=ignore"
@@ -62,23 +62,23 @@ class LeaseView:
         return replace(self, state="held", reason="") if self.state == "none" and _UNWANTED in self.reason else self
 
     def silent_nodes(self, cib: _Element, lost: Collection[str]) -> set[str]:
-        """The names of the nodes that are silent once these are lost, too."""
+        """Return the names of the nodes whose leases will have expired if the nodes in `lost` also fail."""
         states = cib.iterfind("status/node_state")
         before = {state.get("uname", "") for state in states if integer_of(state, "id") in self.silent}
         return before | set(lost if self.held else ())
 
     def remedy(self) -> str:
-        """The command of the shell that ends a state without lease; "" when it is not one command."""
+        """Return the shell command to run for a missing lease, or "" if no single command helps."""
         if self.state == "muted":
             return "cluster health" if self.stale else "cluster restart"
         return self.command if self.state == "none" else ""
 
     def advice(self) -> str:
-        """What the remedy does, with {} for it."""
+        """Return the text that accompanies the remedy, with {} in place of the command."""
         return "{} tells what helps" if self.state == "muted" and self.stale else "{} changes that"
 
     def text(self) -> str:
-        """In a sentence of its own."""
+        """Describe the lease state and its consequence in one sentence."""
         why = f": {self.reason}" if self.reason else ""
         if self.state == "muted":
             return f"this node is mute at {' '.join(self.stale) or 'its floating addresses'}{why}"
@@ -103,7 +103,7 @@ def uses_dlm(query: CibQuery) -> bool:
 
 
 def _against(cib: _Element) -> tuple[str, str]:
-    """What in a CIB keeps nodes from having a lease, and the command that ends it if it is one; "" for nothing."""
+    """Return the setting in `cib` that disables leases and the command that changes it, each "" if there is none."""
     if option := option_against(cib.find("configuration/crm_config")):
         name = option.partition("=")[0]
         if name == "maintenance-mode":
@@ -130,7 +130,7 @@ def _against(cib: _Element) -> tuple[str, str]:
 
 
 async def read_lease(settings: NodeSettings) -> LeaseView | None:
-    """None where the ring knows no leases, as Corosync, or does not answer."""
+    """Return the node's lease state, or None if the membership daemon lacks leases (Corosync) or does not answer."""
     try:
         async with asyncio.timeout(PATIENCE):
             found = await read_map(settings, prefix=_KEYS)
@@ -153,14 +153,14 @@ async def read_lease(settings: NodeSettings) -> LeaseView | None:
 
 
 async def lease_of(source: Source | None) -> LeaseView | None:
-    """None for a file, an embedded cluster, and where the ring knows no leases."""
+    """Return a source's lease state, or None for a CIB file, an embedded cluster or a node without lease support."""
     if not isinstance(source, LiveSource) or source.settings.embedded:
         return None
     return await read_lease(source.settings)
 
 
 async def expected_lease(source: Source | None) -> LeaseView | None:
-    """With all that a prediction needs; else as `lease_of`."""
+    """Return the lease state like `lease_of`, adding whether quorum would survive another node failure."""
     lease = await lease_of(source)
     if lease is None or not isinstance(source, LiveSource):
         return None
@@ -172,7 +172,7 @@ async def expected_lease(source: Source | None) -> LeaseView | None:
 
 
 async def silent_now(source: Source | None, cib: _Element) -> frozenset[int]:
-    """The ids of the nodes that are lost in a CIB and known to be silent."""
+    """Return the ids of lost nodes whose leases are known to have expired."""
     if all(map(is_member, cib.iterfind("status/node_state"))):
         return frozenset()
     lease = await lease_of(source)

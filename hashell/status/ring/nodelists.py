@@ -1,6 +1,6 @@
-"""The node list of corosync.conf beside the one that the ring has read.
+"""Comparison of the node list in corosync.conf with the one that the membership daemon has loaded.
 
-A join or a removal that was broken off leaves a node in one of them only.
+An interrupted join or removal leaves a node in only one of them.
 """
 
 from __future__ import annotations
@@ -15,19 +15,19 @@ from hashell.settings import NodeSettings
 
 @dataclass(frozen=True)
 class NodeLists:
-    """Names of nodes, as a machine that runs one has them."""
+    """The configured and loaded node names on one host."""
 
     file: tuple[str, ...]  #: in its corosync.conf
-    ring: tuple[str, ...]  #: in the ring that runs
-    voters: tuple[str, ...] = ()  #: those of the file that only vote, of which the CIB knows nothing
+    ring: tuple[str, ...]  # loaded by the membership daemon
+    voters: tuple[str, ...] = ()  # the voters in the file, which are not in the CIB
 
     def coming(self, known: Iterable[str]) -> list[str]:
-        """The nodes of the file that were never there. known: those of the CIB."""
+        """Return the nodes in corosync.conf that have not completed their join. `known` lists the nodes in the CIB."""
         ring, there = _folded(self.ring), _folded((*known, *self.voters))
         return [name for name in self.file if name.casefold() not in ring & there]
 
     def going(self, away: Iterable[str]) -> list[str]:
-        """The nodes that are out of the file, and still count. away: those of the CIB that do not run."""
+        """Return the nodes removed from corosync.conf that are still loaded or among the CIB's offline nodes `away`."""
         left = _folded(self.file)
         return [name for name in dict.fromkeys((*self.ring, *away)) if name.casefold() not in left]
 
@@ -37,7 +37,7 @@ def _folded(names: Iterable[str]) -> set[str]:
 
 
 def node_lists(settings: NodeSettings, ring: Iterable[str]) -> NodeLists | None:
-    """None where the file cannot be read, or has nodes without names: the CIB may call them otherwise."""
+    """Return both node lists, or None if corosync.conf is unreadable or has unnamed nodes, which cannot be matched."""
     try:
         text = own_cluster(settings)
     except HashellError:

@@ -1,6 +1,6 @@
-"""What single services of a node's ring tell: its node list, its votes, its groups of processes.
+"""Queries to a node's membership services: the node list, votes and process groups.
 
-Every function raises IpcError, CorosyncError or TimeoutError when the ring does not answer.
+Unless noted otherwise, functions raise IpcError, CorosyncError or TimeoutError if the daemon does not answer.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ from hashell.status.ring.view import (
     shut_out_among,
 )
 
-#: Seconds that the ring's services have to answer whoever can go on without them.
+# Timeout in seconds for queries whose result is optional.
 PATIENCE = 3.0
 _STATES = {1: "member", 2: "dead", 3: "leaving"}
 
@@ -55,7 +55,7 @@ C = TypeVar("C", bound=_Client)
 
 @asynccontextmanager
 async def connected(client: C) -> AsyncIterator[C]:
-    """The client of a service for as long as it is needed."""
+    """Connect a service client for the duration of the block."""
     await client.connect()
     try:
         yield client
@@ -66,7 +66,7 @@ async def connected(client: C) -> AsyncIterator[C]:
 async def read_map(
     settings: NodeSettings, keys: Sequence[str] = (), prefix: str = "", which: int = cmap.MAP_ICMAP
 ) -> dict[str, object]:
-    """The values of these keys, as far as there are any, and of all that begin with the prefix."""
+    """Return the cmap values of those `keys` that exist and of all keys that start with `prefix`."""
     found: dict[str, object] = {}
     async with connected(CmapClient(settings)) as client:
         await client.use_map(which)
@@ -78,12 +78,12 @@ async def read_map(
 
 
 async def node_list(settings: NodeSettings) -> dict[int, ListedNode]:
-    """The nodes that the ring knows from corosync.conf, by their ids."""
+    """Return the nodes that the membership daemon has loaded from corosync.conf, by id."""
     return listed_nodes(await read_map(settings, prefix="nodelist."))
 
 
 async def voters(settings: NodeSettings) -> dict[str, bool]:
-    """The nodes that only vote, whose machines run the ring and no resources, and whether each is in the ring."""
+    """Map each voter's name to whether it is a current member."""
     found: dict[str, bool] = {}
     async with connected(CmapClient(settings)) as client:
         for key in await client.keys("nodelist.node."):
@@ -96,7 +96,7 @@ async def voters(settings: NodeSettings) -> dict[str, bool]:
 
 
 async def voters_of(source: Source | None) -> dict[str, bool]:
-    """The same where a ring may answer, and else none."""
+    """Map each voter to whether it is a current member. The result is empty if no membership daemon answers."""
     if isinstance(source, LiveSource):
         with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
             async with asyncio.timeout(PATIENCE):
@@ -105,7 +105,7 @@ async def voters_of(source: Source | None) -> dict[str, bool]:
 
 
 async def shut_out_of(source: Source | None) -> tuple[str, ...]:
-    """The nodes that try to join the ring in vain; none where no ring answers."""
+    """Return the nodes that keep failing to join the membership; none if no membership daemon answers."""
     if isinstance(source, LiveSource):
         with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
             async with asyncio.timeout(PATIENCE):
@@ -141,7 +141,7 @@ async def cancel_wait_for_all(settings: NodeSettings) -> None:
 
 
 async def node_lists_of(source: Source | None) -> NodeLists | None:
-    """None where no ring answers, and for an embedded cluster, whose list stays as it is."""
+    """Return the configured and loaded node lists, or None if no daemon answers or the cluster is embedded."""
     if isinstance(source, LiveSource) and not source.settings.embedded:
         with contextlib.suppress(IpcError, CorosyncError, TimeoutError, OSError):
             async with asyncio.timeout(PATIENCE), connected(CmapClient(source.settings)) as client:
@@ -160,7 +160,7 @@ class NodeVotes:
 
 @dataclass(frozen=True)
 class Quorum:
-    """Whether the partition of a node has quorum, and the votes that decide it."""
+    """The quorum state of a node's partition, with its vote counts."""
 
     quorate: bool
     expected: int
@@ -170,7 +170,7 @@ class Quorum:
 
     @property
     def bears_a_loss(self) -> bool:
-        """Whether the others have quorum when any one node is lost."""
+        """Whether the partition keeps quorum if any one node fails."""
         return self.total - max((node.votes for node in self.nodes if node.state == "member"), default=0) >= self.needed
 
 
@@ -191,12 +191,12 @@ async def _votes_of(votes: VotequorumClient, nodeid: int, name: str) -> NodeVote
     except CorosyncError as error:
         if error.code != CsError.NOT_EXIST:
             raise
-        return NodeVotes(nodeid, name, 0, "dead")  # it has not been there since this node started
+        return NodeVotes(nodeid, name, 0, "dead")  # not seen since this node started
     return NodeVotes(nodeid, name, info.votes, _STATES.get(info.state, f"state {info.state}"))
 
 
 async def device_votes(settings: NodeSettings) -> bool | None:
-    """Whether the quorum device gives this node its vote; None when it does not run."""
+    """Return whether the quorum device votes for this node, or None if it is not running."""
     async with connected(VotequorumClient(settings)) as client:
         flags = (await client.info(0)).flags
     return bool(flags & INFO_QDEVICE_CAST_VOTE) if flags & (INFO_QDEVICE_CAST_VOTE | INFO_QDEVICE_ALIVE) else None
@@ -226,10 +226,10 @@ async def processes(settings: NodeSettings) -> list[Process]:
 
 
 async def reload(settings: NodeSettings) -> None:
-    """Have the ring read corosync.conf again."""
+    """Make the membership daemon reload corosync.conf."""
     async with connected(CfgClient(settings)) as client:
         await client.reload()
 
 
 def _ignore(*event: object) -> None:
-    """Events are of no interest here."""
+    """Discard an event."""

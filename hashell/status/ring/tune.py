@@ -1,11 +1,11 @@
-"""A token timeout that fits what the ring has measured (pure).
+"""Calculation of a token timeout from the ring's measurements.
 
-The token has to survive three things: the time that a node does not run, the way round the ring, and the loss of some
-packets, each of which costs a retransmission after token / (retransmits + 0.2). The timeout is the time after which a
-dead node is noticed, so it is not to be longer than they demand.
+The timeout must cover node stalls, the token rotation time and some packet loss; each lost token costs a retransmission
+after token / (retransmits + 0.2). It should be no longer than that, because it determines how quickly a dead node is
+detected.
 
-A single event never raises it: for that, something has to be slow in more than every twentieth minute. But it keeps the
-timeout from being lowered.
+Only delays that occur in more than one minute out of twenty raise the timeout. A single event merely prevents lowering
+it.
 """
 
 from __future__ import annotations
@@ -18,25 +18,25 @@ from hashell.stack.corosyncconf.timing import CALM, SAFE
 from hashell.status.ring.view import RingView
 
 MOST = 30.0
-ENOUGH = 10  #: minutes that have to be measured before anything is proposed
+ENOUGH = 10  # minutes of measurements required for a proposal
 _ROUND = 0.1
 _STALL_MARGIN = 1.5
-_LATE_MARGIN = 4  #: the worst of an hour is not the worst of a year
+_LATE_MARGIN = 4  # one hour's maximum underestimates the long-term maximum
 _AVERAGE_ROUNDS, _SLOW_ROUNDS = 20, 2
-_ACCEPTED = 1e-6  #: chance of losing a token that nobody stalled, a rotation
+_ACCEPTED = 1e-6  # acceptable probability of token loss per rotation without a stall
 _RETRANSMITS = 4
 
 
 @dataclass(frozen=True, slots=True)
 class Proposal:
-    """`token` is the value for totem.token, in ms; `reasons` say what demands it, the strongest first."""
+    """A proposed totem.token value in ms, with the `reasons` for it, most significant first."""
 
     token: int
     retransmits: int
     effective: int
     current: int
     reasons: tuple[str, ...]
-    flatten: bool = False  #: the timeout grows with the number of nodes so far, and is not to
+    flatten: bool = False  # set token_coefficient to 0, so that the timeout no longer grows with the node count
 
     @property
     def changes(self) -> bool:
@@ -45,7 +45,7 @@ class Proposal:
 
 @dataclass(frozen=True, slots=True)
 class _Demand:
-    """Seconds that a timeout has to be long: `usual` for what happens again and again, `worst` for single events."""
+    """A lower bound on the timeout in seconds: `usual` for recurring delays and `worst` for single events."""
 
     usual: float
     worst: float
@@ -53,13 +53,13 @@ class _Demand:
 
 
 def propose(view: RingView) -> Proposal:
-    """The smallest timeout that bridges what was measured."""
+    """Return the smallest token timeout that covers the measured delays."""
     current = round(view.configured_token * 1000)
     if view.late and view.minutes < ENOUGH:
         text = f"the ring here has measured for {view.minutes} min so far: after {ENOUGH} min it can tell"
         return Proposal(current, _RETRANSMITS, round(view.token * 1000), current, (text,))
     nodes = max(2, len(view.names))
-    # Whoever does not say how late it got to run may be a busy machine, whose everyday life loses tokens.
+    # Without scheduling delay data, assume a busy host that needs a longer timeout.
     least = (CALM if view.late else SAFE) / 1000
     loss = max([link.loss or 0.0 for link in view.links], default=0.0)
     retransmits = _retransmits(loss)

@@ -1,7 +1,7 @@
-"""What a node's ring tells of itself, taken from its maps (pure): the same for Corosync and the bundled ring.
+"""A node's view of the ring, built from the cmap keys of Corosync or hashell's membership daemon.
 
-Times in seconds, losses as parts of 1. Corosync does not measure its own stalls: those are None there, and the loss
-on a link is what its counters of pings and pongs give.
+Times are in seconds, and packet loss is a fraction. Corosync does not measure stalls, so they are None, and its packet
+loss is derived from ping and pong counters.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ MEMBER_STATUS = "runtime.members.{}.status"
 WAIT_FOR_ALL = "runtime.votequorum.wait_for_all_status"
 _REJECTING = "stats.hashell.rejecting"
 _ALARMS = "runtime.token.false_alarms"
-#: Settings of totem that are shown as they are.
+# The cmap settings that are displayed verbatim.
 SHOWN_SETTINGS = (
     "totem.cluster_name",
     "totem.transport",
@@ -51,16 +51,16 @@ class LinkView:
     loss: float | None = None
     latency: float | None = None
     latency_max: float | None = None
-    latency_usual: float | None = None  #: what the slowest of nearly every minute stayed below; Corosync does not tell
+    latency_usual: float | None = None  # upper bound of the per-minute maximum in nearly all minutes; None for Corosync
     mtu: int = 0
     downs: int = 0
 
     def ends(self) -> str:
-        """The addresses, this node's first, as far as they are known."""
+        """Format the link's known addresses as `local -> remote`."""
         return " -> ".join(end for end in (self.local, self.remote) if end)
 
     def measures(self) -> list[str]:
-        """What is known of its quality, in words."""
+        """Return the link's available quality measurements as text."""
         parts = [] if self.loss is None else [f"loss {100 * self.loss:.1f} %"]
         parts += [] if self.latency is None else [f"round trip {self.latency * 1000:.2f} ms"]
         parts += [f"mtu {self.mtu}"] if self.mtu else []
@@ -69,7 +69,7 @@ class LinkView:
 
 @dataclass(frozen=True)
 class Votes:
-    """What decides about quorum; `of` are the votes of each node."""
+    """The vote counts that determine quorum. `of` maps node ids to their votes."""
 
     expected: int
     total: int
@@ -79,7 +79,7 @@ class Votes:
 
 @dataclass(frozen=True)
 class Stalls:
-    """How often and how long this node did not run."""
+    """Statistics on the periods in which this node's membership daemon was not scheduled."""
 
     count: int
     longest: float
@@ -90,7 +90,7 @@ class Stalls:
 
 @dataclass(frozen=True, kw_only=True)
 class RingView:
-    """The whole picture of one node. `facts` are totem's settings and counters by their names in the maps."""
+    """One node's view of the ring. `facts` holds Totem settings and counters by cmap name."""
 
     here: int
     names: Mapping[int, str]
@@ -102,19 +102,19 @@ class RingView:
     links: tuple[LinkView, ...] = ()
     stalls: Stalls | None = None
     ignored: Mapping[str, int] = field(default_factory=dict)
-    late: float = 0.0  #: how late the ring's daemon got to run, at worst within the last hour
-    late_usual: float = 0.0  #: what that stayed below in nearly all minutes
-    minutes: int = 0  #: of how many of the hour something is known
-    false_alarms: int | None = None  #: within a day; None where the ring does not choose its token timeout itself
+    late: float = 0.0  # the membership daemon's worst scheduling delay in the last hour
+    late_usual: float = 0.0  # upper bound of that delay in nearly all minutes
+    minutes: int = 0  # minutes of the last hour that have measurements
+    false_alarms: int | None = None  # in the last day; None without automatic token tuning
     rotation: float = 0.0
     retransmitted: int = 0
     sent: int = 0
     tokens_lost: int = 0
     gathers_in_a_row: int = 0
     votes: Votes | None = None  #: None where votequorum does not answer
-    voters: Mapping[str, bool] = field(default_factory=dict)  #: nodes that only vote, and whether each is in the ring
-    lists: NodeLists | None = None  #: None for embedded nodes, whose list stays as it is
-    shut_out: tuple[str, ...] = ()  #: nodes that try to join in vain, as not all members hear them
+    voters: Mapping[str, bool] = field(default_factory=dict)  # for each voter, whether it is a current member
+    lists: NodeLists | None = None  # None for embedded nodes, whose node list is fixed
+    shut_out: tuple[str, ...] = ()  # nodes that cannot join because not all members reach them
     membership: Membership = field(default_factory=Membership)
     rejecting: tuple[str, ...] | None = None  #: the kinds of `ignored` that still occur; None if that is not reported
     addresses: Mapping[int, str] = field(default_factory=dict)
@@ -127,27 +127,27 @@ class RingView:
         return "this node" if node == self.here else "in the ring" if node in self.members else "NOT in the ring"
 
     def is_quorate_without(self, names: Collection[str]) -> bool | None:
-        """Whether the votes of the others suffice, those of voters and of a quorum device among them. None: unknown."""
+        """Return whether quorum holds without `names`, counting voters and the quorum device, or None if unknown."""
         if self.votes is None or not {*names} <= {*self.names.values()}:
             return None
         going = sum(self.votes.of.get(node, 0) for node in self.members if self.name(node) in names)
         return self.votes.total - going >= self.votes.quorum
 
     def state_in_short(self) -> tuple[object, ...]:
-        """What makes a look at the ring untrue when it changes; figures change all the time."""
+        """Return a key for detecting significant changes, which ignores the constantly changing statistics."""
         return self.members, self.votes, self.membership, [link.connected for link in self.links]
 
 
 @dataclass(frozen=True)
 class ListedNode:
-    """A node of the node list; its addresses are those of its links, in their order."""
+    """A nodelist entry with its addresses in link order."""
 
     name: str
     addresses: tuple[str, ...]
 
 
 def listed_nodes(config: Maps) -> dict[int, ListedNode]:
-    """The nodes of the node list by their ids."""
+    """Parse the nodelist from cmap keys and return its nodes by id."""
     found = {}
     for key, value in config.items():
         if key.startswith("nodelist.node.") and key.endswith(".nodeid") and isinstance(value, int):
@@ -159,7 +159,7 @@ def listed_nodes(config: Maps) -> dict[int, ListedNode]:
 
 
 def shut_out_among(nodes: Mapping[int, ListedNode], stats: Maps) -> tuple[str, ...]:
-    """The names of those that try to join in vain; Corosync does not tell."""
+    """Return the names of the nodes that keep failing to join. Corosync does not report them."""
     numbers = str(stats.get(SHUT_OUT, "")).split()
     return tuple(node.name for number, node in nodes.items() if str(number) in numbers)
 
@@ -182,7 +182,7 @@ def _number(values: Maps, key: str, default: int = 0) -> int:
 def view(
     here: int, config: Maps, stats: Maps, links: Mapping[int, tuple[LinkView, ...]], votes: Votes | None = None
 ) -> RingView:
-    """Put the maps together; `links` are the addresses and states that the cfg service tells, by node."""
+    """Build a `RingView` from cmap keys. `links` holds each node's link addresses and states from the cfg service."""
     nodes = listed_nodes(config)
     joined = [
         int(key.split(".")[2])
@@ -261,5 +261,5 @@ def _measured(link: LinkView, stats: Maps) -> LinkView:
 
 def _ping_loss(stats: Maps, prefix: str) -> float | None:
     pings, pongs = _number(stats, prefix + "tx_ping_packets"), _number(stats, prefix + "rx_pong_packets")
-    # Corosync starts before its peers do: the first pings of a link say nothing about its quality.
+    # The first pings may be lost only because the peer had not started yet.
     return max(0.0, 1 - (pongs + 2) / pings) if pings >= _FEW_PINGS and pongs else None

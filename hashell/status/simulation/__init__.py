@@ -1,1 +1,1 @@
-"""What would happen: one scheduler run over a CIB, the transition carried out on a copy, the state after it."""
+"""Cluster simulation: runs the scheduler on a CIB, applies the transition to a copy and reports the result."""

@@ -1,4 +1,4 @@
-"""A CIB as it will be when the cluster has done what it is about to do."""
+"""The CIB that results from the cluster's next transition."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ if TYPE_CHECKING:
 
 
 def afterwards(cib: _Element, now: DateTime | None = None) -> _Element:
-    """Everything succeeds, and the CIB given is left alone. now: the effective date; None for this moment.
+    """Return a copy of `cib` after its next transition, assuming that every action succeeds.
 
-    Raises HashellError when the policy engine refuses the CIB.
+    `now` is the effective date, by default the current time. Raises HashellError if the scheduler rejects the CIB.
     """
     simulation = Simulation(
         deepcopy(cib), Request(schedule=True, execute=True, quiet=True), now or host_now(), lambda text: None
@@ -33,7 +33,9 @@ def afterwards(cib: _Element, now: DateTime | None = None) -> _Element:
 
 
 def _forget(cib: _Element, deleted: Collection[str]) -> None:
-    """Nodes forget what was deleted, once it is stopped. Else a fence device would count that is no more."""
+    """Erase the history of deleted resources that have stopped, as nodes do, so that deleted fence devices do not
+    count.
+    """
     for histories in cib.iterfind("status/node_state/lrm/lrm_resources"):
         for history in [each for each in histories if each.get("id") in deleted and not was_active(each)]:
             histories.remove(history)

@@ -1,4 +1,4 @@
-"""What a change would do to the services, in the short sentences that stand below a question."""
+"""Short descriptions of a change's effects on resources, for confirmation prompts."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ if TYPE_CHECKING:
 
     from hashell.stack.pengine.changes import ResourceChange
 
-#: Names that are listed in one sentence, and sentences that are said.
+# Maximum number of names per sentence, and of sentences.
 _NAMES, _SENTENCES = 4, 8
-#: For one, and for several.
+# Singular and plural wording for each kind of change.
 _TEXTS = {
     "Stop": ("stops{at}", "stop{at}"),
     "Start": ("starts{to}", "start{to}"),
@@ -44,14 +44,14 @@ def effects(
     silent: Collection[int] = (),
     whole: bool = False,
 ) -> list[str]:
-    """What the cluster would do with the CIB `wanted`, and does not do with the present one.
+    """Describe the actions that the CIB `wanted` would cause and the `present` one does not.
 
-    subject: the resource that the question is about, whose changes of the kinds `asked` go without saying. silent: ids
-    of lost nodes that are known to be silent. whole: all of it, however much that is. Raises HashellError when the
-    policy engine cannot work with the CIB.
+    Changes of the kinds `asked` to the resource `subject` are omitted, because the user requested them. `silent` holds
+    the ids of lost nodes whose leases have expired. `whole` disables truncation. Raises HashellError if the scheduler
+    rejects the CIB.
     """
     is_edited = not same(present.find("configuration"), wanted.find("configuration"))
-    plan = plan_in_the_end if is_edited else plan_of  # only another configuration makes failures void
+    plan = plan_in_the_end if is_edited else plan_of  # only configuration changes clear failures
     after = plan(wanted, silent)
     changes, fenced = after.possible, after.fencing
     if changes or fenced:
@@ -77,12 +77,12 @@ def effects(
 
 
 def unmoved(present: _Element) -> list[str]:
-    """What is said where there are no effects. A part without quorum foresees none in the other one."""
+    """Return the message for a change without effects. Without quorum, it covers only the local partition."""
     return ["no service stops or moves" + " in this half of the cluster" * (present.get("have-quorum") == "0")]
 
 
 def _noticed(present: _Element, wanted: _Element, plan: Plan) -> Iterator[str]:
-    """What people notice outside: services that have an address."""
+    """Yield the effects that clients notice: outages and interruptions of services with an IP address."""
     sides = unserved(present, wanted, plan.stopped, plan.disturbed)
     for services, what in zip(sides, ("no longer served", "interrupted for a moment")):
         if known := [service for service in services if "(" in service]:
@@ -90,11 +90,11 @@ def _noticed(present: _Element, wanted: _Element, plan: Plan) -> Iterator[str]:
 
 
 def _together(changes: list[ResourceChange], own: set[str]) -> Iterator[tuple[list[str], str, dict[str, str], bool]]:
-    """What changes in the same way: the subject's own first, then what stops, and what only starts last."""
+    """Group similar changes, ordered with the subject's own first, and otherwise from stops to starts."""
     order = list(_TEXTS)
     groups: dict[tuple[bool, str, str, str], list[str]] = {}
     for change in changes:
-        copied = ":" in change.id  # of several instances one has to say which
+        copied = ":" in change.id  # a clone instance is identified by its node
         at = f" on {change.origin}" if copied and change.origin else ""
         to = f" {'to' if change.kind in ('Move', 'Migrate') else 'on'} {change.target}" if change.target else ""
         text = _TEXTS[change.kind][0]
@@ -105,7 +105,7 @@ def _together(changes: list[ResourceChange], own: set[str]) -> Iterator[tuple[li
 
 
 def listed(names: list[str], whole: bool = False) -> str:
-    """`ip, www and db`."""
+    """Join names as in `ip, www and db`, truncating a long list unless `whole` is set."""
     shown = names if whole or len(names) <= _NAMES + 1 else [*names[:_NAMES], f"{len(names) - _NAMES} more"]
     return " and ".join(filter(None, (", ".join(shown[:-1]), shown[-1])))
 

@@ -1,4 +1,4 @@
-"""What is to happen before and during a simulation: the events that were asked for, and how they are typed."""
+"""The events that can be injected before or during a simulation, and their command-line syntax."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class Injection:
 
 @dataclass(frozen=True)
 class FailSpec:
-    """`<rsc>_<op>_<interval>@<node>=<rc>` of an operation that is to fail."""
+    """An operation that fails during the simulation, specified as `<rsc>_<op>_<interval>@<node>=<rc>`."""
 
     operation: str  #: <rsc>_<op>_<interval>
     node: str
@@ -34,7 +34,7 @@ class FailSpec:
 
 
 def parse_injection(text: str) -> Injection | None:
-    """`<rsc>_<op>_<interval ms>@<node>=<rc>`; None when the text is something else."""
+    """Parse `<rsc>_<op>_<interval ms>@<node>=<rc>` as an injected result, or return None if it is malformed."""
     match = _SPEC.fullmatch(text)
     if match is None:
         return None
@@ -42,14 +42,14 @@ def parse_injection(text: str) -> Injection | None:
 
 
 def parse_failure(text: str) -> FailSpec | None:
-    """The same form, for an operation that fails during the simulation."""
+    """Parse `<rsc>_<op>_<interval ms>@<node>=<rc>` as a simulated failure, or return None if it is malformed."""
     match = _SPEC.fullmatch(text)
     return FailSpec(match["operation"], match["node"], int(match["rc"])) if match is not None else None
 
 
 @dataclass
 class Injections:
-    """Everything to change, in the order of the fields."""
+    """The modifications made before a simulation, applied in field order."""
 
     quorum: str | None = None
     watchdog: str | None = None
@@ -63,4 +63,4 @@ class Injections:
     operations: Sequence[Injection] = field(default_factory=tuple)
 
     def __bool__(self) -> bool:
-        return any(value for name, value in vars(self).items() if name != "quorum")  # it counts beside others only
+        return any(value for name, value in vars(self).items() if name != "quorum")  # quorum alone does not count

@@ -1,4 +1,4 @@
-"""A transition graph carried out on a CIB in memory, every action succeeding unless told otherwise.
+"""Simulated execution of a transition graph on an in-memory CIB. Actions succeed unless a failure is requested.
 
 See docs/reference/scheduler-actions.md 18.3.
 """
@@ -51,7 +51,7 @@ class Executor:
         self.abort_priority = 0
 
     def run(self) -> bool:
-        """Whether every synapse that had to could be carried out."""
+        """Execute the graph and return whether it completed or was aborted by a requested failure."""
         fired = True
         while fired:
             fired = False
@@ -106,7 +106,7 @@ class Executor:
         return primitive.get("id")
 
     def _resource_operation(self, action: _Element) -> bool:
-        """Whether the operation succeeded. What waits for a failed one goes on only when it is important enough."""
+        """Simulate and record a resource action, and return whether it succeeded."""
         primitive = action.find("primitive")
         if primitive is None:
             return True
@@ -146,7 +146,9 @@ class Executor:
     def _pretend(
         self, failure: FailSpec, action: _Element, name: str, operation: str, interval: str, node: str
     ) -> None:
-        """A failure aborts the transition: real actions that are not important enough start no more."""
+        """Update fail counts for a simulated failure and abort the transition, so that only top-priority actions still
+        run.
+        """
         self.abort_priority = _INFINITY
         self.out.info(f"Pretending action {action.get('id')} failed with rc={failure.rc}")
         start_offset, stop_offset = self.offsets

@@ -1,6 +1,6 @@
-"""What a configuration that is still being drawn would do: its plan as data, also where no node is up yet.
+"""The predicted actions for a draft configuration, even if no node is up yet.
 
-Run as a program it reads questions and writes answers, so that a face can have it computed beside itself.
+When run as a program, it answers queries on standard input, so that a front end can compute them in the background.
 """
 
 from __future__ import annotations
@@ -26,31 +26,31 @@ from hashell.status.simulation.survive import Survival, rank
 from hashell.status.simulation.survivetext import table_lines
 from hashell.status.times import host_now
 
-#: What a step that begins with a start is counted as.
+# The summary categories of steps that involve a start.
 _BEGINNING = ("starts", "moves", "restarts")
-#: What a page of the smallest usual terminal has room for, in cells.
+# The usable width, in cells, on an 80-column terminal.
 _WIDTH = 74
 
 
 @dataclass(frozen=True)
 class Forecast:
-    """What would happen. `problem` says why that cannot be told."""
+    """The predicted actions for a configuration. If the prediction failed, `problem` gives the reason."""
 
     summary: str = ""
-    steps: tuple[str, ...] = ()  #: fencing first, then what is disturbed, what only starts last
-    counted: tuple[str, ...] = ()  #: for each step, as what the summary counts it
+    steps: tuple[str, ...] = ()  # fencing first, then disruptive actions, then starts
+    counted: tuple[str, ...] = ()  # the summary category of each step
     about: tuple[str, ...] = ()  #: for each step, the node or resource
-    disturbed: tuple[str, ...] = ()  #: the resources that stop, move, or are not what they were for a moment
-    stopped: tuple[str, ...] = ()  #: those of them that do not run afterwards
+    disturbed: tuple[str, ...] = ()  # the resources that stop, move, restart or are demoted
+    stopped: tuple[str, ...] = ()  # the resources that stay stopped
     fenced: tuple[str, ...] = ()
-    imagined: tuple[str, ...] = ()  #: nodes that were taken for up, as nothing is known of them
+    imagined: tuple[str, ...] = ()  # nodes assumed to be online because they have no state
     problem: str = ""
     anyway: tuple[str, ...] = ()  #: steps that the cluster takes without the change as well
-    vain: tuple[str, ...] = ()  #: resources that cannot start whatever the plan says
-    waiting: tuple[str, ...] = ()  #: those whose steps something keeps from being taken, with the change or without
+    vain: tuple[str, ...] = ()  # resources that cannot start, regardless of the plan
+    waiting: tuple[str, ...] = ()  # resources whose actions are blocked with or without the change
 
     def beside(self, before: Forecast) -> Forecast:
-        """The same without what happens anyway, which is kept apart. before: the forecast without the change."""
+        """Return a copy that separates out the steps also present in `before`, the forecast without the change."""
         own = [number for number, step in enumerate(self.steps) if step not in before.steps]
         if len(own) == len(self.steps):
             return self
@@ -66,7 +66,7 @@ class Forecast:
         )
 
     def without(self, absent: Collection[str]) -> Forecast:
-        """The same, given the resources that cannot start: what runs of them stops, and stays so."""
+        """Return a copy in which the resources `absent` cannot start, so that their moves and restarts become stops."""
         vain = [n for n, word in enumerate(self.counted) if word in _BEGINNING and self.about[n] in absent]
         if not vain:
             return self
@@ -82,12 +82,12 @@ class Forecast:
         )
 
     def _with(self, kept: Sequence[int]) -> Forecast:
-        """The same with these steps only."""
+        """Return a copy with only the steps at the indexes `kept`."""
         steps, counted, about = (tuple(each[n] for n in kept) for each in (self.steps, self.counted, self.about))
         return replace(self, summary=summary_of(counted), steps=steps, counted=counted, about=about)
 
     def line(self) -> str:
-        """`stops 0, moves 0, restarts 0, starts 3   start pgsql-fs (node2), …`"""
+        """Format the summary and the steps on one line."""
         if self.problem:
             return f"no plan: {self.problem}"
         first = _in_a_line(self.steps)
@@ -102,7 +102,7 @@ def _in_a_line(steps: Sequence[str]) -> str:
 
 
 def forecast_of(cib: etree._Element, silent: Collection[int] = ()) -> Forecast:
-    """What the cluster would do with a CIB, which is left alone."""
+    """Predict the actions for a CIB without modifying it."""
     imagined: tuple[str, ...] = ()
     if cib.find("status/node_state") is None:
         cib, imagined = as_if_up(cib)
@@ -126,7 +126,7 @@ def forecast_of(cib: etree._Element, silent: Collection[int] = ()) -> Forecast:
 
 
 def losses_of(cib: etree._Element, ring: RingView | None = None) -> list[str]:
-    """The loss of each node, tried on a CIB, as a table. What starts by it runs by then, and likes to stay."""
+    """Return a table of the effects of losing each node, starting from the state after the CIB's own transition."""
     if cib.find("status/node_state") is None:
         cib, _ = as_if_up(cib)
     survival = Survival(afterwards(cib), 1, host_now(), ring)
@@ -135,12 +135,12 @@ def losses_of(cib: etree._Element, ring: RingView | None = None) -> list[str]:
 
 
 def answer(question: str, cib: etree._Element, silent: Collection[int], ring: RingView | None) -> object:
-    """What a face gets as JSON."""
+    """Return the JSON-serializable result of a front end's query."""
     return asdict(forecast_of(cib, silent)) if question == "plan" else losses_of(cib, ring)
 
 
 def serve() -> None:
-    """Answer questions until there are no more: a line with their kind and length, and a CIB."""
+    """Answer queries until the end of input. Each is a JSON header line followed by a CIB."""
     source, target = sys.stdin.buffer, sys.stdout.buffer
     while line := source.readline():
         asked = json.loads(line)

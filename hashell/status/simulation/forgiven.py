@@ -1,4 +1,4 @@
-"""A CIB as it is when failures have been cleaned up, and what is decided where a change makes them void."""
+"""Simulation of failure cleanup, including the automatic cleanup that follows a configuration change."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _COUNTED = re.compile(r"(?:fail-count|last-failure)-(?P<name>[^#:]+)")
 
 
 def without_failures(cib: _Element, resource: str = "", node: str = "") -> _Element:
-    """A copy without what failed of a resource, or of all, on one node or all, and without the counts of that."""
+    """Return a copy of `cib` without failed operations and fail counts, optionally only for `resource` or `node`."""
     cleaned = deepcopy(cib)
     names = members(cib, resource) if resource else {p.get("id") or "" for p in cib.iter("primitive")}
     for state in cleaned.iterfind("status/node_state"):
@@ -41,7 +41,7 @@ def without_failures(cib: _Element, resource: str = "", node: str = "") -> _Elem
 
 
 def members(cib: _Element, name: str) -> set[str]:
-    """The primitives of a resource, itself included."""
+    """Return the ids of the primitives in a resource, or its own id if it is a primitive."""
     for element in cib.iterfind("configuration/resources//*"):
         if element.get("id") == name:
             return {each.get("id") or "" for each in element.iter("primitive")}
@@ -66,7 +66,7 @@ def _restore_member_entries(cib: _Element) -> _Element:
 
 
 def decided_in_the_end(cib: _Element, silent: Collection[int]) -> WorkingSet:
-    """What is decided in the end: failures that a change makes void are forgotten, and then it is decided anew."""
+    """Run the scheduler, and run it again without the failures that the first transition would clear."""
     cib = _restore_member_entries(cib)
     working_set = decision_of(cib, silent).working_set
     void = {
@@ -82,5 +82,5 @@ def decided_in_the_end(cib: _Element, silent: Collection[int]) -> WorkingSet:
 
 
 def plan_in_the_end(cib: _Element, silent: Collection[int] = ()) -> Plan:
-    """The plan of that."""
+    """Return the plan that applies once failures made obsolete by a configuration change are cleared."""
     return plan_from(decided_in_the_end(cib, silent))

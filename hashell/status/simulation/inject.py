@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 
 def injected(cib: _Element, changes: Injections, refuse: Callable[[str], None]) -> tuple[_Element, list[str]]:
-    """A copy of the CIB with the changes, and what was done in words; `refuse` is told what cannot be done."""
+    """Return a copy of the CIB with `changes` applied, and a description of each. Errors are passed to `refuse`."""
     merged, now = deepcopy(cib), host_now()
     ws = new_working_set(deepcopy(cib), now=now)
     unpack_cluster(ws)
@@ -44,7 +44,7 @@ def injected(cib: _Element, changes: Injections, refuse: Callable[[str], None]) 
 def inject(
     ws: WorkingSet, recorder: Recorder, changes: Injections, out: Outline, refuse: Callable[[str], None]
 ) -> None:
-    """Make the changes in the recorder's CIB and say so; `refuse` is told what cannot be done, and the rest is."""
+    """Apply `changes` to the recorder's CIB and list them in `out`. Invalid ones are passed to `refuse` and skipped."""
     cib = recorder.cib
     out.begin("Performing Requested Modifications")
     if changes.quorum is not None:

@@ -1,4 +1,4 @@
-"""What stops for good when nodes leave in good order or are put in standby, or by a change of the configuration."""
+"""Prediction of outages and risks from stopping nodes, putting them in standby or changing the configuration."""
 
 from __future__ import annotations
 
@@ -21,19 +21,19 @@ from hashell.status.simulation.record import as_if_down
 from hashell.status.simulation.survive import PROMOTED, Loss, Outcome, compare, place, places
 
 Element = etree._Element
-_SHOWN = 6  #: services that are named before the rest is counted
+_SHOWN = 6  # maximum number of resources named
 
 
 @dataclass(frozen=True)
 class Leaving:
-    """Nodes that leave, and the services that no other node will run then."""
+    """The nodes taken out of service, and the resources that no remaining node would run."""
 
     nodes: Sequence[str]
     services: Sequence[str]
-    quorum_lost: bool = False  #: the nodes that stay lose it by that
+    quorum_lost: bool = False  # the remaining nodes lose quorum
 
     def words(self) -> str:
-        """What would be lost, without a full stop; "" for nothing."""
+        """Describe the outage without a final period, or return "" if there is none."""
         named = ", ".join(self.services[:_SHOWN])
         if len(self.services) > _SHOWN:
             named += f" and {len(self.services) - _SHOWN} more"
@@ -44,7 +44,7 @@ class Leaving:
 
 
 def stopping(cib: Element, nodes: Sequence[str], *, quorum_lost: bool) -> Leaving:
-    """The nodes stop."""
+    """Predict the outage from stopping `nodes`."""
     after = as_if_down(cib, nodes)
     if quorum_lost:
         after.set("have-quorum", "0")
@@ -52,14 +52,14 @@ def stopping(cib: Element, nodes: Sequence[str], *, quorum_lost: bool) -> Leavin
 
 
 def kept_on(cib: Element, nodes: Collection[str]) -> list[str]:
-    """The services that run on these nodes and would go on when they stop, as the cluster does not manage them."""
+    """Return the unmanaged resources that would keep running on `nodes` after the cluster stops there."""
     leaves = (leaf for top in decision_of(cib).working_set.resources for leaf in top.leaves())
     kept = (leaf for leaf in leaves if not leaf.managed and not leaf.fence_device)
     return list(dict.fromkeys(leaf.display_id() for leaf in kept if any(n.name in nodes for n in leaf.active_nodes)))
 
 
 def freed_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
-    """Where nothing is fenced, the maintenance of a node keeps its services from others only while it is there."""
+    """Return the resources that would run twice if `nodes` stopped while in maintenance with fencing disabled."""
     present = decision_of(cib).working_set
     if present.fencing_enabled or present.in_maintenance:
         return []
@@ -67,7 +67,7 @@ def freed_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
 
 
 def fenced_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
-    """The nodes whose maintenance is only a transient attribute: it ends with their stop, and services go on."""
+    """Return the nodes that a stop would get fenced, because it ends their transient maintenance."""
     if decision_of(cib).working_set.in_maintenance:
         return []
     pairs = cib.iterfind("status/node_state/transient_attributes/*/nvpair[@name='maintenance']")
@@ -76,12 +76,12 @@ def fenced_by_stop(cib: Element, nodes: Collection[str]) -> list[str]:
 
 
 def _rests_for_good(cib: Cib, node: str) -> bool:
-    """A remote node whose connection is deleted is none of the configuration any more."""
+    """Return whether the node has a permanent maintenance attribute. A deleted remote node has none."""
     return cib.find_node(node) is not None and is_true(node_attribute(cib, node, "maintenance"))
 
 
 def left_running(cib: Element, nodes: Collection[str]) -> str:
-    """The harm where services would go on running on nodes that leave, without a full stop; "" for none."""
+    """Describe the risk from resources left running on stopped `nodes`, without a final period, or return ""."""
     if doubled := freed_by_stop(cib, nodes):
         return f"{' '.join(doubled)} would go on running in maintenance, and without fencing be started elsewhere too"
     if fenced := fenced_by_stop(cib, nodes):
@@ -93,7 +93,7 @@ def left_running(cib: Element, nodes: Collection[str]) -> str:
 
 
 def disconnected(cib: Element, after: Element) -> str:
-    """The same for the remote nodes whose connection a change stops, however it does that."""
+    """Describe the risk from resources left running on remote nodes whose connection a change stops, or return ""."""
     if not has_resting_remote_node(after):
         return ""
     ending = {*plan_of(after).stopped} - {*plan_of(cib).stopped}
@@ -103,20 +103,20 @@ def disconnected(cib: Element, after: Element) -> str:
 
 
 def left_by_stop(cib: Element, nodes: Collection[str]) -> str:
-    """Both for nodes that stop: they may be the last that can hold the connection of a remote node."""
+    """Describe the risk from resources left running on stopped `nodes` or on remote nodes that depend on them."""
     if (harm := left_running(cib, nodes)) or not has_resting_remote_node(cib):
         return harm
     return disconnected(cib, _emptied(cib, [name for name in nodes if Cib(cib).find_node(name) is not None]))
 
 
 def bared_by_stop(cib: Element, nodes: Collection[str]) -> list[Warned]:
-    """Warnings where these nodes are the last that may use the device of another one."""
+    """Return a warning for each node that becomes unfenceable when `nodes` stop."""
     hint = f"that lasts until {' '.join(nodes)} {'is' if len(nodes) == 1 else 'are'} back"
     return [Warned(message=each.message, hint=hint) for each in bared(cib, as_if_down(cib, nodes))]
 
 
 def check_leaves_nothing(cib: Element, node: str) -> None:
-    """Raise HashellError when a node that is to be stopped and forgotten would go on running services."""
+    """Raise HashellError if resources would keep running on a node that is about to be stopped and removed."""
     check_nothing_left(cib, node)
     if kept := kept_on(cib, [node]):
         raise failed(
@@ -127,9 +127,9 @@ def check_leaves_nothing(cib: Element, node: str) -> None:
 
 
 def unseen(cib: Element, nodes: Sequence[str], then: str = "what runs there stops") -> str:
-    """What a part of the cluster without quorum does not know of the other part; "" where it has quorum.
+    """Return a warning that unreachable `nodes` may be active in another partition, or "" if this one has quorum.
 
-    then: what would come of it if these nodes serve.
+    `then` describes the consequence if they are.
     """
     heard = {state.get("uname") for state in cib.iterfind("status/node_state") if is_member(state)}
     away = [name for name in nodes if name not in heard]
@@ -139,7 +139,7 @@ def unseen(cib: Element, nodes: Sequence[str], then: str = "what runs there stop
 
 
 def in_standby(cib: Element, nodes: Sequence[str]) -> Leaving:
-    """The nodes stay members, and run nothing."""
+    """Predict the outage from putting `nodes` in standby."""
     return Leaving(nodes, _lost(cib, _emptied(cib, nodes)))
 
 
@@ -151,16 +151,16 @@ def _emptied(cib: Element, nodes: Collection[str]) -> Element:
 
 
 def changed(cib: Element, edit: Callable[[Cib], object]) -> Leaving:
-    """`edit` changes the configuration; `cib` itself stays as it is."""
+    """Predict the outage from applying `edit` to a copy of `cib`."""
     after = Cib(deepcopy(cib))
     edit(after)
     return Leaving((), _lost(cib, after.root))
 
 
 def _lost(before: Element, after: Element) -> list[str]:
-    """What runs in one situation, or is about to, and nowhere in the other.
+    """Return the resources that run (or will start) with the CIB `before` and nowhere with `after`.
 
-    A fencing device is no service, and what the cluster does not manage runs on by itself.
+    Fence devices are excluded, as are unmanaged resources, which keep running.
     """
     present, outcome = decision_of(before).working_set, Outcome(Loss())
     compare(places(present), places(decision_of(after).working_set), outcome)
@@ -176,16 +176,18 @@ def _lost(before: Element, after: Element) -> list[str]:
 
 @dataclass(frozen=True)
 class Freed:
-    """What a maintenance has held back."""
+    """The disruptive actions that follow when maintenance ends."""
 
     fenced: Sequence[str]  #: nodes
     stopped: Sequence[str]
-    doubled: Sequence[str]  #: services that start, though a node that is away and not fenced may still run them
+    doubled: Sequence[str]  # resources that start although an unfenced offline node may still run them
 
 
 def set_free(cib: Element, after: Element) -> Freed:
-    """What comes of it where a maintenance ends between the two. Without quorum only stops come at once; the rest is
-    what follows when it is back."""
+    """Predict the disruptive actions if maintenance ends between `cib` and `after`.
+
+    Without quorum, only the stops happen immediately; the rest follows when quorum returns.
+    """
     if _left_alone(cib) <= _left_alone(after):
         return Freed((), (), ())
     now, then = plan_of(cib), plan_of(after)
@@ -200,7 +202,7 @@ def set_free(cib: Element, after: Element) -> Freed:
 
 
 def _left_alone(cib: Element) -> set[tuple[str, str]]:
-    """The nodes and resources that are, by whatever option of their own or above them."""
+    """Return (kind, name) for the cluster, nodes and resources that are effectively unmanaged or in maintenance."""
     present = decision_of(cib).working_set
     leaves = (leaf for top in present.resources for leaf in top.leaves())
     found = {("resource", leaf.display_id()) for leaf in leaves if not leaf.managed or leaf.maintenance}

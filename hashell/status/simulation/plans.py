@@ -1,4 +1,4 @@
-"""What the cluster would do with a CIB: the policy engine's transition, before a commit makes it real."""
+"""Plans: previews of the transition that the scheduler would compute for a CIB."""
 
 from __future__ import annotations
 
@@ -25,67 +25,67 @@ from hashell.status.times import host_now
 if TYPE_CHECKING:
     from hashell.stack.pengine.workingset import WorkingSet
 
-#: As what changes of resources are counted, and the order in which they are told.
+# The summary category of each kind of resource change.
 _COUNTED = {
     "Stop": "stops", "Move": "moves", "Migrate": "moves",
     "Restart": "restarts", "Recover": "restarts", "Start": "starts",
 }  # fmt: skip
 BLOCKED = "blocked"
 _ORDER = ("stops", "moves", "restarts", "other changes", "starts", BLOCKED)
-_RARE = ("other changes", BLOCKED, "FENCES")  #: counted only where there are any
-#: Changes that nobody who uses the resource notices.
+_RARE = ("other changes", BLOCKED, "FENCES")  # shown only if nonzero
+# Changes that do not disrupt the resource's clients.
 _QUIET = ("Start", "Promote", "Reload")
 
 
 class Step(NamedTuple):
-    """One thing that the cluster does. about: the node or resource."""
+    """One action in a plan. `about` names its node or resource."""
 
     text: str
-    counted: str  #: as what the summary counts it; '' for nothing
+    counted: str  # its summary category; "" if it is not counted
     about: str
 
 
 class Plan(NamedTuple):
-    """What the cluster would do to nodes and to resources."""
+    """The node actions and resource changes of a predicted transition."""
 
     nodes: tuple[NodeAction, ...]
     changes: tuple[ResourceChange, ...]
 
     @property
     def fencing(self) -> dict[str, str]:
-        """The nodes that are switched off, and why."""
+        """The reason for fencing, by the name of each node that will be fenced."""
         return {action.node: action.reason for action in self.nodes if action.fences}
 
     @property
     def condemned(self) -> dict[str, str]:
-        """The nodes that are to be switched off, even if nobody can, and why."""
+        """The reason for fencing, by the name of each node that needs it, even if no device can fence it."""
         return {action.node: action.reason for action in self.nodes if action.fences or action.task == CANNOT}
 
     @property
     def possible(self) -> list[ResourceChange]:
-        """The changes that nothing keeps the cluster from."""
+        """The resource changes that are not blocked."""
         return [change for change in self.changes if not change.blocked]
 
     @property
     def disturbed(self) -> tuple[str, ...]:
-        """The resources that stop, move, or are not what they were for a moment."""
+        """The resources that stop, move, restart or are demoted."""
         return tuple(dict.fromkeys(base_name(change.id) for change in self.possible if change.kind not in _QUIET))
 
     @property
     def stopped(self) -> tuple[str, ...]:
-        """Those of them that do not run afterwards."""
+        """The resources that stop and stay stopped."""
         return tuple(dict.fromkeys(base_name(change.id) for change in self.possible if change.kind == "Stop"))
 
     def told(self) -> list[ResourceChange]:
-        """The changes in the order in which one wants to hear of them."""
+        """Return the resource changes with the most disruptive first."""
         return sorted(self.changes, key=lambda change: _ORDER.index(_word(change)))
 
     def summary(self) -> str:
-        """`stops 1, moves 2, restarts 0, starts 3`."""
+        """Return the step counts, such as `stops 1, moves 2, restarts 0, starts 3`."""
         return summary_of(step.counted for step in self.steps())
 
     def steps(self) -> list[Step]:
-        """Everything that is done, fencing first, what only starts last."""
+        """Return all steps: node actions first, then resource changes with the most disruptive first."""
         nodes = [Step(str(one), "FENCES" if one.fences else "", one.node) for one in self.nodes]
         return [*nodes, *(Step(str(one), _word(one), base_name(one.id)) for one in self.told())]
 
@@ -94,14 +94,14 @@ class Plan(NamedTuple):
 
 
 def summary_of(counted: Iterable[str]) -> str:
-    """How many steps there are of each kind."""
+    """Format the number of steps in each summary category."""
     counts = Counter(counted)
     words = [*(word for word in _ORDER if word not in _RARE), *(word for word in _RARE if counts[word])]
     return ", ".join(f"{word} {counts[word]}" for word in words)
 
 
 def taken_over(changes: Iterable[ResourceChange], cib: etree._Element) -> list[ResourceChange]:
-    """What a node had that is lost in that CIB is down already: it starts elsewhere, and nobody is interrupted."""
+    """Reclassify moves and recoveries from lost nodes as starts, because those resources are already down."""
     members = (state for state in cib.iterfind("status/node_state") if not is_true(state.get("remote_node")))
     lost = {state.get("uname") for state in members if not is_member(state)}
     moved = ("Move", "Recover")
@@ -115,25 +115,26 @@ def _word(change: ResourceChange) -> str:
 def decision_of(
     cib: etree._Element, silent: Collection[int] | None = (), *, scores: bool = False, utilization: bool = False
 ) -> Schedule:
-    """One run of the policy engine over a copy of a CIB, at the present time.
+    """Run the scheduler on a copy of `cib` at the current time.
 
-    It is asked as a DC asks that knows the lost nodes `silent` (ids) to be silent; None: the CIB is such a question.
+    The input is prepared as the DC would prepare it, with `silent` as the ids of lost nodes whose leases have expired.
+    Pass None if `cib` is already a scheduler input.
     """
     newest = copy.deepcopy(cib)
     if silent is not None:
         Questions().prepare(newest, silent)
-        recall_starts(newest, ("demote",))  # a DC decides when it has ended: a stop leaves nothing to plan for
+        recall_starts(newest, ("demote",))  # the DC waits for the result; after a stop, nothing is left to plan
     upgrade(newest)
     return schedule(newest, now=host_now(), output_scores=scores, show_utilization=utilization)
 
 
 def plan_of(cib: etree._Element, silent: Collection[int] | None = ()) -> Plan:
-    """The plan of a CIB with its status section; `silent` as in `decision_of`."""
+    """Return the plan for a CIB with a status section. `silent` is as in `decision_of`."""
     return plan_from(decision_of(cib, silent).working_set)
 
 
 def plan_from(working_set: WorkingSet) -> Plan:
-    """The plan that the policy engine has made."""
+    """Extract the plan from a scheduled working set."""
     deleted = {leaf.id for top in working_set.resources for leaf in top.leaves() if leaf.removed}
     changes = [
         change._replace(reason="as it is deleted") if change.kind == "Stop" and change.id in deleted else change
@@ -143,7 +144,7 @@ def plan_from(working_set: WorkingSet) -> Plan:
 
 
 def _possible(plan: Plan, working_set: WorkingSet) -> Plan:
-    """The plan as the fencers can carry it out: the policy engine does not ask which nodes the devices are for."""
+    """Mark actions as blocked if no device can fence their node. The scheduler does not check device targets."""
     cib = working_set.cib
     lacking = lacks_at(cib, working_set.now.epoch()) if plan.fencing else {}
     why = {node: lack for node, lack in lacking.items() if node in plan.fencing}
@@ -159,12 +160,12 @@ def _possible(plan: Plan, working_set: WorkingSet) -> Plan:
 
 
 def drawing_of(question: etree._Element) -> str:
-    """The transition graph for Graphviz."""
+    """Return the transition graph for a scheduler input in Graphviz format."""
     return build_dot(decision_of(question, None).working_set)
 
 
 def score_lines(
     cib: etree._Element, silent: Collection[int] | None = (), *, scores: bool = True, utilization: bool = False
 ) -> list[str]:
-    """The score listing of a CIB, and what nodes have left of their capacity; `silent` as in `decision_of`."""
+    """Return a CIB's assignment scores or remaining node capacities as lines. `silent` is as in `decision_of`."""
     return list(decision_of(cib, silent, scores=scores, utilization=utilization).scores)

@@ -1,4 +1,4 @@
-"""Results of operations and changes of nodes written into the status section of a CIB.
+"""Recording of simulated operation results and node states in a CIB's status section.
 
 See docs/reference/scheduler-actions.md 18.3, 23.
 """
@@ -24,17 +24,17 @@ from hashell.status.times import host_now
 if TYPE_CHECKING:
     from lxml.etree import _Element
 
-#: Milliseconds between monitors of a connection whose history has none.
+# The monitor interval in ms assumed for a remote connection with no recorded monitor.
 _USUAL_INTERVAL = 10_000
 _NOT_IN_ID = re.compile(r"[^\w.\-:]", re.ASCII)
-#: Nodes of a configuration that names none.
+# The node names assumed for a configuration that has no nodes.
 IMAGINED = ("node1", "node2")
 
 
 def as_if_up(cib: _Element, names: Collection[str] = ()) -> tuple[_Element, tuple[str, ...]]:
-    """A copy of a CIB in which these nodes have just started, or all; and who started.
+    """Return a copy of `cib` in which the nodes `names` (by default all) are online, and the nodes this started.
 
-    Nothing of what ran on them is left. With more than half of all nodes the cluster has quorum.
+    Their resource history is erased. The copy has quorum if more than half of all nodes are online.
     """
     result = deepcopy(cib)
     nodes = [node for node in result.iterfind("configuration/nodes/node") if node.get("type") != "remote"]
@@ -53,7 +53,7 @@ def as_if_up(cib: _Element, names: Collection[str] = ()) -> tuple[_Element, tupl
 
 
 def as_if_down(cib: _Element, names: Collection[str]) -> _Element:
-    """A copy of a CIB in which these nodes have left in good order."""
+    """Return a copy of `cib` in which the nodes `names` have shut down cleanly."""
     result = deepcopy(cib)
     recorder = Recorder(result, host_now().epoch())
     for name in names:
@@ -62,10 +62,9 @@ def as_if_down(cib: _Element, names: Collection[str]) -> _Element:
 
 
 class Recorder:
-    """Edits one CIB. `now_s` (epoch seconds) is the time of everything it records.
+    """Writes simulated state into a CIB, with `now_s` (epoch seconds) as the timestamp.
 
-    new_nodes: nodes that are not configured become so when something is recorded of them, as the original has it in
-    a simulation that brings nodes online.
+    With `new_nodes`, unknown nodes are added to the configuration, as crm_simulate does when it brings nodes online.
     """
 
     def __init__(self, cib: _Element, now_s: int, *, new_nodes: bool = False) -> None:
@@ -78,7 +77,7 @@ class Recorder:
         return status if status is not None else etree.SubElement(self.cib, "status")
 
     def node_state(self, name: str, id: str | None = None) -> _Element:
-        """The state of the node, made when there is none. Without id: that of its `<node>` entry, or its name."""
+        """Find or create a node's `node_state` element. `id` defaults to that of its `<node>` entry, or to its name."""
         node = next((n for n in self.cib.iterfind("configuration/nodes/node") if n.get("uname") == name), None)
         nodes = self.cib.find("configuration/nodes")
         if node is None and self.new_nodes and nodes is not None:
@@ -95,23 +94,23 @@ class Recorder:
         return state
 
     def set_up(self, name: str) -> None:
-        """The node is there as a full member."""
+        """Mark the node as an online member."""
         self._set_state(name, "true", "online", "member", "member")
 
     def set_down(self, name: str) -> None:
-        """The node has left in good order: nothing runs on it."""
+        """Mark the node as cleanly shut down and erase its history."""
         state = self._set_state(name, "false", "offline", "down", "down")
         _drop_history(state)
 
     def set_failed(self, name: str) -> None:
-        """The node is gone without a word. Of a remote node that is known by its connection."""
+        """Mark the node as lost. For a remote node, fail its connection instead."""
         if host := host_of(self.cib, name):
             self._lose_connection(name, host)
             return
         self._set_state(name, "false", "online", "member", "member")
 
     def _lose_connection(self, name: str, host: str) -> None:
-        """The monitor of a connection has failed."""
+        """Record a failed monitor for a remote connection resource."""
         primitive = etree.Element("primitive", {"id": name, "class": "ocf", "provider": "pacemaker", "type": "remote"})
         resource, only = self.lrm_resource(host, None, name, primitive)
         monitors = (entry for entry in resource.iterchildren("lrm_rsc_op") if entry.get("operation") == "monitor")
@@ -120,7 +119,7 @@ class Recorder:
         self.record(resource, host, Operation(name, "monitor", interval, result=failure), only=only)
 
     def fence(self, name: str, id: str) -> None:
-        """The node has been fenced."""
+        """Mark the node as fenced."""
         self.node_state(name, id)
         self.set_down(name)
 
@@ -136,7 +135,7 @@ class Recorder:
     def lrm_resource(
         self, node: str, node_id: str | None, name: str, primitive: _Element, config_name: str = ""
     ) -> tuple[_Element, bool]:
-        """The history of a resource on a node, found by any of its names or made, and whether it is the only one."""
+        """Find or create a resource's history element on a node, and return it with whether it is the only match."""
         state = self.node_state(node, node_id)
         lrm = state.find("lrm")
         if lrm is None:
@@ -157,10 +156,10 @@ class Recorder:
         return element, True
 
     def record(self, resource: _Element, node: str, op: Operation, *, target_rc: int = 0, only: bool = True) -> None:
-        """Write the result of an operation on a node into the history `resource`.
+        """Write an operation result into the history element `resource`.
 
-        Where a resource has several histories on a node (only = False), call ids start again: none of them is found
-        as the one to continue.
+        If the resource has several histories on the node (`only` is False), call ids restart at 1, because it is
+        ambiguous which one to continue.
         """
         known = [integer(entry.get("call-id")) for entry in resource.iterchildren("lrm_rsc_op")] if only else []
         op.call_id = 1 + max(known, default=0)
@@ -168,7 +167,7 @@ class Recorder:
         op.result = replace(op.result, run_time=self.now_s)
         for made in record(op, node, "crm_simulate", AgentTraits()):
             if not op.parameters:
-                del made.attrib["op-digest"]  # that of none would look like a change of the configuration
+                del made.attrib["op-digest"]  # a digest of no parameters would look like a configuration change
             entry = next((old for old in resource.iterchildren("lrm_rsc_op") if old.get("id") == made.get("id")), None)
             if entry is None:
                 resource.append(made)
@@ -176,9 +175,10 @@ class Recorder:
                 entry.attrib.update(made.attrib)
 
     def add_failcount(self, node: str, rsc: str, operation: str, interval: str, rc: int, fatal: bool) -> list[str]:
-        """Count one failure of an operation, or all that ever may be; what was done, in words.
+        """Increment an operation's fail count, or set it to INFINITY if `fatal`, and return descriptions of the
+        updates.
 
-        Success, and a probe or one-time operation that finds the resource stopped, are no failures.
+        Success does not count, nor does a non-recurring operation that finds the resource stopped.
         """
         if rc == 0 or (interval == "0" and rc == 7):
             return []
@@ -211,7 +211,7 @@ class Recorder:
         return {pair.get("name") or "": pair for pair in self._block(node).iterchildren("nvpair")}
 
     def set_attribute(self, node: str, name: str, value: str) -> None:
-        """A transient attribute of the node."""
+        """Set a transient node attribute."""
         pair = self._transient(node).get(name)
         if pair is None:
             block = self._block(node)
@@ -220,7 +220,7 @@ class Recorder:
 
 
 def _pair_id(text: str) -> str:
-    """As the original's tools make ids: a first character that cannot stand first is replaced."""
+    """Sanitize an XML id as Pacemaker's tools do, by replacing invalid characters."""
     clean = _NOT_IN_ID.sub(".", text)
     return clean if clean[:1].isalpha() or clean[:1] == "_" else f"_{clean[1:]}"
 

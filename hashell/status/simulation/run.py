@@ -29,10 +29,10 @@ if TYPE_CHECKING:
 
 @dataclass
 class Request:
-    """What to do with one input."""
+    """The options for one simulation."""
 
-    schedule: bool = False  #: compute what is to be done
-    execute: bool = False  #: and carry it out on a copy
+    schedule: bool = False  # compute the transition
+    execute: bool = False  # also simulate its execution
     show_scores: bool = False
     show_utilization: bool = False
     show_attributes: bool = False
@@ -43,15 +43,15 @@ class Request:
     date_text: str = ""
     injections: Injections = field(default_factory=Injections)
     failures: Sequence[FailSpec] = ()
-    silent: Collection[str] | None = None  #: lost nodes whose lease is over; None: the CIB is asked about as it stands
-    keep: bool = True  #: the CIB is wanted afterwards as the input and the events made it
+    silent: Collection[str] | None = None  # lost nodes whose leases have expired; None uses the CIB as is
+    keep: bool = True  # preserve the CIB for the caller instead of letting the scheduler modify it
 
 
 class Simulation:
-    """Runs a request and writes what it finds through `write`, piece by piece.
+    """Runs a simulation request and streams its output through `write`.
 
-    The CIB given is upgraded and, by injections and execution, changed in place: it is the output afterwards.
-    now: the host's time, used when neither the request nor the input says another.
+    `cib` is upgraded and modified in place by injections and execution, and holds the result afterwards. `now` is the
+    host's time, used unless the request or the input specifies a date.
     """
 
     def __init__(
@@ -66,10 +66,10 @@ class Simulation:
         self.request = request
         self.host_now = now
         self.write = write
-        self.warn = warn  #: for what is wrong with the input or the transition
+        self.warn = warn  # receives errors in the input or transition
         self.result: Schedule | None = None
         self._model: WorkingSet | None = None
-        self.dropped = upgrade(cib)  #: what the newest schema knows no more
+        self.dropped = upgrade(cib)  # configuration that the schema upgrade dropped
 
     @property
     def model(self) -> WorkingSet:
@@ -78,7 +78,7 @@ class Simulation:
 
     @property
     def messages(self) -> Sequence[Diagnostic]:
-        """What the policy engine has to say about the configuration."""
+        """The scheduler's warnings and errors about the configuration."""
         return self.model.messages
 
     @property
@@ -88,7 +88,7 @@ class Simulation:
 
     @collector_paused()
     def status(self) -> None:
-        """Unpack the input, show its status, make the requested changes. Raises HashellError for a CIB too old."""
+        """Unpack the input, show its status and apply the injections. Raises HashellError if the CIB is too old."""
         request = self.request
         last = not (request.keep or request.execute or request.injections)
         self._model = self._unpacked(self.cib if last and request.silent is None else self._question())
@@ -101,7 +101,7 @@ class Simulation:
             raise HashellError(*self._model.messages, exit_code=ExitCode.OLD)
 
     def _question(self) -> _Element:
-        """A copy of the CIB, put to the policy engine as the DC would if it is that of a cluster."""
+        """Return a copy of the CIB as scheduler input, prepared for leases as the DC would if `silent` is set."""
         cib, silent = deepcopy(self.cib), self.request.silent
         if silent is not None:
             from hashell.model.coverage import Questions
@@ -131,7 +131,7 @@ class Simulation:
 
     @collector_paused()
     def decide(self) -> Schedule:
-        """Run the scheduler; shows scores when asked for."""
+        """Run the scheduler, and show scores and utilization if requested."""
         ws, request = self.model, self.request
         ws.output_scores = request.show_scores
         ws.show_utilization = request.show_utilization
@@ -149,13 +149,13 @@ class Simulation:
         return self.result
 
     def drawing(self, all_actions: bool) -> str:
-        """The transition graph for Graphviz, perhaps with the actions that are possible and not needed."""
+        """Return the transition graph in Graphviz format, including optional actions if `all_actions` is set."""
         from hashell.stack.pengine.graph.dot import build_dot
 
         return build_dot(self.model, all_actions)
 
     def show_summary(self) -> None:
-        """What is going to be done."""
+        """Write the transition summary."""
         out = Outline()
         out.blank()
         assert self.result is not None
@@ -165,7 +165,7 @@ class Simulation:
 
     @collector_paused()
     def execute(self) -> bool:
-        """Carry the graph out on the CIB and show the state after it; whether the graph could be completed."""
+        """Simulate the transition, show the revised status, and return whether the graph completed."""
         from hashell.status.simulation.execute import Executor
         from hashell.status.simulation.record import Recorder
 
@@ -181,7 +181,7 @@ class Simulation:
         started = len(out.lines) > 2
         texts: list[tuple[Callable[[str], None], str]] = [] if self.request.quiet else [(self.write, str(out))]
         if not complete:
-            # A heading without items is written when its list ends, and that is after the verdict.
+            # crm_simulate prints an empty list's heading only when the list ends, after the error.
             verdict = (self.warn, "Transition failed: terminated\nAn invalid transition was produced\n")
             texts.insert(len(texts) if started else 0, verdict)
         for write, text in texts:
@@ -195,7 +195,7 @@ class Simulation:
         return complete
 
     def _unpacked(self, cib: _Element) -> WorkingSet:
-        """A fresh model of the CIB, which is changed by what follows."""
+        """Unpack `cib` into a new working set. Scheduling it will modify `cib`."""
         ws = new_working_set(cib, now=self._now(), sanitized=self.request.sanitized)
         unpack_cluster(ws)
         if not self.request.quiet:

@@ -1,4 +1,4 @@
-"""The changes of a plan in an order in which they can come."""
+"""Sorting of a plan's changes into a possible execution order."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 def in_sequence(working_set: WorkingSet, changes: Sequence[ResourceChange]) -> tuple[ResourceChange, ...]:
-    """What starts stands behind the starts that it waits for; all else keeps its order."""
+    """Sort changes so that each start follows those it depends on. Other changes come first, in their order."""
     starts = {a.rsc.id: a for a in working_set.actions if a.task == "start" and a.rsc is not None and not a.optional}
     places: dict[int, int] = {}
     for change in changes:
@@ -22,7 +22,7 @@ def in_sequence(working_set: WorkingSet, changes: Sequence[ResourceChange]) -> t
 
 
 def _place(last: Action, places: dict[int, int]) -> None:
-    """Number an action, and before it all that it waits for."""
+    """Assign topological positions in `places` to an action and all its prerequisites."""
     seen = {last.id}
     path = [(last, iter(last.before))]
     while path:

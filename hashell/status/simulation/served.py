@@ -1,4 +1,4 @@
-"""Who notices it when resources stop: services by the name and address that people know them by."""
+"""The services, by name and IP address, that clients lose when resources stop."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ if TYPE_CHECKING:
 def unserved(
     cib: _Element, wanted: _Element, stopped: Collection[str], disturbed: Collection[str]
 ) -> tuple[list[str], list[str]]:
-    """What is served no more, and what is interrupted for a moment, such as `web (192.0.2.9)`.
+    """Return the services that go down and those that are briefly interrupted, each as in `web (192.0.2.9)`.
 
-    cib: that of before, and the wanted one. disturbed: the resources that stop, move or restart; stopped: those that do
-    not run afterwards. An address is served no more, too, when its resource gets another one.
+    `cib` and `wanted` are the CIBs before and after the change. `disturbed` lists the resources that stop, move or
+    restart, and `stopped` those that stay down. An address also goes down if its resource is given a different one.
     """
     changed = dict(_readdressed(cib, wanted, {*disturbed} - {*stopped}))
     gone = list(_services(cib, stopped))
@@ -27,7 +27,7 @@ def unserved(
 
 
 def _readdressed(cib: _Element, wanted: _Element, names: Collection[str]) -> Iterator[tuple[str, str]]:
-    """The addresses that go, and what there is instead."""
+    """Yield each address that is replaced, with a description of its replacement."""
     after = _find_addresses(wanted)
     kept = {*after.values()}
     for name, address in _find_addresses(cib).items():
@@ -43,14 +43,14 @@ def _find_addresses(cib: _Element) -> dict[str, str]:
 
 
 def _services(cib: _Element, names: Collection[str], changed: Collection[str] = ()) -> Iterator[str]:
-    """With the addresses that they have, without those that are changed."""
+    """Yield the top-level resources that contain `names`, with their affected addresses except `changed`."""
     served = _find_addresses(cib) if names else {}
     for top in cib.iterfind("configuration/resources/*"):
         inside = {each.get("id") for each in top.iter("primitive", *CONTAINERS)}
         if inside & set(names):
             members = [each.get("id", "") for each in top.iter("primitive")]
             hit = [each for each in members if each in names]
-            # An address that goes alone takes no other one with it; a server is missed at all of them.
+            # Stopping an IP resource affects only that address; stopping a server affects all of them.
             asked = hit if hit and all(map(served.get, hit)) else members
             addresses = [address for each in asked if (address := served.get(each, "")) not in ("", *changed)]
             yield f"{top.get('id')} ({', '.join(addresses)})" if addresses else top.get("id", "")

@@ -1,7 +1,7 @@
-"""The cluster that a configuration would be: its nodes are up, and all that can run has been started.
+"""A hypothetical running cluster for a configuration, with all nodes online and all startable resources started.
 
-Nothing of it needs to exist. Fencing that the text leaves out is taken for given, and so is the right of every copy of
-a promotable clone to be promoted, which in a real cluster its agent decides.
+No real cluster is needed. Fencing is assumed to work if none is configured, and every promotable instance gets the
+promotion score that its agent would normally set.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from hashell.status.times import host_now
 
 
 def as_if_started(configuration: etree._Element) -> tuple[etree._Element, tuple[str, ...]]:
-    """A CIB with the state of that cluster, and the names of its nodes."""
+    """Return a CIB with the simulated running state of `configuration`, and the names of its nodes."""
     named = copy.deepcopy(configuration)
     _add_nodes(named)
     cib, names = as_if_up(named)
@@ -34,7 +34,7 @@ def as_if_started(configuration: etree._Element) -> tuple[etree._Element, tuple[
 
 
 def _add_nodes(cib: etree._Element) -> None:
-    """Those that rules about places speak of, and at least two."""
+    """Add the nodes named in location constraints, then placeholders until there are at least two."""
     nodes = cib.find("configuration/nodes")
     assert nodes is not None
     known = {node.get("uname") for node in nodes}

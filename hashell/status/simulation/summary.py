@@ -14,12 +14,12 @@ if TYPE_CHECKING:
     from hashell.status.listing.outline import Outline
 
 
-#: The policy engine asks for it, and no device is there to do it.
+# The task for fencing that the scheduler requires but no device can perform.
 CANNOT = "Cannot fence"
 
 
 def write_summary(ws: WorkingSet, out: Outline, heading: str = "Transition Summary") -> None:
-    """Fencing, then the changes of resources in aligned columns."""
+    """Write the node actions, then the resource changes in aligned columns."""
     out.begin(heading)
     for action in node_actions(ws):
         out.item(str(action))
@@ -36,7 +36,7 @@ def write_summary(ws: WorkingSet, out: Outline, heading: str = "Transition Summa
 
 
 class NodeAction(NamedTuple):
-    """What is done to a node. task: Shutdown, Fence with what the device does, or CANNOT."""
+    """A scheduled action on a node. `task` is `Shutdown`, `Fence (ACTION)` or `CANNOT`."""
 
     task: str
     node: str
@@ -45,7 +45,7 @@ class NodeAction(NamedTuple):
 
     @property
     def fences(self) -> bool:
-        """Whether the node is switched off by it."""
+        """Whether this action fences the node. Unfencing does not count."""
         return self.task not in ("Shutdown", "Fence (on)", CANNOT)
 
     def __str__(self) -> str:
@@ -54,7 +54,7 @@ class NodeAction(NamedTuple):
 
 
 def node_actions(ws: WorkingSet) -> list[NodeAction]:
-    """Fencing and shutdowns that are required, newest first."""
+    """Return the required fencing and shutdown actions, newest first."""
     found = []
     for action in reversed(ws.actions):
         if action.rsc is not None or action.optional or action.node is None or action.reason is None:

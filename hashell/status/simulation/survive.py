@@ -1,8 +1,8 @@
-"""What a cluster survives: every loss of up to N nodes and every failure of one resource, decided one by one.
+"""Fault tolerance analysis: simulates every loss of up to N nodes and every single resource failure.
 
-Each case is a copy of the CIB with the loss put in, scheduled once. The places that the scheduler gives are compared
-with those it gives without a loss. The ring counts the votes. Where there is only a CIB, quorum is lost when no more
-than half of the nodes are left; of two nodes, one is enough, as with Corosync's two_node.
+Each case is injected into a copy of the CIB and scheduled, and the placement is compared with that of the intact
+cluster. Quorum uses the real votes if available. With only a CIB, it requires more than half of the nodes, or one of
+two as with Corosync's two_node.
 """
 
 from __future__ import annotations
@@ -39,14 +39,14 @@ if TYPE_CHECKING:
     from hashell.status.board.views import Board
     from hashell.status.ring.view import RingView
 
-#: Behind the name of a clone: where it is promoted.
+# Suffix to a clone's name that denotes its promoted role.
 PROMOTED = " (promoted)"
 Places = dict[str, tuple[str, ...]]  #: unit -> nodes where it runs; `ID (promoted)` is a unit of its own
 
 
 @dataclass(frozen=True)
 class Loss:
-    """One thing that goes wrong: nodes that are gone, or a resource that fails on a node."""
+    """A simulated fault: the loss of `nodes`, or the failure of `resource` on `node`."""
 
     nodes: tuple[str, ...] = ()
     resource: str = ""
@@ -60,12 +60,12 @@ class Loss:
 
 @dataclass
 class Outcome:
-    """What one loss leads to."""
+    """The effects of one simulated fault."""
 
     loss: Loss
     quorum: bool = True
-    unfenced: list[str] = field(default_factory=list)  #: lost nodes of which nothing starts elsewhere: no device
-    doubted: list[str] = field(default_factory=list)  #: lost nodes whose devices have failed, and are counted on
+    unfenced: list[str] = field(default_factory=list)  # lost nodes that no device can fence, which blocks recovery
+    doubted: list[str] = field(default_factory=list)  # lost nodes whose failed fence devices are assumed to work
     down: list[str] = field(default_factory=list)
     moved: list[tuple[str, str, str]] = field(default_factory=list)  #: unit, from, to
     fewer: list[tuple[str, int, int]] = field(default_factory=list)  #: clone, instances left, instances before
@@ -73,16 +73,16 @@ class Outcome:
     worst: bool = False
 
     def harmful(self) -> bool:
-        """Whether more happens than a restart of what failed, in its place."""
+        """Return whether the effects go beyond restarting the failed resource in place."""
         beyond = [name for name in self.restarted if name != self.loss.resource]
         return bool(self.down or self.unfenced or self.moved or self.fewer or beyond)
 
     def has_no_place_for(self, top: Resource) -> bool:
-        """Whether all of a resource or group stays down, though there is quorum and the lost nodes can be fenced."""
+        """Return whether a whole resource or group stays down even though quorum and fencing are available."""
         return self.quorum and not self.unfenced and all(leaf.display_id() in self.down for leaf in top.leaves())
 
     def severity(self) -> tuple[int, ...]:
-        """Grows with the harm done."""
+        """Return a sort key that increases with the impact."""
         return (len(self.down), len(self.unfenced), len(self.moved), len(self.restarted), len(self.fewer))
 
     def as_json(self) -> dict[str, Any]:
@@ -102,7 +102,7 @@ class Outcome:
 
 
 class Survival:
-    """The cases of one CIB, which is left alone. now: the effective date; ring: of that cluster, as it is now."""
+    """Simulates faults on a copy of a CIB. `now` is the effective date, and `ring` supplies the current votes."""
 
     def __init__(self, cib: _Element, most: int, now: DateTime, ring: RingView | None = None) -> None:
         self._ring = ring
@@ -115,7 +115,7 @@ class Survival:
         self._users = device_users(self.cib, now.epoch()) if self.usual.fencing_enabled else {}
         devices = (top for top in self.usual.resources if all(leaf.fence_device for leaf in top.leaves()))
         names = {name for top in devices for leaf in top.leaves() for name in (top.id, leaf.display_id())}
-        #: A device is none: it fences also while it does not run.
+        # Fence devices are excluded, because they work even when not running.
         self._services = {unit: nodes for unit, nodes in self.places.items() if unit not in names}
         online = [node.name for node in self.usual.nodes if not node.is_pacemaker_remote() and node.online]
         self.losses = [
@@ -124,7 +124,7 @@ class Survival:
         self.losses += self._failures()
 
     def _failures(self) -> Iterator[Loss]:
-        """Every resource that runs, or is going to, once on each of its nodes; fence devices are left out."""
+        """Yield a failure for each managed instance that runs or will start, except devices and connections."""
         for leaf in self._leaves():
             special = leaf.fence_device or leaf.removed or leaf.is_remote_connection
             node = at(leaf)
@@ -137,20 +137,20 @@ class Survival:
 
     @cached_property
     def _board(self) -> Board | None:
-        """Only where something has failed."""
+        """The status board, built only if the CIB records failures."""
         return build_board(self.cib, now=self.now.epoch()) if self.usual.failed else None
 
     def doubts(self) -> list[str]:
-        """Sentences about devices that have failed: the cases count on them all the same."""
+        """Return warnings about failed fence devices, which the simulation assumes to work."""
         return [] if self._board is None else [doubt.what for doubt in in_doubt(self._board)]
 
     def outcomes(self) -> Iterator[Outcome]:
-        """One outcome a loss, in the order of `losses`."""
+        """Yield the outcome of each fault in `losses`."""
         for loss in self.losses:
             yield self.outcome(loss)
 
     def with_loss(self, loss: Loss) -> _Element:
-        """A copy of the CIB in which the loss has happened and nothing was done about it yet."""
+        """Return a copy of the CIB with the fault injected, before any recovery."""
         cib = deepcopy(self.cib)
         recorder = Recorder(cib, self.now.epoch())
         for name in loss.nodes:
@@ -162,7 +162,7 @@ class Survival:
         return cib
 
     def has_quorum_without(self, lost: Collection[str]) -> bool:
-        """These may be members, voters or remote nodes."""
+        """Return whether quorum holds without `lost`, which may name cluster nodes, voters or remote nodes."""
         left = {node.name for node in self.usual.nodes if node.online and node.name in self.names}.difference(lost)
         if self._ring is not None:
             voters = (name for name in lost if name in self._ring.voters)
@@ -171,11 +171,11 @@ class Survival:
         return len(left) > len(self.names) // 2 or (len(self.names) == 2 and len(left) == 1)
 
     def outcome(self, loss: Loss) -> Outcome:
-        """What one loss leads to, in the end."""
+        """Simulate a fault and return its effects after recovery."""
         cib = self.with_loss(loss)
         unfenced = self._unfenced(cib) if loss.nodes and self.usual.fencing_enabled else ()
         ws = self._decide(cib)
-        # The transition that fences a node in maintenance leaves its services alone, and the next one starts them.
+        # Resources of a fenced node in maintenance are recovered only in the following transition.
         resting = {node.name for node in ws.nodes if node.maintenance and node.name in loss.nodes}.difference(unfenced)
         if fenced := resting and {action.node for action in node_actions(ws) if action.fences} & resting:
             ws = self._decide(as_if_down(self.with_loss(loss), fenced))
@@ -190,12 +190,12 @@ class Survival:
         return lacks(cib, self._users) if self.usual.have_fencing else self.names
 
     def _without_successors(self, after: Places, unfenced: Collection[str]) -> Places:
-        """The places when nobody may take over from these nodes, as they may still run."""
+        """Return the placement without failover from `unfenced` nodes, which may still run their resources."""
         kept = {unit: old for unit, old in self.places.items() if set(old) & set(unfenced)}
         return {unit: tuple(n for n in new if n in kept.get(unit, new)) for unit, new in after.items()}
 
     def _fail(self, recorder: Recorder, loss: Loss) -> None:
-        """Let the monitor of the resource fail, after it has been started where it only is going to be."""
+        """Record a failed monitor for the resource, preceded by a start if it is not active yet."""
         rsc = next(leaf for leaf in self._leaves() if leaf.display_id() == loss.resource and at(leaf) == loss.node)
         resource, only = recorder.lrm_resource(loss.node, None, rsc.id, rsc.xml)
         interval = next((str(ms) for task, ms, _ in configured_ops(rsc) if task == "monitor" and ms), "10000")
@@ -215,10 +215,10 @@ class Survival:
         )
 
     def _adapt(self, rsc: Resource, loss: Loss, written: list[_Element], with_node: bool) -> None:
-        """Make new entries look as if they had been recorded by the node.
+        """Make injected history entries consistent with the node's real ones.
 
-        The digest of other parameters would look like a change of the configuration, which forgives failures; and
-        beside entries of old versions, which have no on_node, those with it are taken for another node's.
+        A wrong digest would look like a configuration change, which clears failures. And next to old entries that lack
+        on_node, entries that have it would be attributed to another node.
         """
         node = self.usual.find_node(loss.node)
         assert node is not None
@@ -229,7 +229,7 @@ class Survival:
                 del entry.attrib["on_node"]
 
     def _decide(self, cib: _Element) -> WorkingSet:
-        """Schedule a CIB, which is modified by that."""
+        """Run the scheduler on `cib`, modifying it."""
         Questions().prepare(cib, ())
         ws = new_working_set(cib, now=self.now)
         run(ws)
@@ -237,7 +237,7 @@ class Survival:
 
 
 def rank(outcomes: list[Outcome]) -> list[Outcome]:
-    """The least harmful first, the worst last and marked."""
+    """Sort outcomes by increasing impact and mark the worst."""
     ranked = sorted(outcomes, key=lambda outcome: (outcome.harmful(), outcome.severity()))
     if ranked and ranked[-1].harmful():
         top = ranked[-1].severity()
@@ -247,7 +247,7 @@ def rank(outcomes: list[Outcome]) -> list[Outcome]:
 
 
 def places(ws: WorkingSet) -> Places:
-    """Where every unit will run when the transition is done."""
+    """Return the nodes on which each resource and promoted role will be after the transition."""
     found: Places = {}
     for top in ws.resources:
         if top.removed:
@@ -265,19 +265,19 @@ def places(ws: WorkingSet) -> Places:
 
 
 def place(leaf: Resource) -> str:
-    """The node where a primitive will run, "" for none."""
+    """Return the node on which a primitive will run, or ""."""
     if not leaf.managed or leaf.blocked:
         return next((node.name for node in leaf.active_nodes if node.online and not node.unclean), "")
     if leaf.assigned_node is None:
         return ""
     name = leaf.assigned_node.node.name
     runs_there = any(node.name == name for node in leaf.active_nodes)
-    # The start of what does not run and may not be started is an optional one.
+    # An inactive resource that cannot be started has an optional start action.
     return "" if _blocked(leaf, "start", optional=not runs_there) else name
 
 
 def at(leaf: Resource) -> str:
-    """Where a primitive can fail: where it runs, else where it is going to."""
+    """Return the node on which a primitive is active, or else the one on which it will start."""
     return next((node.name for node in leaf.active_nodes if node.online and not node.unclean), "") or place(leaf)
 
 
@@ -287,7 +287,7 @@ def _blocked(leaf: Resource, task: str, *, optional: bool = False) -> bool:
 
 
 def compare(before: Places, after: Places, outcome: Outcome) -> None:
-    """Write what is different into the outcome."""
+    """Record the differences between two placements in `outcome`."""
     for unit, old in before.items():
         new = after.get(unit, ())
         if not old or sorted(old) == sorted(new):
@@ -305,7 +305,7 @@ def compare(before: Places, after: Places, outcome: Outcome) -> None:
 
 
 def restarted(ws: WorkingSet, loss: Loss) -> list[str]:
-    """Resources that are stopped and started again where they are."""
+    """Return the resources that are restarted in place."""
     kinds = ("Restart", "Recover", "Re-promote")
     found = [change.id for change in resource_changes(ws) if change.kind in kinds and "->" not in change.details]
     names = [rsc.display_id() for id in found if (rsc := find_resource(ws, id)) is not None]

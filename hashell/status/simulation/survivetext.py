@@ -1,4 +1,4 @@
-"""The table of what a cluster survives, as text, JSON and XML."""
+"""Text, JSON and XML output for the fault tolerance analysis."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ _TAGS = {
     "restarted": "resource",
     "fewer": "resource",
 }
-_SHOWN = 6  #: names in a cell before the rest is counted
+_SHOWN = 6  # maximum number of names per cell
 
 
 def written(survival: Survival, ranked: list[Outcome], form: str) -> str:
-    """The table in the form asked for: text, json or xml."""
+    """Render the analysis. `form` is text, json or xml."""
     if form == "json":
         return json.dumps(table_data(survival, ranked), indent=2, ensure_ascii=False)
     if form == "xml":
@@ -36,9 +36,9 @@ def written(survival: Survival, ranked: list[Outcome], form: str) -> str:
 
 
 def table_lines(survival: Survival, ranked: list[Outcome], width: int = 0) -> list[str]:
-    """Ranked outcomes as aligned columns, cases without harm in one line, and the worst case in words.
+    """Format ranked outcomes as a table, followed by one line for the harmless cases and one for the worst.
 
-    width: where the columns are wider than so many cells, each case has lines of its own; 0 = never.
+    If the table is wider than a nonzero `width`, the cases are listed vertically instead.
     """
     harmful = [outcome for outcome in ranked if outcome.harmful()]
     harmless = len(ranked) - len(harmful)
@@ -61,14 +61,14 @@ def table_lines(survival: Survival, ranked: list[Outcome], width: int = 0) -> li
 
 
 def _aligned(rows: list[tuple[str, ...]]) -> list[str]:
-    """Rows in columns, without those that have nothing below their heading."""
+    """Align rows in columns, omitting empty columns."""
     columns = [column for column in range(len(rows[0])) if column < 2 or any(row[column] != "-" for row in rows[1:])]
     widths = {column: max(len(row[column]) for row in rows) for column in columns}
     return ["  ".join(row[column].ljust(widths[column]) for column in columns).rstrip() for row in rows]
 
 
 def _listed(rows: list[tuple[str, ...]]) -> list[str]:
-    """One case after the other, with what it has below the headings."""
+    """Format rows vertically, with one labelled line per non-empty cell."""
     heads, *cases = rows
     lines = []
     for mark, case, *cells in cases:
@@ -123,6 +123,6 @@ def _words(outcome: Outcome) -> str:
 
 
 def table_data(survival: Survival, ranked: list[Outcome]) -> dict[str, Any]:
-    """What the JSON and XML forms hold: where each resource usually runs, every case, and what is in doubt."""
+    """Return the data for JSON and XML output: normal placement, all cases and fence device warnings."""
     usual = {unit: list(nodes) for unit, nodes in survival.places.items()}
     return {"places": usual, "cases": [outcome.as_json() for outcome in ranked], "doubts": survival.doubts()}

@@ -1,4 +1,4 @@
-"""A trial status: the state of a cluster with changes that did not happen, to see what would be done in it."""
+"""An editable copy of the cluster status for what-if simulations."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ Element = etree._Element
 
 @dataclass
 class TrialStatus:
-    """The CIB whose status is changed, the same as it was, and where it came from."""
+    """A CIB with an edited status, its unedited original, and a description of its source."""
 
     cib: Element
     original: Element
     origin: str
-    live: bool = False  #: it is that of the cluster, and follows it until something is changed
+    live: bool = False  # taken from the live cluster, which it tracks until edited
 
     @classmethod
     def of(cls, cib: Element, origin: str, *, live: bool = False) -> TrialStatus:
@@ -30,7 +30,7 @@ class TrialStatus:
         return pretty(self.cib) != pretty(self.original)
 
     def given_to(self, cib: Element) -> Element:
-        """A copy of a CIB with this status, quorum and DC."""
+        """Return a copy of `cib` with this status, quorum and DC."""
         result = copy.deepcopy(cib)
         old, new = result.find("status"), self.cib.find("status")
         if old is not None:
@@ -42,7 +42,7 @@ class TrialStatus:
         return result
 
     def set_operation_status(self, node: str, resource: str, task: str, interval: str, status: str) -> None:
-        """Give a recorded operation another status than done."""
+        """Set the execution status (op-status) of a recorded operation."""
         for state in self.cib.iterfind("status/node_state"):
             if state.get("uname") == node:
                 for entry in state.iterfind(f".//lrm_resource[@id='{resource}']/lrm_rsc_op"):

@@ -1,4 +1,4 @@
-"""What would happen if a node were lost or a resource failed: the transition, and the board after it."""
+"""What-if simulation of a single node loss or resource failure."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Prospect:
-    """One question and its answer: in sentences, and what the cluster would look like."""
+    """A what-if result: the simulated fault, its effects as sentences, and the resulting status."""
 
     question: str
     lines: tuple[str, ...]
@@ -34,17 +34,17 @@ class Prospect:
 
 
 def lose_node(cib: etree._Element, node: str, lease: LeaseView | None = None, ring: RingView | None = None) -> Prospect:
-    """The node vanishes without a word. The CIB is left alone.
+    """Simulate the sudden loss of a node without modifying `cib`.
 
-    `lease`: what the ring says of leases; None where it knows of none. `ring` counts the votes.
+    `lease` is the lease state, or None without lease support. `ring` supplies the votes.
     """
     return _answer(cib, Loss(nodes=(node,)), lease, ring)
 
 
 def fail_resource(cib: etree._Element, resource: str, node: str) -> Prospect:
-    """The monitor of a primitive finds it failed where it runs or is going to. The CIB is left alone.
+    """Simulate a monitor failure of a primitive on `node` without modifying `cib`.
 
-    Raises HashellError when it is not there.
+    Raises HashellError unless the resource is managed and runs or will start there.
     """
     return _answer(cib, Loss(resource=resource, node=node))
 
@@ -76,7 +76,7 @@ def _answer(cib: etree._Element, loss: Loss, lease: LeaseView | None = None, rin
 
 
 def _ended(survival: Survival, outcome: Outcome) -> Iterator[str]:
-    """What runs nowhere afterwards, and is not stopped for that: it was on a lost node, or about to start."""
+    """Describe the resources that end up down without a stop action: those on a lost node or about to start."""
     stopped = {
         name
         for top in survival.usual.resources
@@ -94,7 +94,7 @@ def _ended(survival: Survival, outcome: Outcome) -> Iterator[str]:
 
 
 def _takeovers(survival: Survival, outcome: Outcome, lease: LeaseView) -> Iterator[str]:
-    """For each service on the lost nodes that can go elsewhere whether it starts at once, or what it waits for."""
+    """Describe whether each recoverable resource on the lost nodes fails over immediately or waits for fencing."""
     found = takeovers(survival.cib)
     for top in survival.usual.resources:
         struck = any(at(leaf) in outcome.loss.nodes for leaf in top.leaves())

@@ -1,7 +1,7 @@
-"""Why a resource is where it is, in words: the policy engine's own ledger, read for an administrator.
+"""Explanations of resource placement, derived from the reasons in the scheduler's ledger.
 
-`explain.explain_resource` decides a CIB with the ledger kept and gives an `Explanation`, which has a text and a JSON
-form; `explain` here gives its lines. `story` adds failures, operations and logs.
+`explain.explain_resource` schedules a CIB with the ledger enabled and returns an `Explanation`, which `explain` renders
+as lines. The detail views add failures, operations and logs.
 """
 
 from __future__ import annotations
@@ -38,11 +38,10 @@ def explain(
     fencing: Sequence[FencingEvent] = (),
     waits: Sequence[Wait] = (),
 ) -> list[str]:
-    """Lines about RESOURCE [NODE]; words may also be one RESOURCE@NODE. form: text, json or xml.
+    """Explain the state of RESOURCE [NODE] or RESOURCE@NODE as lines of text, json or xml.
 
-    lease: what the ring says of leases; with None nothing is said of losses. fencing: the fencer's history.
-
-    Raises HashellError for an unknown resource or node and for a CIB that cannot be used.
+    Failover behaviour is described only if `lease` is given. `fencing` is the fencing history. Raises HashellError for
+    an unknown resource or node, or an unusable CIB.
     """
     name, node = (*words, "", "")[:2]
     if not node:
@@ -60,7 +59,7 @@ def explain(
 
 
 def written(explanation: Explanation, form: str) -> list[str]:
-    """The explanation in the form asked for."""
+    """Render an explanation as lines of text, json or xml."""
     if form == "xml":
         from hashell.status.jsontoxml import xml_of
 

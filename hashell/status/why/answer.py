@@ -1,4 +1,4 @@
-"""What an explanation is: answers with causes, each cause perhaps with deeper ones; and its text and JSON forms."""
+"""The data model of an explanation (answers with trees of causes), and its text and JSON forms."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from hashell.model.advice import advised
 from hashell.stack.pengine.kinds import INF
 from hashell.stack.pengine.ledger import Kind
 
-#: The kind of a cause that is the wish of a resource from which the one asked about is kept apart.
+# The cause kind for a node that is avoided because a negatively colocated resource prefers it.
 AVOIDED = "avoided"
 #: The question of an answer that reports a failed operation.
 INCIDENT = "incident"
-#: Causes that give way to a wish: a move there, or something else that goes elsewhere.
+# Cause kinds that do not ban a node: the user can still place the resource there, perhaps displacing another.
 _SOFT = ("score", "tie", "stickiness", "target-role", "stop-all", Kind.CLONE_MAX, Kind.CAPACITY, AVOIDED)
-#: What a remedy that begins so is for, if not to lift its cause.
+# Labels for remedies that do not remove their cause, by command prefix.
 _PURPOSES = {
     "resource constraints ": "to see the rules",
     "resource move ": "to have it there",
@@ -26,23 +26,23 @@ _PURPOSES = {
 
 @dataclass(frozen=True, kw_only=True)
 class Cause:
-    """One reason in words. `id` is that of the CIB element, `remedy` the one command that lifts it ("" for none).
+    """One reason for a resource's state. `id` names the responsible CIB element, and `remedy` is a command or "".
 
-    first: what has to be repaired by hand before, as the same would happen again otherwise; an advice.
+    `first` describes a manual repair that must precede the remedy, because the failure would otherwise recur.
     """
 
-    kind: str  #: a stable word, see `hashell.stack.pengine.ledger.Kind` and the modules of this package
+    kind: str  # a stable identifier; see `hashell.stack.pengine.ledger.Kind` and this package's modules
     text: str
     id: str = ""
     remedy: str = ""
     first: str = ""
     node: str = ""
-    value: int | None = None  #: score, when it is one
+    value: int | None = None  # the score, if the cause has one
     because: tuple[Cause, ...] = ()
     failed: str = ""  #: the resource whose failed operation this is
 
     def depth(self) -> int:
-        """How many steps lead to the last cause."""
+        """Return the length of the longest chain of causes that starts here."""
         return 1 + max((cause.depth() for cause in self.because), default=0)
 
     def as_json(self) -> dict[str, Any]:
@@ -60,12 +60,12 @@ class Cause:
 
 @dataclass(frozen=True, kw_only=True)
 class Answer:
-    """One sentence about a resource, and why it is so."""
+    """One statement about a resource or node, with its causes."""
 
     question: str  #: here, not-there, stopped, unmanaged, moves, waits, role, starts, changes, failures, incident
     text: str
     causes: tuple[Cause, ...] = ()
-    node: str = ""  #: where an instance of a clone runs and stays, or has no place
+    node: str = ""  # for a clone, the node on which an instance stays or is missing
     output: tuple[str, ...] = ()  #: lines that a failed agent or unit printed
 
     def as_json(self) -> dict[str, Any]:
@@ -75,19 +75,19 @@ class Answer:
 
 @dataclass(frozen=True, kw_only=True)
 class Explanation:
-    """All answers about one resource, perhaps on one node."""
+    """All answers about one resource, one node, or a resource on a node."""
 
     resource: str
     node: str = ""
     answers: tuple[Answer, ...] = field(default=())
-    unseen: tuple[str, ...] = ()  #: the nodes that may be serving, if these are the reasons of a part without quorum
+    unseen: tuple[str, ...] = ()  # without quorum, the unreachable nodes that may be running resources
 
     def as_json(self) -> dict[str, Any]:
         told = {"resource": self.resource, "node": self.node, "answers": [a.as_json() for a in self.answers]}
         return {**told, "unseen": list(self.unseen)} if self.unseen else told
 
     def in_short(self) -> str:
-        """One line: the first answer with its decisive cause, followed to its end."""
+        """Return the first answer and its chain of decisive causes on one line."""
         if not self.answers:
             return f"nothing is known of {self.resource or self.node}"
         parts, causes = [self.answers[0].text], self.answers[0].causes
@@ -97,9 +97,9 @@ class Explanation:
         return ": ".join(parts)
 
     def lines(self, called: Callable[[str], str] = str) -> list[str]:
-        """The text form: a sentence, below it the causes, the decisive one first.
+        """Render each answer followed by its causes, the decisive one first.
 
-        called: how a command of the shell is called where this is read.
+        `called` renders a shell command for the front end.
         """
         found = [f"{' '.join(self.unseen)} may be serving: this is only how it looks from here."] if self.unseen else []
         for answer in self.answers:
@@ -131,14 +131,14 @@ def walk(causes: Iterable[Cause]) -> Iterator[Cause]:
 
 
 def follows(cause: Cause) -> bool:
-    """Whether the cause itself keeps nobody off a node: what it names would have to go there, too, and could."""
+    """Return whether the cause is only a preference, or a colocation with resources that could move too."""
     if cause.kind in (Kind.COLOCATION, Kind.DEPENDENT):
         return all(follows(deeper) for deeper in cause.because)
     return cause.kind in _SOFT or (cause.value is not None and cause.value > -INF)
 
 
 def shortest_first(causes: list[Cause]) -> list[Cause]:
-    """The same causes, those that need fewest steps first; equals keep their order, repetitions are dropped."""
+    """Return the causes without duplicates, stably sorted by the depth of their chains."""
     unique: dict[tuple[str, str, str, str], Cause] = {}
     for cause in causes:
         unique.setdefault((cause.kind, cause.id, cause.node, cause.text), cause)

@@ -1,4 +1,4 @@
-"""Why a resource may not run on a node: every entry of the ledger that rules the node out, in words."""
+"""Explanations of the bans and score contributions that the scheduler's ledger records for a resource on a node."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
     from hashell.status.why.case import Case
 
-DEEPEST = 6  #: steps of a chain of colocations that are followed
+DEEPEST = 6  # maximum length of the colocation chains that are followed
 
 _Writer = Callable[["Case", "Resource", Entry, "Node", int], list[Cause]]
 
 
 def hindrances(case: Case, rsc: Resource, node: Node, depth: int = 0) -> list[Cause]:
-    """Everything that forbids the resource on the node, the shortest first; empty when only scores decide."""
+    """Return the causes that ban the resource from the node, shortest chain first; empty if only scores decide."""
     found = node_causes(case, node)
     for entry in case.entries(rsc, node):
         writer = _WRITERS.get(entry.kind)
@@ -56,7 +56,7 @@ def _not_allowed(case: Case, rsc: Resource, node: Node) -> Cause:
 
 
 def location_name(case: Case, id: str) -> tuple[str, str]:
-    """(id of the location constraint, its rule in words or "") for the id of a constraint or rule."""
+    """Resolve a location constraint or rule id to the constraint's id and the rule's text ("" without a rule)."""
     element = case.elements.get(id)
     if element is None or element.tag != "rule":
         return id, ""
@@ -68,7 +68,7 @@ def location_name(case: Case, id: str) -> tuple[str, str]:
 
 
 def going_down(constraint: str, node: Node) -> Cause | None:
-    """The cause behind a location that no user has written: it stands for a stop from before a join."""
+    """Return the cause for an internal ban that represents a stop begun before the node joined, otherwise None."""
     ground = banned_for(constraint)
     text = f"{ground} is still going down on {node.name}; the cluster goes on by itself afterwards"
     return Cause(kind="action", node=node.name, text=text) if ground else None
@@ -192,14 +192,14 @@ def _colocation(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int)
         return [_incomplete(case, found, there, node, depth)]
     deeper = tuple(sorted(hindrances(case, other, node, depth + 1), key=follows)[:1]) if depth < DEEPEST else ()
     if entry.id == "#group-members" and deeper and deeper[0].id == found.id:
-        return [deeper[0]]  # each member goes with the one before it, and so with the first of them
+        return [deeper[0]]  # group members follow their predecessor, and so ultimately the first member
     is_free = not deeper and not found.role and depth < DEEPEST
     remedy = f"resource move {other.top().id} {node.name}" if is_free else ""
     return [found.cause(node, because=deeper, remedy=remedy)]
 
 
 def _incomplete(case: Case, found: Companion, there: list[Resource], node: Node, depth: int) -> Cause:
-    """That a companion is on the node does not help: it is blocked there, or a part of it is stopped."""
+    """Explain why a colocation fails although its primary is on the node: the primary is blocked or partly stopped."""
     state, why = f"which is blocked on {node.name}", [cause for leaf in there for cause in case.unmanaged_causes(leaf)]
     part = next((leaf for leaf in found.other.leaves() if leaf.assigned_node is None), None)
     if not why and part is not None and depth < DEEPEST:
@@ -213,7 +213,7 @@ def _has_remedy(causes: tuple[Cause, ...]) -> bool:
 
 
 def _promotion(case: Case, clone: Resource) -> tuple[Cause, ...]:
-    """Why no instance is promoted."""
+    """Return the first cause for a clone having no promoted instance."""
     for leaf in clone.leaves():
         answer = case.role_answer(leaf)
         if answer is not None and answer.causes:
@@ -246,7 +246,7 @@ def _dependent(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) 
 
 
 def _held_back(case: Case, rsc: Resource, node: Node, depth: int) -> tuple[Resource, tuple[Cause, ...]]:
-    """Who cannot run on the node for a reason of its own: the resource, or one that has to run with it."""
+    """Return the first of `rsc` and its mandatory dependents that is directly banned from the node, with the cause."""
     found, at = [rsc], 0
     while at < len(found):
         others = (Kind.COLOCATION, Kind.DEPENDENT, Kind.STOPPED)
@@ -260,7 +260,7 @@ def _held_back(case: Case, rsc: Resource, node: Node, depth: int) -> tuple[Resou
 
 
 def _tied(case: Case, rsc: Resource, other: Resource, node: Node, depth: int) -> tuple[Cause, ...]:
-    """What else than the first resource the other one has to run with, or must not."""
+    """Return the cause if a colocation with a resource other than `rsc` bans `other` from the node."""
     for entry in case.entries(other, node) if depth < DEEPEST else ():
         if entry.kind == Kind.COLOCATION and banned(entry) and entry.other is not rsc:
             return tuple(_colocation(case, other, entry, node, depth)[:1])
@@ -367,7 +367,7 @@ _WRITERS: dict[str, _Writer] = {
 
 
 def contributions(case: Case, rsc: Resource, node: Node) -> list[Cause]:
-    """What makes up the score of the resource on the node, the greatest first; bans are left out."""
+    """Return the contributions to the resource's score on the node, largest first, excluding bans."""
     found: dict[tuple[str, str], Cause] = {}
     for entry in case.entries(rsc, node):
         if entry.value and not banned(entry) and entry.kind != Kind.UNMANAGED_HERE:
@@ -406,9 +406,9 @@ def _contribution(case: Case, rsc: Resource, entry: Entry, node: Node) -> Cause:
 
 
 def _only_stays(case: Case, rsc: Resource, node: Node) -> bool:
-    """Whether nothing but stickiness draws the resource, and what runs with it, to the node."""
+    """Return whether stickiness is the only preference that the resource and its dependents have for the node."""
     asked, kinds = [rsc], set()
-    for each in asked:  # which grows
+    for each in asked:  # the list grows during iteration
         for entry in case.entries(each, node):
             if entry.kind == Kind.DEPENDENT and entry.other is not None:
                 asked += [entry.other] if entry.other not in asked else []

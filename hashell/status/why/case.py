@@ -1,4 +1,4 @@
-"""One CIB decided with the ledger kept, and everything that explanations look up in it."""
+"""A scheduled CIB with its ledger of reasons, and the lookups that explanations need."""
 
 from __future__ import annotations
 
@@ -32,18 +32,17 @@ if TYPE_CHECKING:
 
 
 class Case(ABC):
-    """A decided CIB. The one given is left alone.
+    """The result of scheduling a copy of a CIB with the ledger enabled.
 
-    Causes lead from one resource to the next: the three methods that `explain` provides are for whoever follows them.
-
-    now: the effective date; None for the CIB's own `execution-date`, else the present. silent: ids of lost nodes that
-    are known to be silent. Raises HashellError when the engine cannot work with the CIB.
+    The abstract methods, implemented in the `explain` module, let causes be followed from one resource to the next.
+    `now` is the effective date, by default the CIB's `execution-date` or else the current time. `silent` holds the ids
+    of lost nodes whose leases have expired. Raises HashellError if the scheduler rejects the CIB.
     """
 
     def __init__(self, cib: _Element, now: DateTime | None = None, silent: Collection[int] = ()) -> None:
         tree = deepcopy(cib)
         self.original = cib
-        #: What runs elsewhere though the node that had it is not fenced yet.
+        # The resources recovered elsewhere before their lost node was fenced.
         self.taken_over = {resource for _, resource in Questions().prepare(tree, silent)}
         recall_starts(tree, LEAVING)
         upgrade(tree)
@@ -69,18 +68,20 @@ class Case(ABC):
 
     @abstractmethod
     def stopped_causes(self, rsc: Resource, depth: int = 0) -> list[Cause]:
-        """Why no node runs the resource."""
+        """Return the reasons why the resource runs on no node."""
 
     @abstractmethod
     def unmanaged_causes(self, rsc: Resource) -> list[Cause]:
-        """Why the cluster keeps its hands off the resource."""
+        """Return the reasons why the resource is unmanaged or blocked."""
 
     @abstractmethod
     def role_answer(self, rsc: Resource) -> Answer | None:
-        """Why an instance of a promotable clone has its role."""
+        """Explain the role of a promotable clone instance."""
 
     def resource(self, name: str) -> Resource:
-        """The resource of that name; for the name of a clone's child, its clone."""
+        """Look up a resource by name. The name of a cloned resource gives its clone. Raises HashellError if it is
+        unknown.
+        """
         found = find_resource(self.ws, name)
         if found is None:
             for top in self.ws.resources:
@@ -91,7 +92,7 @@ class Case(ABC):
             raise HashellError(
                 ChangeImpossible(message=f"there is no resource '{name}'", hint=f"the resources are: {known}")
             )
-        # All instances of a clone have the name of what it copies: the first one alone says nothing of the others.
+        # All instances share the cloned resource's name, so explain the whole clone rather than the first instance.
         copies = found.parent is not None and found.parent.variant == Variant.CLONE and found.parent.parent is None
         return found.parent if copies and found.parent is not None and name == found.xml_id() else found
 
@@ -103,14 +104,14 @@ class Case(ABC):
         return found
 
     def collective(self, rsc: Resource) -> Resource | None:
-        """The clone that the resource is an instance, or a part of one, of."""
+        """Return the clone that contains or is `rsc`, or None."""
         each: Resource | None = rsc
         while each is not None and each.variant != Variant.CLONE:
             each = each.parent
         return each
 
     def entries(self, rsc: Resource, node: Node | None) -> list[Entry]:
-        """What the ledger has about the resource and what it is part of, on that node (or everywhere with None)."""
+        """Return the ledger entries for the resource and its ancestors on `node`, or on all nodes if that is None."""
         found: list[Entry] = []
         each: Resource | None = rsc
         while each is not None:
@@ -128,19 +129,19 @@ class Case(ABC):
         return self._losses.get(action.id, [])
 
     def colocation(self, id: str, rsc: Resource, other: Resource) -> Colocation | None:
-        """The constraint that an entry names."""
+        """Return the colocation `id` that involves `other`, or None."""
         for coloc in self.ws.colocation_constraints:
             if coloc.id == id and (coloc.primary is other or coloc.dependent is other):
                 return coloc
         return None
 
     def keeps_apart(self, entry: Entry, rsc: Resource) -> bool:
-        """Whether the entry comes from a colocation that keeps two away from each other."""
+        """Return whether the ledger entry comes from a negative colocation."""
         coloc = self.colocation(entry.id, rsc, entry.other) if entry.other is not None else None
         return coloc is not None and coloc.score < 0
 
     def ordering(self, first: Resource | None, then: Resource | None) -> str:
-        """CIB id of an ordering constraint of the first before the then, or of what they are part of."""
+        """Return the id of the constraint or group that orders `first` before `then` (or their ancestors)."""
         if first is None or then is None:
             return ""
         firsts, thens = _line(first), _line(then)
@@ -153,7 +154,9 @@ class Case(ABC):
         return group.id if group is not None else ""
 
     def pair(self, rsc: Resource, name: str, tag: str = "meta_attributes") -> tuple[str, Resource | None]:
-        """(id of the nvpair that sets an attribute of the resource, the resource it is set on; None for defaults)."""
+        """Return the id of the nvpair that sets a resource's attribute, and the resource that has it (None for
+        defaults).
+        """
         each: Resource | None = rsc
         while each is not None:
             if (pair := self._query.attributes(each.xml, tag).source(name)) is not None:
@@ -163,12 +166,12 @@ class Case(ABC):
         return "" if default is None else default.get("id", ""), None
 
     def option(self, name: str) -> str:
-        """Id of the nvpair that sets a cluster option."""
+        """Return the id of the nvpair that sets a cluster option, or ""."""
         pair = self._query.options().source(name)
         return "" if pair is None else pair.get("id", "")
 
     def node_pair(self, node: Node, *names: str) -> tuple[str, bool]:
-        """(id of the nvpair that sets one of the node attributes, whether it is a transient one)."""
+        """Return the id of a node attribute whose name starts with one of `names`, and whether it is transient."""
         for transient, tag in ((True, "node_state"), (False, "node")):
             for element in self.ws.cib.iter(tag):
                 if (element.get("uname") or "").lower() != node.name.lower():
@@ -189,5 +192,5 @@ def _line(rsc: Resource) -> list[Resource]:
 
 
 def banned(entry: Entry) -> bool:
-    """Whether the entry rules the node out."""
+    """Return whether the ledger entry bans its node."""
     return entry.value is not None and (entry.value <= -INF or (entry.after is not None and entry.after <= -INF))

@@ -1,4 +1,4 @@
-"""The resources that another one has to run with, or must not run with."""
+"""Descriptions of the colocations that tie a resource to another or keep them apart."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _ROLES = {Role.PROMOTED: "promoted", Role.UNPROMOTED: "unpromoted"}
 
 
 class Companion:
-    """A resource that another one has to run with, or must not. `words` say so, `place` is where it is going to be."""
+    """The other resource in a colocation. `words` describes the constraint, and `place` names that resource's nodes."""
 
     def __init__(self, case: Case, rsc: Resource, entry: Entry, other: Resource, coloc: Colocation) -> None:
         group = rsc.parent if entry.id == "#group-members" else None
@@ -39,7 +39,7 @@ class Companion:
 
 
 def companion(case: Case, rsc: Resource, entry: Entry) -> Companion | None:
-    """The one that an entry about a colocation names."""
+    """Return the colocation partner that a ledger entry refers to, or None."""
     coloc = case.colocation(entry.id, rsc, entry.other) if entry.other is not None else None
     return Companion(case, rsc, entry, entry.other, coloc) if entry.other is not None and coloc is not None else None
 
@@ -53,7 +53,7 @@ def constraint_remedy(case: Case, id: str, rsc: Resource) -> str:
 
 
 def placed(rsc: Resource, role: int = Role.UNKNOWN) -> str:
-    """Names of the nodes where the resource is going to be, in that role (UNKNOWN = any)."""
+    """Return the comma-separated nodes that the resource is assigned to in `role` (UNKNOWN for any)."""
     names = [
         leaf.assigned_node.node.name
         for leaf in rsc.leaves()
@@ -63,7 +63,7 @@ def placed(rsc: Resource, role: int = Role.UNKNOWN) -> str:
 
 
 def is_on(leaf: Resource, node: Node, role: int) -> bool:
-    """Whether a resource is going to be on a node, or in a container there, in that role (UNKNOWN = any)."""
+    """Return whether a resource is assigned to the node, or to a guest on it, in `role` (UNKNOWN for any)."""
     if leaf.assigned_node is None or role not in (Role.UNKNOWN, leaf.next_role):
         return False
     place = leaf.assigned_node.node

@@ -1,4 +1,4 @@
-"""The answers about one resource, put together: where it is, why, what changes, and what that waits for."""
+"""Assembly of a resource's explanation: where it runs, why, what will change, and what it is waiting for."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 
 class Decided(Case):
-    """A decided CIB whose causes can be followed to their end."""
+    """A scheduled CIB that can follow chains of causes across resources."""
 
     def stopped_causes(self, rsc: Resource, depth: int = 0) -> list[Cause]:
         return stopped_causes(self, rsc, depth)
@@ -48,10 +48,10 @@ class Decided(Case):
 def explain_resource(
     cib: _Element, name: str, node_name: str = "", now: DateTime | None = None, silent: Collection[int] = ()
 ) -> Explanation:
-    """Everything worth saying about the resource, or about it on one node.
+    """Explain the state of a resource, optionally with respect to one node.
 
-    now: the effective date; None for the CIB's own `execution-date`, else the present. silent: ids of lost nodes that
-    are known to be silent. Raises HashellError on unknown names, and when the policy engine cannot work with the CIB.
+    `now` is the effective date, by default the CIB's `execution-date` or else the current time. `silent` holds the ids
+    of lost nodes whose leases have expired. Raises HashellError for unknown names or if the scheduler rejects the CIB.
     """
     case = Decided(cib, now, silent)
     rsc = case.resource(name)
@@ -71,7 +71,7 @@ def explain_resource(
 
 
 def answers_about(case: Case, rsc: Resource, node: Node | None) -> list[Answer]:
-    """What is said of one primitive or instance, or of it on one node."""
+    """Return the answers for one primitive or instance, optionally with respect to one node."""
     if node is not None:
         return [_on_node(case, rsc, node), *repeated_failures(case, rsc, node), *idle_rules(case, rsc, node)]
     answers = [*_taken_over(case, rsc), _state(case, rsc), *repeated_failures(case, rsc)]
@@ -87,7 +87,7 @@ def answers_about(case: Case, rsc: Resource, node: Node | None) -> list[Answer]:
 
 
 def _taken_over(case: Case, rsc: Resource) -> list[Answer]:
-    """What may start before its lost node is fenced runs already, whatever has to be done about that node."""
+    """Return an answer if the resource has already failed over from a lost node that is not yet fenced."""
     lost = rsc.id in case.taken_over or any(node.unclean for node in rsc.active_nodes)
     up = [node.name for node in rsc.active_nodes if node.online and not node.unclean]
     if not lost or not up:
@@ -96,12 +96,12 @@ def _taken_over(case: Case, rsc: Resource) -> list[Answer]:
 
 
 def _state(case: Case, rsc: Resource) -> Answer:
-    """Where it is and will be, with the causes."""
+    """Return the main answer: where the resource is and will be, with the causes."""
     name = rsc.display_id()
     current = current_node(rsc)
     target = rsc.assigned_node.node if rsc.assigned_node is not None else None
     if rsc.pending_action in MIGRATING and (said := begun(case, rsc)):
-        return Answer(question="moves", text=said)  # the engine takes half a migration for a failed one
+        return Answer(question="moves", text=said)  # the scheduler treats a half-finished migration as failed
     if not rsc.managed:
         places = ", ".join(node.name for node in rsc.active_nodes)
         was = f"ran on {places} before its maintenance" if rsc.maintenance else f"runs on {places}"
@@ -150,7 +150,7 @@ def _stays(rsc: Resource) -> bool:
 
 
 def _stuck(rsc: Resource) -> str:
-    """Said of a stop that cannot be carried out."""
+    """Return a clause if the resource's required stop is not runnable, otherwise ""."""
     if any(not stop.optional and not stop.runnable for stop in rsc.actions_by_task.get("stop", ())):
         return ", but cannot be stopped"
     return ""
@@ -182,7 +182,7 @@ def _staying(case: Case, rsc: Resource, node: Node) -> Answer:
 
 
 def _keeping(case: Case, rsc: Resource, node: Node) -> list[Cause]:
-    """Why it stays; when another node would be preferred but for stickiness, that."""
+    """Return why the resource stays on its node, citing stickiness if another node would otherwise win."""
     best = [other for other in candidates(case, rsc) if other is not node]
     if best:
         causes = not_there_causes(case, rsc, best[0])
@@ -210,21 +210,21 @@ def _on_node(case: Case, rsc: Resource, node: Node) -> Answer:
 
 
 def _forbidden(rsc: Resource, causes: list[Cause]) -> bool:
-    """Whether it would not run there either if one wanted it to."""
+    """Return whether the causes would prevent even an explicit move to the node."""
     if rsc.assigned_node is None and causes and causes[0].kind in (Kind.COLOCATION, Kind.DEPENDENT):
         return True
     return not all(map(follows, causes))
 
 
 def _global_stop(case: Case, rsc: Resource, node: Node) -> list[Cause]:
-    """Causes that have nothing to do with the node, followed by those of the node."""
+    """Return the cluster-wide reasons why a resource is stopped, followed by those specific to the node."""
     found = [cause for cause in stopped_causes(case, rsc) if not cause.node]
     keys = {(cause.kind, cause.id) for cause in found}
     return found + [cause for cause in hindrances(case, rsc, node) if (cause.kind, cause.id) not in keys]
 
 
 def _clone(case: Case, clone: Resource, node: Node | None) -> list[Answer]:
-    """Instances that have a place one by one, then each node without one."""
+    """Return answers for each active or assigned instance of a clone, then for each node without one."""
     answers: list[Answer] = []
     for leaf in clone.leaves():
         target = leaf.assigned_node.node if leaf.assigned_node is not None else None
@@ -263,7 +263,7 @@ def _clone(case: Case, clone: Resource, node: Node | None) -> list[Answer]:
 
 
 def _instance_state(case: Case, leaf: Resource) -> Answer:
-    """As of other resources; that other nodes have an instance of their own explains nothing."""
+    """Explain a clone instance's state, omitting the trivial cause that other nodes already have an instance."""
     answer = _state(case, leaf)
     if answer.question not in ("here", "starts"):
         return answer
@@ -276,7 +276,7 @@ def _instance_state(case: Case, leaf: Resource) -> Answer:
 
 
 def _instance_causes(case: Case, clone: Resource, spare: Resource, node: Node) -> list[Cause]:
-    """Why the node has no instance: what holds for the whole clone comes before what holds for one instance."""
+    """Return why the node has no instance, preferring causes that apply to the whole clone."""
     found = hindrances(case, clone, node)
     if found:
         return found
@@ -287,7 +287,7 @@ def _instance_causes(case: Case, clone: Resource, spare: Resource, node: Node) -
 
 
 def idle_rules(case: Case, rsc: Resource, node: Node | None) -> list[Answer]:
-    """Location constraints whose rule matches no node (or not this one), which one might have expected to act."""
+    """Return an answer for each of the resource's location rules that matches no node, or does not match `node`."""
     answers: list[Answer] = []
     each: Resource | None = rsc
     while each is not None:

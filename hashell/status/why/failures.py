@@ -1,4 +1,4 @@
-"""Causes that are failures of operations: thresholds, failed stops, what on-fail made of them."""
+"""Causes that stem from failed operations: migration-threshold, failed stops and on-fail policies."""
 
 from __future__ import annotations
 
@@ -21,16 +21,16 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.state import Node, Resource
     from hashell.status.why.case import Case
 
-_TIMEOUT, _NO_AGENT = "2", "7"  #: as the status of an operation
+_TIMEOUT, _NO_AGENT = "2", "7"  # op-status values
 
 
 def name_of(rsc: Resource) -> str:
-    """The name that commands take: anonymous instances go by the name of what they are copies of."""
+    """Return the resource's name for use in commands, without the instance number of an anonymous clone."""
     return rsc.display_id()
 
 
 def failure_causes(case: Case, rsc: Resource, entry: Entry, node: Node | None) -> list[Cause]:
-    """The cause for an entry that a failure made, with the failed operation where it is known."""
+    """Return the cause for a failure's ledger entry, naming the failed operation if it is known."""
     where = entry.node or node
     name = name_of(rsc)
     at = f" {where.name}" if where is not None else ""
@@ -77,7 +77,7 @@ def _find_operation(case: Case, id: str, node: Node | None) -> _Element | None:
 
 
 def repeated_failures(case: Case, rsc: Resource, node: Node | None = None) -> list[Answer]:
-    """What fails again and again where it runs, which no score tells: it is recovered each time."""
+    """Return an answer for each node where the resource keeps failing and recovering, which scores do not show."""
     answers = []
     for active in rsc.active_nodes:
         count, _ = failcount(case.ws, active, rsc)
@@ -110,7 +110,7 @@ def _threshold(case: Case, rsc: Resource, node: Node, cleanup: str) -> Cause:
 
 
 def _repair(operation: _Element | None, node: Node | None, rsc: Resource) -> str:
-    """What keeps an operation failing however often it is tried; "" where another try may do."""
+    """Return the manual repair that a failed operation needs, or "" if a retry may succeed."""
     if operation is None or operation.get("op-status") == _TIMEOUT or operation.get("operation") == "stop":
         return ""
     name, at = name_of(rsc), f" on {node.name}" if node is not None else ""
@@ -128,7 +128,7 @@ def _repair(operation: _Element | None, node: Node | None, rsc: Resource) -> str
 
 
 def _failed_operation(case: Case, rsc: Resource, node: Node | None) -> _Element | None:
-    """The last failed operation of the resource on the node."""
+    """Return the resource's last failed operation on the node, or None."""
     names = (rsc.id, rsc.history_id, rsc.xml_id())
     found: _Element | None = None
     for operation in case.ws.failed:
@@ -148,5 +148,5 @@ def _describe(operation: _Element | None, node: Node | None) -> str:
 
 
 def describe_last(case: Case, rsc: Resource, node: Node) -> str:
-    """The failure that made the resource count as failed."""
+    """Describe the resource's last failed operation on the node."""
     return _describe(_failed_operation(case, rsc, node), node)

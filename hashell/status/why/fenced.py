@@ -1,4 +1,4 @@
-"""Why a node was fenced: who asked for it, what had been seen before, what became of its services, how long it took."""
+"""Explanations of fencing events: the requester, the trigger, the recovery of resources and the duration."""
 
 from __future__ import annotations
 
@@ -21,29 +21,32 @@ if TYPE_CHECKING:
     from hashell.client.fencing import FencingEvent
     from hashell.status.history.records import Records
 
-#: Seconds around a fencing in which what led to it is looked for, and saved decisions that are read at most.
+# The search window around a fencing event in seconds, and the maximum number of scheduler inputs read.
 _AROUND = 600.0
 _DECISIONS = 3
-#: By how many seconds a log may be later than the fencer's memory of the same thing.
+# Maximum seconds by which a log line may lag the fencing history's timestamp.
 _LATER = 2.0
-#: Seconds after its return in which a node may still be fenced for its absence.
+# Seconds after rejoining during which a node may still be fenced for its earlier loss.
 _JOINING = 10.0
 
 
 def headline(event: FencingEvent) -> str:
-    """`node3 was fenced on 2026-12-24 05:00:00 by node1`."""
+    """Summarize a fencing event, as in `node3 was fenced on 2026-12-24 05:00:00 by node1`."""
     what = {"success": event.done, "failed": "could not be fenced"}.get(event.state, "is being fenced")
     when = f" on {stamp(event.when)}" if event.when else ""
     return f"{event.target} {what}{when}" + (f" by {event.delegate}" if event.delegate and not event.by_hand else "")
 
 
 def story_of(event: FencingEvent, records: Records | None) -> list[str]:
-    """In sentences. records: what is kept of that time; without them only the fencer's own memory is told."""
+    """Describe a fencing event in sentences. Without history `records`, only the requester is given."""
     return story_and_loss(event, records)[0]
 
 
 def story_and_loss(event: FencingEvent, records: Records | None) -> tuple[list[str], bool]:
-    """The same, and whether a loss may belong to it. A node that was stopped, or never came, is fenced without any."""
+    """Describe a fencing event, and return whether a node loss may be related.
+
+    A node that was stopped or never joined can be fenced without having been lost.
+    """
     said, may_be_lost = [_asked(event)], True
     if records is None:
         return said, may_be_lost
@@ -59,7 +62,7 @@ def story_and_loss(event: FencingEvent, records: Records | None) -> tuple[list[s
         before = (loss for loss in losses(lines, Names.of(cib)) if loss.when <= moment + _LATER)
         loss = next((loss for loss in before if event.target in loss.nodes), None)
         if loss is not None and _was_back(loss, event.target, moment - _LATER, when):
-            loss = None  # an earlier one
+            loss = None  # an earlier, unrelated loss
         may_be_lost = loss is not None
         up = loss.taken_over() if loss is not None else []
         away = {step.about: f"{step.about} on {step.who} after {loss.away(step.about):.1f} s" for step in up if loss}
@@ -73,8 +76,7 @@ def story_and_loss(event: FencingEvent, records: Records | None) -> tuple[list[s
 
 
 def _was_back(loss: Loss, node: str, before: float, decided: float) -> bool:
-    """Whether a loss had been dealt with by then: the node had come again, after it was known to be down, or long
-    before this fencing was `decided`."""
+    """Return whether a loss was over by `before`: the node rejoined after being fenced, or well before `decided`."""
     own = [step for step in loss.steps if node in step.about.split(JOINT) and loss.when + step.after < before]
     was_down = any(step.event in (Stage.FENCED, Stage.CONFIRMED) for step in own)
     return any(step.event is Stage.BACK and (was_down or loss.when + step.after + _JOINING < decided) for step in own)
@@ -92,9 +94,10 @@ def _asked(event: FencingEvent) -> str:
 def _decision(
     records: Records, node: str, moment: float
 ) -> tuple[_Element, float, str, dict[str, str], dict[str, str]] | None:
-    """The CIB on which it was decided, when, the reason, and where each service of the node was to go, "" for nowhere.
+    """Find the scheduler input that required the node's fencing, or return None.
 
-    At last, where those were to be promoted that the node led.
+    The result has the CIB, its time, the fencing reason, the new node of each resource ("" for none), and the new node
+    of each promoted role.
     """
     inputs = [each for each in records.inputs() if each.when <= moment + 1]
     for each in reversed(inputs[-_DECISIONS:]):
@@ -112,16 +115,16 @@ def _decision(
                 for change in plan.changes
                 if change.kind == "Promote" and base_name(change.id) in led
             }
-            # A copy of a clone that goes nowhere has others that run on.
+            # Omit clone instances that just stop, because the others keep running.
             gone = [change for change in gone if change.target or ":" not in change.id]
             return cib, each.when, reason, {base_name(change.id): change.target for change in gone}, promoted
     return None
 
 
 def _services(gone: dict[str, str], away: dict[str, str], is_done: bool) -> Iterator[str]:
-    """Where the services of the node went, and how long they were away where the logs tell that.
+    """Describe where the node's resources went, with their downtime if the logs show it.
 
-    is_done: whether the node was fenced. Whether a start went well after that, only the logs tell.
+    `is_done` is whether fencing succeeded. Only the logs show whether the following starts did.
     """
     if away:
         yield f"services were up again: {listed(list(away.values()))}"

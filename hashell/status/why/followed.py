@@ -1,4 +1,4 @@
-"""Why a resource is where another one is: it could run elsewhere, and would go there with the other."""
+"""Explanations for a resource whose node is determined by a colocation."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 def followed_causes(
     case: Case, rsc: Resource, node: Node, why: Callable[[Resource], list[Cause]], depth: int
 ) -> list[Cause]:
-    """The resource that is followed, and `why` that one is there; empty where no other resource decides."""
+    """Return the colocation that determines the placement, if any, using `why` to explain its primary's placement."""
     leader = _leader(case, rsc, node)
     if leader is None:
         return []
@@ -33,7 +33,7 @@ def followed_causes(
 
 
 def _leader(case: Case, rsc: Resource, node: Node) -> Companion | None:
-    """What keeps the resource off another node that would do else; of the members of a group the first."""
+    """Return the colocation partner (in a group, the first member) that keeps `rsc` off another usable node."""
     for other in case.ws.nodes:
         if other is node or not node_ok(other) or any(map(_is_own, hindrances(case, rsc, other))):
             continue
@@ -48,5 +48,5 @@ def _leader(case: Case, rsc: Resource, node: Node) -> Companion | None:
 
 
 def _is_own(cause: Cause) -> bool:
-    """Whether the node is out of the question whatever other resources do."""
+    """Return whether the cause bans the node independently of other resources."""
     return cause.kind not in (Kind.COLOCATION, Kind.DEPENDENT)

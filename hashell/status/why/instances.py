@@ -1,4 +1,4 @@
-"""Many instances of a clone in few words: where they run, and where not, each reason once."""
+"""Condensed explanations for clones with many instances."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from hashell.lightclass import replace
 from hashell.model.nodenames import natural
 from hashell.status.why.answer import Answer, Cause
 
-#: More instances than this are told of together, and of so many nodes the names are given.
+# The number of nodes above which answers are merged, and the maximum number of nodes named.
 _SINGLE, _NAMED = 3, 12
 
 
 def in_short(clone: str, answers: Sequence[Answer]) -> list[Answer]:
-    """The answers about a clone; those about instances that run and stay are one when there are many."""
+    """Merge a large clone's answers: one for all stable instances, and one per reason for missing instances."""
     here = [answer for answer in answers if answer.question == "here" and answer.node]
-    nodes = list(dict.fromkeys(answer.node for answer in here))  # of a group each member has an answer
+    nodes = list(dict.fromkeys(answer.node for answer in here))  # a cloned group has one answer per member
     if len(nodes) <= _SINGLE:
         return list(answers)
     together = Answer(question="here", text=f"{clone} runs on {_listed(nodes)}")
@@ -42,7 +42,7 @@ def in_short(clone: str, answers: Sequence[Answer]) -> list[Answer]:
 
 
 def _of_several(cause: Cause, node: str) -> Cause:
-    """The same as said of several nodes."""
+    """Return the cause reworded to apply to several nodes."""
     return replace(cause, node="", text=re.sub(rf"(?<!\w){re.escape(node)}(?!\w)", "them", cause.text))
 
 

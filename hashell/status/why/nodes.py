@@ -1,4 +1,4 @@
-"""Why a node can run nothing at all: offline, unclean, standby, maintenance and the like."""
+"""Node states that prevent running any resource, such as offline, unclean, standby and maintenance."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def node_causes(case: Case, node: Node) -> list[Cause]:
-    """The causes, the gravest first."""
+    """Return the reasons why the node cannot run resources, most severe first."""
     if node.is_guest():
         return _guest(node)
     if node.unclean:
@@ -98,7 +98,7 @@ def _unclean(case: Case, node: Node) -> Cause:
         why, id = f"; it cannot be fenced, {lack}", ""
     else:
         why, id = "; it cannot be fenced, no fencing device is for it" if bare else "", ""
-    if not case.ws.quorate:  # the others may be well, and have gone on without this one
+    if not case.ws.quorate:  # the other partition may be healthy and running the resources
         return Cause(kind="unclean", node=node.name, id=id, remedy="corosync status", text=f"{said}{why}")
     return Cause(
         kind="unclean",

@@ -1,4 +1,4 @@
-"""Why a node is as it is: when it was fenced last, and what keeps it from running anything now."""
+"""Explanations of a node's state: its last fencing, and anything that prevents it from running resources."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 def is_node(cib: _Element, name: str) -> bool:
-    """Whether a name is that of a node, and of no resource but the connection to it."""
+    """Return whether `name` refers to a node, and to no resource other than that node's remote connection."""
     remote = next((node for node in remote_nodes(_configuration(cib)) if node.name == name), None)
     if remote is not None:
         return True
@@ -46,12 +46,12 @@ def explain_node(
     now: DateTime | None = None,
     records: Records | None = None,
 ) -> Explanation:
-    """`fencing`: what the fencers remember; `records`: what is kept of the past. `now` as in `explain_resource`."""
+    """Explain a node's state using the `fencing` history and `records`. `now` is as in `explain_resource`."""
     case = Decided(cib, now)
     node = case.node(name)
     last = max((e for e in fencing if e.target == name and e.action != "on"), key=lambda e: e.when, default=None)
     if last is not None and last.state == "success" and node.unclean:
-        last = None  # that of an earlier loss: who reads of it would take the node for off
+        last = None  # it belongs to an earlier loss, and would wrongly suggest that the node is off
     answers = []
     if last is not None and (failures := find_causes(cib, last, fencing)):
         answers += explain_fencing(failures, last, build_board(cib))
@@ -76,14 +76,14 @@ def explain_node(
         here = _services(case, node)
         answers.append(Answer(question="state", text=f"{name} is online and runs {', '.join(here) or 'nothing'}"))
     connection = next((each for each in remote_nodes(_configuration(cib)) if each.resource == name), None)
-    if connection is not None:  # the node and the connection to it have one name
+    if connection is not None:  # a remote node and its connection resource share a name
         about = explain_resource(cib, name, now=now).answers
         answers += [replace(answer, text=f"the connection {answer.text}") for answer in about]
     return Explanation(resource=name if connection is not None else "", node=name, answers=tuple(answers))
 
 
 def explain_voter(name: str, *, here: bool) -> Explanation:
-    """The CIB knows nothing of a node that only votes. `here`: whether it is in the ring."""
+    """Explain the state of a voter, which is not in the CIB. `here` is whether it is a current member."""
     text = f"{name} is {'online' if here else 'offline'}; it only votes, and runs no resources"
     missed = Cause(kind="offline", node=name, text="its vote is missing", remedy=f"cluster start {name}")
     answer = Answer(question="state", text=text, causes=() if here else (missed,))
@@ -91,13 +91,13 @@ def explain_voter(name: str, *, here: bool) -> Explanation:
 
 
 def _services(case: Decided, node: Node) -> list[str]:
-    """What is on a node."""
+    """Return the names of the primitives active on a node."""
     leaves = [leaf for top in case.ws.resources for leaf in top.leaves()]
     return [leaf.display_id() for leaf in leaves if node in leaf.active_nodes]
 
 
 def _fenced(event: FencingEvent, records: Records | None, *, remote: bool, with_reason: bool) -> Answer:
-    """With the way to what it meant for the services, which is known of members only, and of such that were lost."""
+    """Explain a fencing event, pointing to `history failover` for a cluster node that may have been lost."""
     said = headline(event) + (f" ({event.reason})" if event.reason and with_reason else "")
     story, may_be_lost = story_and_loss(event, records)
     if may_be_lost and not remote:

@@ -1,4 +1,4 @@
-"""Why a resource is where it is, why not elsewhere, and why it moves: bans first, then the scores that decided."""
+"""Explanations of why a resource is on a node, is not, or moves: bans first, then the deciding scores."""
 
 from __future__ import annotations
 
@@ -24,13 +24,13 @@ def score_on(rsc: Resource, node: Node) -> int:
 
 
 def candidates(case: Case, rsc: Resource) -> list[Node]:
-    """The nodes that could run the resource, best first."""
+    """Return the nodes that could run the resource, highest score first."""
     usable = [node for node in case.ws.nodes if node_ok(node) and score_on(rsc, node) >= 0]
     return sorted(usable, key=lambda node: -score_on(rsc, node))
 
 
 def here_causes(case: Case, rsc: Resource, node: Node, depth: int = 0) -> list[Cause]:
-    """Why the node was chosen."""
+    """Return the reasons why the scheduler chose this node for the resource."""
     container = node.remote.launcher if node.is_guest() and node.remote is not None else None
     if container is not None and rsc.is_bundled():
         host = container.assigned_node.node if container.assigned_node is not None else None
@@ -73,7 +73,7 @@ def _tie(case: Case, rsc: Resource, node: Node, best: Node, score: int) -> str:
 
 
 def _below(case: Case, rsc: Resource, node: Node) -> list[Cause]:
-    """That another node has a score on which nothing runs, but which something may raise."""
+    """Return a cause if the best alternative node is excluded only by a finite negative score."""
     open_to = [n for n in case.ws.nodes if n is not node and node_ok(n) and -INF < score_on(rsc, n) < 0]
     best = max(open_to, key=lambda other: score_on(rsc, other), default=None)
     if best is None:
@@ -85,7 +85,7 @@ def _below(case: Case, rsc: Resource, node: Node) -> list[Cause]:
 
 
 def _only_node(case: Case, rsc: Resource, node: Node) -> list[Cause]:
-    """The decisive hindrance of each of the other nodes."""
+    """Explain that no other node is allowed, giving the decisive ban for each."""
     others = [n for n in case.ws.nodes if n is not node and (node.is_pacemaker_remote() or not n.is_pacemaker_remote())]
     if not others:
         return [Cause(kind="only-node", node=node.name, text=f"{node.name} is the only node there is")]
@@ -108,12 +108,12 @@ def _is_of_another(cause: Cause) -> bool:
 
 
 def below_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
-    """Contributions that make the score on the node negative."""
+    """Return the negative contributions to the resource's score on the node."""
     return [cause for cause in contributions(case, rsc, node) if (cause.value or 0) < 0]
 
 
 def not_there_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
-    """Why the resource does not go to the node although it is not stopped."""
+    """Return the reasons why a resource that is not stopped is not placed on this node."""
     found = hindrances(case, rsc, node)
     if found:
         return found
@@ -171,7 +171,7 @@ def not_there_causes(case: Case, rsc: Resource, node: Node) -> list[Cause]:
 
 
 def leave_causes(case: Case, rsc: Resource, old: Node, new: Node) -> list[Cause]:
-    """Why the resource leaves the node it is on for the other."""
+    """Return the reasons why the resource moves from node `old` to `new`."""
     found = hindrances(case, rsc, old)
     if found:
         return found

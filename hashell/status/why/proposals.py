@@ -1,4 +1,4 @@
-"""The commands that would help a resource, out of the explanation of its state. What is well is left alone."""
+"""Suggested commands and manual repairs, extracted from a resource's explanation."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from collections.abc import Iterable, Iterator, Mapping
 from hashell.model.advice import commands_in
 from hashell.status.why.answer import Cause, Explanation, walk
 
-#: Answers that tell of something that may not be as it should.
+# The kinds of answer that may indicate a problem.
 _AMISS = ("stopped", "unmanaged", "waits", "failures", "changes")
 _CLEANUP = re.compile(r"resource cleanup \S+")
 
 
 def proposals(explanation: Explanation, places: Mapping[str, bool]) -> list[str]:
-    """Commands of the shell, the most helpful first; none for a resource that runs as it should.
+    """Return the suggested shell commands, most helpful first; none for a healthy resource.
 
-    places: the nodes where it is active, and whether it is promoted there. What keeps it off another node or from a
-    second promotion is no fault, and to change that would interrupt it.
+    `places` maps the resource's active nodes to whether it is promoted there. A ban from another node or a limit on
+    promotions is not a problem, and lifting it could interrupt the resource.
     """
     amiss = [*_AMISS] if places else [*_AMISS, "not-there"]
     if not any(places.values()):
@@ -30,13 +30,13 @@ def proposals(explanation: Explanation, places: Mapping[str, bool]) -> list[str]
 
 
 def by_hand(explanation: Explanation) -> list[str]:
-    """What somebody has to do on the machines before any of these commands helps, such as to install something."""
+    """Return the manual repairs needed before any suggested command can help, such as installing a package."""
     causes = [cause for each in explanation.answers for cause in walk(each.causes)]
     return list(dict.fromkeys(cause.first for cause in causes if cause.first and not commands_in(cause.first)))
 
 
 def _together(commands: Iterable[str]) -> list[str]:
-    """What would be done on one node after the other is done at once."""
+    """Merge per-node cleanups of the same resource into one command."""
     kept = [(command, _CLEANUP.match(command)) for command in commands]
     names = Counter(cleanup[0] for _, cleanup in kept if cleanup)
     return list(
@@ -45,7 +45,7 @@ def _together(commands: Iterable[str]) -> list[str]:
 
 
 def _failed(cause: Cause) -> bool:
-    """Whether it failed there. That is amiss also when it is about to move, which is none by itself."""
+    """Return whether the cause is a ban after a failure, which needs a remedy even if the resource just moves."""
     return cause.kind == "failure-ban"
 
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def role_answer(case: Case, rsc: Resource) -> Answer | None:
-    """About the role of one instance that has a place; None for resources without roles."""
+    """Explain the role of a clone instance, or return None if it is not promotable or not assigned to a node."""
     clone = rsc.top()
     if not clone.promotable or rsc.assigned_node is None:
         return None
@@ -84,7 +84,7 @@ def _where(instance: Resource) -> str:
 
 
 def _scores(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
-    """What makes up the promotion score."""
+    """Return the contributions to an instance's promotion score."""
     assert rsc.assigned_node is not None
     node = rsc.assigned_node.node
     found = []
@@ -189,7 +189,7 @@ def _not_promoted(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
 
 
 def _outdone(case: Case, clone: Resource, node: Node) -> Cause:
-    """Other instances have the role."""
+    """Return the cause for an instance that is not promoted because promoted-max is reached."""
     id, _ = case.pair(clone, "promoted-max")
     most = clone.clone.promoted_max
     promoted = (leaf.assigned_node for leaf in clone.leaves() if leaf.next_role == Role.PROMOTED)
@@ -198,7 +198,7 @@ def _outdone(case: Case, clone: Resource, node: Node) -> Cause:
     if winners and all(winner.maintenance for winner in winners):
         text = f"promoted-max={most}, and the instance on {where} keeps the role while its node is in maintenance"
         return Cause(kind="promoted-max", id=id, remedy=f"node ready {winners[0].name}", text=text)
-    # A higher limit would give a database two primaries.
+    # Do not suggest a higher limit, which would give a database two primaries.
     return Cause(
         kind="promoted-max",
         id=id,

@@ -1,4 +1,4 @@
-"""What an explanation asks of the rules of the CIB."""
+"""Detection of expired date rules."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def expired(rule: _Element, now: DateTime) -> bool:
-    """Whether a date of the rule has passed."""
+    """Return whether any end date in the rule has passed."""
     for element in rule.iter("date_expression"):
         end = parse_date(element.get("end"), now) if element.get("operation") in ("lt", "in_range") else None
         if end is not None and end.epoch() <= now.epoch():

@@ -1,4 +1,4 @@
-"""Why a resource is stopped, or is going to be, and why it is left alone."""
+"""Explanations of why a resource is stopped, about to stop, or unmanaged."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def target_cause(case: Case, rsc: Resource) -> Cause | None:
-    """The target-role that wants the resource stopped."""
+    """Return a cause if the resource's effective target-role is Stopped, otherwise None."""
     if parse_role(rsc.meta.get("target-role")) != Role.STOPPED:
         return None
     id, owner = case.pair(rsc, "target-role")
@@ -32,7 +32,7 @@ def target_cause(case: Case, rsc: Resource) -> Cause | None:
 
 
 def unmanaged_causes(case: Case, rsc: Resource) -> list[Cause]:
-    """Why the cluster keeps its hands off the resource; empty when it manages it."""
+    """Return the reasons why the resource is unmanaged or blocked; empty if it is managed."""
     if rsc.managed:
         return []
     found: list[Cause] = []
@@ -117,7 +117,7 @@ def _by_meta(case: Case, rsc: Resource) -> list[Cause]:
 
 
 def stopped_causes(case: Case, rsc: Resource, depth: int = 0) -> list[Cause]:
-    """Why no node runs the resource, the shortest chain first."""
+    """Return the reasons why the resource runs on no node, shortest chain first."""
     if rsc.variant != Variant.PRIMITIVE:
         return _collective(case, rsc, depth)
     ws = case.ws
@@ -148,7 +148,7 @@ def stopped_causes(case: Case, rsc: Resource, depth: int = 0) -> list[Cause]:
 
 
 def _everywhere(by_node: list[tuple[str, list[Cause]]]) -> list[Cause]:
-    """Causes that every node shares, if there are any; else the decisive one of each node."""
+    """Return the causes common to all nodes or, if there are none, the decisive cause for each node."""
     if not by_node:
         return [Cause(kind="no-nodes", text="there are no nodes")]
     keys = [{(cause.kind, cause.id) for cause in causes if not cause.node} for _, causes in by_node]
@@ -164,7 +164,7 @@ def _everywhere(by_node: list[tuple[str, list[Cause]]]) -> list[Cause]:
 
 
 def _collective(case: Case, rsc: Resource, depth: int) -> list[Cause]:
-    """For a group its first stopped member, for a clone any instance."""
+    """Return why a group, clone or bundle is stopped, based on its first stopped member."""
     if depth > DEEPEST:
         return []
     for leaf in rsc.leaves():

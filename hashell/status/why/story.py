@@ -1,4 +1,4 @@
-"""The story of one thing: why it is as it is, what its agent said last, what was logged, and what would help."""
+"""Detail views for resources, nodes and events: the explanation, agent output, log lines and suggested commands."""
 
 from __future__ import annotations
 
@@ -32,15 +32,15 @@ if TYPE_CHECKING:
     from hashell.status.history.records import Records
 
 
-#: What starts so many seconds after a fencing was taken over.
+# A start within this many seconds after a fencing is attributed to it.
 _TAKEN_OVER = 20
 
 
 @dataclass
 class Story:
-    """`sections` are headings with lines; `commands` are those of the shell that would help, most helpful first.
+    """A detail view: titled `sections` of lines, and suggested shell `commands` with the most helpful first.
 
-    by_hand: what has to be done on the machines before they help.
+    `by_hand` lists the manual repairs that must precede the commands.
     """
 
     title: str
@@ -49,7 +49,7 @@ class Story:
     by_hand: list[str] = field(default_factory=list)
 
     def add(self, heading: str, lines: Iterable[str]) -> None:
-        """The secrets of agents stand in the configuration, and in logs."""
+        """Append a section unless it is empty, masking any secrets from the configuration or logs."""
         if text := "\n".join(lines):
             self.sections.append((heading, without_secrets(text).split("\n")))
 
@@ -66,14 +66,14 @@ LogReader = Callable[[tuple[str, ...], float], list[str]]
 
 
 def no_logs(_words: tuple[str, ...], _when: float) -> list[str]:
-    """For sources without logs."""
+    """Return no lines. This is the log reader for sources without logs."""
     return []
 
 
 def resource_story(
     shot: Snapshot, name: str, node: str = "", logs: LogReader = no_logs, called: Callable[[str], str] = str
 ) -> Story:
-    """Why a resource is where it is (on a node: why there or not there). called: how a command is called there."""
+    """Return the details of a resource, optionally on one node. `called` renders a command for the front end."""
     story = Story(f"{name} on {node}" if node else name)
     assert shot.cib is not None
     try:
@@ -84,7 +84,7 @@ def resource_story(
     except HashellError as error:
         story.add("Why", str(error).splitlines())
     if any(view.veiled and view.id == name for view in shot.board.resources):
-        return story  # who sees no configuration may change nothing either
+        return story  # a user who cannot read the configuration cannot change it either
     failures = [f for f in shot.board.failures if f.resource.partition(":")[0] == name.partition(":")[0]]
     story.add(
         "Failures",
@@ -105,7 +105,7 @@ def resource_story(
     if failures:
         story.help_with(f"resource cleanup {name}", f"resource refresh {name}")
     if len(failures) > 1 or any(f.count > 1 for f in failures):
-        story.help_with(f"resource stop {name}")  # until somebody has the time to look after it
+        story.help_with(f"resource stop {name}")  # stops the failures until they can be investigated
     story.add("Configuration", _configuration(shot.cib, name.partition(":")[0]))
     when = max((f.when for f in failures), default=0)
     story.add("Log", logs((name.partition(":")[0],), float(when)))
@@ -113,7 +113,7 @@ def resource_story(
 
 
 def _arrival(shot: Snapshot, name: str) -> list[str]:
-    """That it came because a node was fenced, which the reasons for its place do not tell."""
+    """Return a line if the resource started on its node right after a fencing, which placement scores do not show."""
     places = list(shot.board.places(name))
     if shot.cib is None or len(places) != 1:
         return []
@@ -128,7 +128,7 @@ def _arrival(shot: Snapshot, name: str) -> list[str]:
 
 
 def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs, records: Records | None = None) -> Story:
-    """What state a node is in, why it was fenced last, and what it does. records: what is kept of the past."""
+    """Return the details of a node: its state, resources, failures and last fencing, using `records` for history."""
     story = Story(f"node {name}")
     view = next((node for node in shot.board.nodes if node.name == name), None)
     if view is None:
@@ -182,7 +182,7 @@ def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs, records: Re
     if view.state == "maintenance":
         story.help_with(f"node ready {name}")
     if name in shot.board.unseen:
-        story.help_with("corosync status", view.way_back())  # it may be in the part that serves, or off
+        story.help_with("corosync status", view.way_back())  # it may be in another partition, or stopped
     if view.state == "UNCLEAN" and (name not in shot.board.unseen or shot.board.no_quorum == "ignore"):
         story.help_with(f"node fence {name}", f"node clearstate {name}")
     if view.state == "offline" and name not in shot.board.unseen:
@@ -192,7 +192,7 @@ def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs, records: Re
 
 
 def fencing_story(event: FencingEvent, records: Records | None = None, logs: LogReader = no_logs) -> Story:
-    """Why a node was fenced; records: what is kept of that time."""
+    """Return the details of a fencing event, using `records` for history."""
     story = Story(_question(event))
     story.add("Answer", _answer(event, records))
     story.add("Log", logs((event.target,), float(event.when)))
@@ -211,7 +211,7 @@ def _answer(event: FencingEvent, records: Records | None) -> list[str]:
 
 
 def element_story(shot: Snapshot, id: str) -> Story:
-    """An element of the configuration, such as a constraint."""
+    """Return the details of a configuration element, such as a constraint."""
     story = Story(id)
     assert shot.cib is not None
     element = next((e for e in shot.cib.iter("*") if e.get("id") == id), None)
@@ -226,7 +226,7 @@ def element_story(shot: Snapshot, id: str) -> Story:
 
 
 def text_story(title: str, lines: list[str], logs: LogReader, words: tuple[str, ...], when: float) -> Story:
-    """Something that happened, with the log around it."""
+    """Return details that consist of `lines` and the log lines near `when` that contain any of `words`."""
     story = Story(title)
     story.add("What", lines)
     story.add("Log", logs(words, when))
@@ -249,7 +249,7 @@ def _operations(cib: etree._Element, when: float, name: str, node: str) -> list[
 
 
 def _configuration(cib: etree._Element, id: str) -> list[str]:
-    """An object of the configuration as `configure show` has it, with its members below."""
+    """Return a configuration object and its members in the format of `configure show`."""
     root = etree.Element("cib")
     root.extend(deepcopy(section) for section in cib.iterfind("configuration"))
     config = Configuration(root)

@@ -1,4 +1,4 @@
-"""What happens to a resource when its node is lost."""
+"""The part of an explanation that describes how a resource would fail over if its node were lost."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def takeover_answers(cib: _Element, name: str, lease: LeaseView) -> list[Answer]:
-    """At most one answer, with what would make the takeover quicker; none where the quorum is lost already."""
+    """Return at most one answer on failover behaviour and how to speed it up; none if quorum is already lost."""
     found = takeovers(cib)
     above = [each.get("id", "") for each in cib.iterfind("configuration/resources/group") if _has(each, name)]
     takeover = next((found[id] for id in (name, *above) if id in found), None)
@@ -29,7 +29,7 @@ def takeover_answers(cib: _Element, name: str, lease: LeaseView) -> list[Answer]
 
 
 def _not_taken_over(cib: _Element, name: str, *, spare: bool) -> str:
-    """Why nobody would take it over, however soon its node is known to be down; "" when somebody would."""
+    """Return why the resource would not fail over even after fencing, or "" if it would."""
     survival = Survival(cib, 0, host_now())
     top = next((top for top in survival.usual.resources if top.id == name), None)
     nodes = {node for leaf in top.leaves() if (node := at(leaf))} if top is not None else set()

@@ -1,4 +1,4 @@
-"""What is being done with a resource right now: since when, and how long that may take."""
+"""Descriptions of a resource's pending operations, with their start time and timeout."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ MIGRATING = ("migrate_to", "migrate_from")
 
 
 def begun(case: Case, rsc: Resource) -> str:
-    """`web is being started on node3 since 12:30:00, which may take 20 s`; "" where nothing is under way."""
+    """Describe the resource's pending operation, as in `web is being started on node3 (since …)`, or return ""."""
     node, task = rsc.pending_node, rsc.pending_action or ""
     if node is None or not node.online or task not in (*_DONE, *MIGRATING):
         return ""
@@ -42,13 +42,13 @@ def _way(migration: _Element | None) -> str:
 
 
 def probed(case: Case, rsc: Resource) -> str:
-    """`nobody knows yet if web runs: it is being probed on node3`; "" where no node is asked."""
+    """Describe the resource's pending probes, or return "" if there are none."""
     nodes = [node.name for node in case.ws.nodes if node.online and _pending(case, rsc, node, "monitor") is not None]
     return f"nobody knows yet if {rsc.display_id()} runs: it is being probed on {' '.join(nodes)}" if nodes else ""
 
 
 def _pending(case: Case, rsc: Resource, node: Node, task: str) -> _Element | None:
-    """The record of an operation that has begun on a node, and that is not repeated."""
+    """Return the history entry of a pending non-recurring `task` on the node, or None."""
     names = (rsc.id, rsc.history_id, rsc.xml_id())
     for state in case.ws.cib.iterfind("status/node_state"):
         for history in state.iterfind("lrm/lrm_resources/lrm_resource") if state.get("uname") == node.name else ():

@@ -1,4 +1,4 @@
-"""What an action of this transition waits for, and why one cannot run although it should."""
+"""Explanations of why a scheduled action has to wait, cannot run, or forces a restart."""
 
 from __future__ import annotations
 
@@ -28,14 +28,14 @@ _STATES = {
 
 
 def required(rsc: Resource, *tasks: str) -> list[Action]:
-    """The actions that are to be done, in the order of the tasks."""
+    """Return the resource's required actions, in the order of `tasks`."""
     return [a for task in tasks for a in rsc.actions_by_task.get(task, ()) if not a.optional]
 
 
 def start_hindrances(case: Case, rsc: Resource, depth: int = 0) -> list[Cause]:
-    """Why a start (or promotion) that is wanted cannot run; empty when it can.
+    """Return the reasons why a needed start or promotion is not runnable; empty if it is.
 
-    The engine asks for no start that quorum forbids. Of what is stopped it is the reason all the same.
+    Without quorum, the scheduler makes a start optional, so optional starts of stopped resources are included.
     """
     found: list[Cause] = []
     forbidden = [] if rsc.active_nodes else [a for a in rsc.actions_by_task.get("start", ()) if a.optional]
@@ -46,7 +46,7 @@ def start_hindrances(case: Case, rsc: Resource, depth: int = 0) -> list[Cause]:
 
 
 def quorum_cause(case: Case, policy: str) -> Cause:
-    """A node that has vanished may be well and serve, with the quorum: the ring is to be looked at then."""
+    """Return the cause for missing quorum. It never suggests starting an unclean node, which may be running."""
     away = [n for n in case.ws.nodes if not n.online and not n.is_pacemaker_remote()]
     stopped = next((n for n in away if not n.unclean), None)
     id = case.option("no-quorum-policy")
@@ -60,7 +60,7 @@ def quorum_cause(case: Case, policy: str) -> Cause:
 
 
 def unrunnable_causes(case: Case, action: Action, depth: int = 0) -> list[Cause]:
-    """Why the action cannot run."""
+    """Return the reasons why an action is not runnable."""
     found: list[Cause] = []
     rsc = action.rsc
     if rsc is not None and not case.ws.quorate and action.needs != Needs.NOTHING:
@@ -83,7 +83,7 @@ def unrunnable_causes(case: Case, action: Action, depth: int = 0) -> list[Cause]
 
 
 def _blocker(case: Case, action: Action, cause: Action, colocation: str, depth: int) -> list[Cause]:
-    """The action cannot run because of another one that cannot."""
+    """Explain how the unrunnable action `cause` blocks `action`."""
     first, then = cause.rsc, action.rsc
     if first is None:
         return _gate(case, action, cause, depth)
@@ -119,7 +119,7 @@ def _blocker(case: Case, action: Action, cause: Action, colocation: str, depth: 
 
 
 def _gate(case: Case, action: Action, gate: Action, depth: int) -> list[Cause]:
-    """A minimum of instances, or fencing, that is not reached."""
+    """Explain an action that is blocked by too few clone instances or by fencing."""
     if gate.key.startswith("clone-one-or-more:"):
         id = gate.key.partition(":")[2]
         return [
@@ -136,7 +136,7 @@ def _gate(case: Case, action: Action, gate: Action, depth: int) -> list[Cause]:
 
 
 def pending_inputs(case: Case, rsc: Resource) -> list[Cause]:
-    """What has to be done first in this transition, for the resource's next step."""
+    """Return the actions in this transition that the resource's next action waits for, as causes."""
     found: list[Cause] = []
     for action in required(rsc, "stop", "demote", "migrate_to", "start", "promote"):
         if action.interval_ms or not action.runnable:
@@ -163,7 +163,7 @@ def _same_tree(one: Resource, two: Resource) -> bool:
 
 
 def restart_causes(case: Case, rsc: Resource) -> list[Cause]:
-    """Why a resource that stays where it is has to be stopped and started, or demoted, on the way."""
+    """Return the reasons why a resource is restarted or demoted without moving."""
     found = _own_restart_causes(case, rsc)
     for action in required(rsc, "stop", "demote", "start", "promote"):
         for loss in case.losses(action):
@@ -197,7 +197,7 @@ def restart_causes(case: Case, rsc: Resource) -> list[Cause]:
 
 
 def _own_restart_causes(case: Case, rsc: Resource) -> list[Cause]:
-    """Causes that lie in the resource itself."""
+    """Return the restart causes within the resource: changed parameters, multiple activity or a failure inside it."""
     found: list[Cause] = []
     for entry in case.facts(rsc, Kind.PARAMETERS):
         found.append(Cause(kind=entry.kind, id=entry.id, text="its parameters have changed since it was started"))

@@ -1,4 +1,4 @@
-"""Asks the cluster at each scrape; whatever does not answer in time is left out and said to have failed."""
+"""The Prometheus collector, which queries the cluster on each scrape and reports sources that time out as failed."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from hashell.status.crm_mon.facts import gather
 from hashell.status.listing.display import Display
 from hashell.status.ring.collect import read_ring
 
-#: Seconds that one part has; a scrape is answered after this time in any case.
+# Timeout in seconds for each source, which bounds the duration of a scrape.
 PATIENCE = 5.0
 _DISPLAY = Display(bans=True)
 

@@ -1,4 +1,4 @@
-"""Metric families from what is known of a cluster: names, labels and values are those of ha_cluster_exporter 1.4."""
+"""Pacemaker and Corosync metric families, with the names, labels and values of ha_cluster_exporter 1.4."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ PREFIX = "ha_cluster_"
 
 
 def pacemaker_families(facts: Facts) -> Iterator[GaugeMetricFamily]:
-    """Everything about nodes, resources, attributes and constraints, and how much needs attention."""
+    """Yield the metrics for nodes, resources, attributes, constraints, problems and notices."""
     found = metrics_of(facts.ws)
     yield _nodes(found)
     yield _attributes(found)
@@ -95,7 +95,7 @@ def _resources(found: Metrics) -> GaugeMetricFamily:
             for status, holds in one.flags.items():
                 managed = str(one.managed).lower()
                 values = (node, one.resource, one.role, managed, status, one.agent, one.group, one.clone)
-                if values not in seen:  # spare instances of a clone are alike
+                if values not in seen:  # stopped clone instances have identical labels
                     seen.add(values)
                     family.add_metric(values, float(holds))
     return family
@@ -118,7 +118,7 @@ def _fail_counts(found: Metrics) -> Iterator[GaugeMetricFamily]:
 
 
 def _constraints(cib: etree._Element) -> GaugeMetricFamily:
-    """As they are written: a rule's node and score are not in the labels, and a set has no resource of its own."""
+    """Return the location constraint scores as written. Rules and resource sets are not expanded."""
     family = GaugeMetricFamily(
         PREFIX + "pacemaker_location_constraints",
         "Scores of location constraints",
@@ -134,7 +134,7 @@ def _constraints(cib: etree._Element) -> GaugeMetricFamily:
 
 
 def corosync_families(ring: RingView) -> Iterator[GaugeMetricFamily]:
-    """Votes, members and links."""
+    """Yield the metrics for votes, members and links."""
     if ring.votes is not None:
         yield from _votes(ring, ring.votes)
     rings = GaugeMetricFamily(

@@ -87,7 +87,7 @@ def main(argv: list[str]) -> int:
 
 
 def serve(registry: object, host: str, port: int) -> tuple[WSGIServer, threading.Thread]:
-    """Start answering in a thread. Raises OSError when the address is taken."""
+    """Start the HTTP server in a thread. Raises OSError if the address cannot be bound."""
     from prometheus_client import start_http_server
 
     server, thread = start_http_server(port, host, registry)  # type: ignore[arg-type]

@@ -87,7 +87,7 @@ def check_lease(context: Context) -> Iterator[Check]:
 
 
 def check_voter(connection: Connection, source: LiveSource) -> Iterator[Check]:
-    """Check what a voter knows, which has no CIB. Raises IpcError, CorosyncError or TimeoutError."""
+    """Check quorum, membership and encryption on a voter. Raises IpcError, CorosyncError or TimeoutError."""
     votes = connection.run(quorum(source.settings))
     lost = [node.name for node in votes.nodes if node.state != "member"]
     causes = {each.node: each.explain() for each in connection.run(read_membership(source)).absent if each.cause}

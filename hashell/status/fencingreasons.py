@@ -155,10 +155,12 @@ def lost(what: str, events: Iterable[FencingEvent]) -> list[Diagnostic]:
             continue
         how = "was fenced" if event.state == "success" else "is being fenced"
         why = (
-            f"{event.reason}, and {event.target} {how} for that" if event.reason else f"{event.target} {how} meanwhile"
+            f"{event.reason}, and {event.target} {how} as a result"
+            if event.reason
+            else f"{event.target} {how} meanwhile"
         )
         said.setdefault(event.target, why)
-    hint = f"`why {next(iter(said), '')}` tells more; know the cause before you do the same again"
+    hint = f"`why {next(iter(said), '')}` shows details; find the cause before retrying"
     return (
         list(failed(f"{what}: {'; '.join(said.values())}", hint, reason="fencing-failed").diagnostics) if said else []
     )

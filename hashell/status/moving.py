@@ -98,8 +98,8 @@ class Move:
             self.holds = True
             made = self._made(Cib(await self._cluster.cib()))
             raise failed(
-                f"{self._name} is still on its way {self.goal}, so {_named(made)}",
-                f"`resource clear {self._name}` once it is there",
+                f"{self._name} is still moving {self.goal}, so {_named(made)}",
+                f"run `resource clear {self._name}` when the move has finished",
                 reason="timed-out",
             )
         if not self._is_there(nodes):
@@ -107,7 +107,7 @@ class Move:
             goal = "there" if self._node else "elsewhere"
             raise failed(
                 f"{self._name} did not move {goal}: it is {place}; the constraint is removed",
-                f"`why {self._name}{' ' + self._node if self._node else ''}` tells the reason",
+                f"`why {self._name}{' ' + self._node if self._node else ''}` shows the reason",
                 reason="resource-not-moved",
             )
         arrived = Note(message=f"{self._name} {'is promoted' if self._is_led else 'runs'} on {' '.join(nodes)}")
@@ -117,7 +117,7 @@ class Move:
         if plan_of(without.root) != plan_of(cib.root):
             stays = Warned(
                 message=f"without its constraint {self._name} would move again, so {_named(made)}",
-                hint=f"resource clear {self._name}; rsc_defaults resource-stickiness=100 keeps things in place",
+                hint=f"resource clear {self._name}; rsc_defaults resource-stickiness=100 keeps resources in place",
             )
             self.holds = True
             return [arrived, stays, *bared_by_edit(without if self._origin is None else self._origin, cib)]
@@ -139,8 +139,8 @@ def _named(made: Sequence[str]) -> str:
 
 def _done(made: Sequence[str]) -> str:
     if len(made) == 1:
-        return f"the constraint {made[0]} has done its work and is removed"
-    return f"the constraints {' and '.join(made)} have done their work and are removed"
+        return f"removed the temporary constraint {made[0]}"
+    return f"removed the temporary constraints {' and '.join(made)}"
 
 
 def _constraints(cib: Cib) -> dict[str, Element]:

@@ -44,7 +44,7 @@ def _connected(cib: _Element) -> list[RemoteNode]:
 def warning(node: RemoteNode, host: str) -> tuple[str, str]:
     """Return the message and remedy for readdressing a remote node connected to the Pacemaker node `host`."""
     return (
-        f"the services on {node.name} would go on at {node.address} and be started a second time: "
-        f"{host} is connected to it and runs Pacemaker, which does not stop them first",
+        f"the resources on {node.name} would keep running at {node.address} and be started a second time: {host} is "
+        "connected to it and runs Pacemaker, which does not stop them first",
         f"before the change: `node standby {node.name}`; after it: `node online {node.name}`",
     )

@@ -22,21 +22,21 @@ _ORDERS = 0.1
 _WORTH_A_CLONE = 0.1
 
 _BECAUSE = {
-    Why.DATA: "because of {id}, which keeps data",
+    Why.DATA: "because {id} is stateful",
     Why.PROMOTABLE: "because {id} is promoted on one node",
     Why.BUNDLE: "because of the containers of {id}",
-    Why.NAMESPACE: "because {id} is in another network namespace, where no lease silences it",
+    Why.NAMESPACE: "because {id} is in another network namespace, where the lease cannot block its traffic",
     Why.UNKNOWN: "because it is not known whether {id} shares data",
     Why.REQUIRES: "because {id} requires it",
-    Why.REFUSED: "because {id} says so with fencing-lease",
-    Why.NO_ADDRESS: "because no floating address leads to {id}",
+    Why.REFUSED: "because {id} opts out with fencing-lease",
+    Why.NO_ADDRESS: "because {id} is not tied to a virtual IP",
     Why.REMOTE: "because {id} runs Pacemaker Remote",
-    Why.UNFENCING: "because {id} has nodes unfenced",
+    Why.UNFENCING: "because {id} involves unfencing",
 }
 _HELPS = {
     Why.UNKNOWN: "if {id} keeps no data on shared disks: `resource meta {id} set fencing-lease yes`",
-    Why.REQUIRES: "`resource meta {id} delete requires` leaves it to the cluster",
-    Why.REFUSED: "`resource meta {id} delete fencing-lease` leaves it to the cluster",
+    Why.REQUIRES: "`resource meta {id} delete requires` restores the default",
+    Why.REFUSED: "`resource meta {id} delete fencing-lease` restores the default",
 }
 
 
@@ -55,14 +55,14 @@ class Takeover:
     def text(self, lease: LeaseView) -> str:
         """Describe what happens to the resource when its node is lost, and how to change that."""
         if not lease.spare:
-            return "stays down when its node is lost: one more loss ends the quorum, until a node is back"
+            return "stays down when its node is lost: the cluster would lose quorum until a node returns"
         if lease.held and self.covered:
             seconds = lease.seconds + _ORDERS + self.starts
-            more = f" and the start of {' '.join(self.untimed)}" if self.untimed else ""
-            return f"is without service for about {seconds:.1f} s{more} when its node is lost (lease)"
+            more = f" plus the start time of {' '.join(self.untimed)}" if self.untimed else ""
+            return f"is unavailable for about {seconds:.1f} s{more} when its node is lost (lease)"
         if self.obstacle is None:
             helps = lease.advice().format(f"`{lease.remedy()}`") if lease.remedy() else ""
-            what = "this node is mute" if lease.state == "muted" else "nodes have no lease"
+            what = "this node's virtual IPs are blocked" if lease.state == "muted" else "nodes have no lease"
             reasons = [f"because {what}: {lease.reason}", helps]
         else:
             names = {"id": self.obstacle.id}
@@ -72,8 +72,8 @@ class Takeover:
     def advice(self) -> str:
         """Return a suggestion for faster failover, or ""."""
         if self.covered and self.servers >= _WORTH_A_CLONE:
-            sooner = f"{self.resource} could answer {self.servers:.1f} s earlier"
-            return f"{sooner} if its server ran everywhere as a clone, and the address alone moved"
+            sooner = f"{self.resource} could fail over {self.servers:.1f} s faster"
+            return f"{sooner} if its server were cloned on all nodes and only the virtual IP moved"
         return ""
 
 

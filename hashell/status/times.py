@@ -58,10 +58,10 @@ def parse_time(text: str, now: float) -> float:
         zone = error.args[0] if isinstance(error, _UnknownZone) else ""
         raise HashellError(
             CommandFailed(
-                message=f"'{text}' is not a time" + (f": {zone} may be several time zones, or none" if zone else ""),
-                hint="write +01:00 for the zone, or leave it out"
+                message=f"'{text}' is not a time" + (f": time zone {zone} is unknown or ambiguous" if zone else ""),
+                hint="use an offset such as +01:00, or omit the zone"
                 if zone
-                else 'write 2H, 1d or 30M for so long ago, 14:30, 20260131, or "2026-01-31 14:30"',
+                else 'use a relative time (2H, 1d, 30M), 14:30, 20260131 or "2026-01-31 14:30"',
                 reason="invalid-time",
             )
         ) from None

@@ -9,8 +9,8 @@ from hashell.status.board.problem import Problem
 from hashell.status.board.views import Board, FailureView, failure_text
 from hashell.status.times import span
 
-CLEANUP = "; {} once the cause is gone"
-_PARAMETER = "; {{}} once the cause is gone, or `configure edit {}` where its {} is wrong"
+CLEANUP = "; fix the cause, then run {}"
+_PARAMETER = "; fix the cause, then run {{}}; use `configure edit {}` if its {} is wrong"
 
 
 def alike(board: Board, names: set[str]) -> Iterator[Problem]:

@@ -56,7 +56,7 @@ def unsaid_reason(entry: etree._Element) -> str:
     is_probe = entry.get("operation") == "monitor" and entry.get("interval", "0") == "0"
     returned = integer_of(entry, "op-status") in (ExecStatus.DONE, ExecStatus.ERROR)
     if is_probe and returned and integer_of(entry, "rc-code") == OcfCode.UNKNOWN_ERROR:
-        return "asked whether it runs, its agent answers 1; for what is stopped that has to be 7"
+        return "the agent's probe returned 1; it must return 7 if the resource is stopped"
     return ""
 
 

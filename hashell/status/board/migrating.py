@@ -19,18 +19,21 @@ def begun(board: Board, turn: Turn) -> Problem:
     there = f" on {turn.by}" if turn.is_upgrade and turn.by else ""  # only that host knows what to install or run
     lost = any(node.name == turn.by and node.state in ("offline", "UNCLEAN") for node in board.nodes)
     if turn.node and turn.node != turn.by and lost:
-        what = f"{turn.node} is left in standby: {turn.by} was lost, which was at {work}"
-        return Problem(what, turn.command, f"; {{}}{there} goes on with it", "node", turn.node, turn.node)
-    what = f"{turn.node} has its turn in {work}" if turn.node else f"services are left alone during {work}"
-    begun = f", begun on {turn.by}" if turn.by else ""
-    return Problem(what + begun, turn.command, f"; {{}}{there} goes on with it if nobody is at it", grave=False)
+        what = f"{turn.node} is left in standby: {turn.by} was lost while running {work}"
+        return Problem(what, turn.command, f"; {{}}{there} resumes it", "node", turn.node, turn.node)
+    what = f"{work} of {turn.node} is in progress" if turn.node else f"resources are unmanaged during {work}"
+    begun = f", started on {turn.by}" if turn.by else ""
+    return Problem(what + begun, turn.command, f"; {{}}{there} resumes it if it was interrupted", grave=False)
 
 
 def other_kinds(board: Board) -> Iterator[Problem]:
     """Yield problems for a feature set that is held at an older version and for a DC that runs Pacemaker."""
     if board.kept:
-        what = f"the cluster keeps to feature set {board.kept}, so that nodes of an older release can come back"
-        yield Problem(what, "cluster migrate --finish", "; {} ends that", grave=False)
+        what = f"the feature set is held at {board.kept} so that nodes with an older release can rejoin"
+        yield Problem(what, "cluster migrate --finish", "; {} releases it", grave=False)
     if board.foreign_dc:
-        remedy, advice = "configure property dc-preference=hashell", "; after {} the next DC is one of hashell's"
-        yield Problem(f"{board.dc} leads, a node of Pacemaker's", remedy, advice, grave=False)
+        remedy, advice = (
+            "configure property dc-preference=hashell",
+            "; {} makes the next election choose a hashell node",
+        )
+        yield Problem(f"the DC {board.dc} runs Pacemaker", remedy, advice, grave=False)

@@ -110,34 +110,34 @@ def _demoted(board: Board) -> Iterator[Problem]:
         if view.demoted and view.nodes:
             others = [each.id for each in down if each.rests == view.id]
             what = f"{view.id} is demoted on purpose" + (f", and {_wait(others)} for it" if others else "")
-            advice = "; {} lets it have a primary"
+            advice = "; {} allows promotion again"
             yield Problem(what, f"resource promote {view.id}", advice, "resource", view.id, since=view.ended, down=True)
 
 
 def _maintenance(board: Board) -> Iterator[Problem]:
     if board.maintenance:
         if not board.turns:  # otherwise the migration or upgrade is reported instead
-            what = "the cluster is in maintenance: nothing is watched, and what is shown was so before"
+            what = "the cluster is in maintenance: nothing is monitored, so the status may be out of date"
             yield Problem(what, "maintenance off", "; {} ends that", state=MAINTENANCE)
         return
     resting = [node.name for node in board.nodes if node.state == "maintenance" or node.maintenance]
     for name in resting:
-        what = f"{name} is in maintenance: what runs there is not watched"
+        what = f"{name} is in maintenance: its resources are not monitored"
         yield Problem(what, f"node ready {name}", "; {} ends that", "node", name, name, state=MAINTENANCE)
     for view in board.highest(lambda each: not each.managed and not each.blocked and not each.orphan):
         if view.maintenance and view.nodes and not set(view.nodes) <= set(resting):
-            what = f"{view.id} is in maintenance, and not watched"
+            what = f"{view.id} is in maintenance and not monitored"
             yield Problem(what, f"resource maintenance {view.id} off", "; {} ends that", "resource", view.id)
         elif not view.maintenance and not board.no_device:  # without a fence device, all resources are unmanaged
-            what = f"{view.id} is unmanaged: nothing starts it again when it fails"
+            what = f"{view.id} is unmanaged: it is not restarted if it fails"
             yield Problem(what, f"resource manage {view.id}", "; {} changes that", "resource", view.id)
 
 
 def _moving(board: Board) -> Iterator[Problem]:
     """Yield a notice for each move in progress. The client that requested it may still remove the constraint."""
     for held in filter(board.is_moving, board.held):
-        what = f"{held.resource} is on its way to {held.node} ({held.id})"
-        yield Problem(what, f"resource clear {held.resource}", "; {} breaks that off", "constraint", held.id)
+        what = f"{held.resource} is moving to {held.node} ({held.id})"
+        yield Problem(what, f"resource clear {held.resource}", "; {} cancels the move", "constraint", held.id)
 
 
 def _unmonitored(board: Board) -> Iterator[Problem]:
@@ -148,16 +148,16 @@ def _unmonitored(board: Board) -> Iterator[Problem]:
     for found, where, role in ((lacking, "", ""), (promoted, " where promoted", ":Promoted")):
         if found:
             first = next(iter(found))
-            what = f"not monitored{where}, so that no failure is noticed: {some(list(found))}"
+            what = f"not monitored{where}, so failures go undetected: {some(list(found))}"
             remedy = f"configure monitor {first}{role} {found[first]}s"
-            yield Problem(what, remedy, "; {} adds one", "resource", first)
+            yield Problem(what, remedy, "; {} adds a monitor", "resource", first)
 
 
 def _confined(board: Board) -> Iterator[Problem]:
     up = {view.id for view in board.resources if view.nodes}
     for one in board.confined:
         if one.places and one.resource in up:
-            what = f"{one.resource} can run on {one.places[0]} only, and has no spare: {one.text()}"
+            what = f"{one.resource} can run only on {one.places[0]} and cannot fail over: {one.text()}"
             yield Problem(what, one.remedy(), "; {} changes that", "resource", one.resource)
 
 
@@ -169,7 +169,7 @@ def _standby(board: Board) -> Iterator[Problem]:
             state = f", but still has {some(here)}" if here else "" if node.lost else ": it runs nothing"
             failed = board.put_in_standby(node.name)
             after = f" after a failure of {failed}" if failed else ""
-            what = f"{node.name} is in standby{after}{state}, and takes nothing over"
+            what = f"{node.name} is in standby{after}{state}, and is unavailable for failover"
             remedy = f"resource cleanup {failed}" if failed else f"node online {node.name}"
             yield Problem(what, remedy, "; {} ends that", "node", node.name, node.name, state=STANDBY)
 
@@ -178,13 +178,18 @@ def joining(node: str, puts_down: Sequence[str]) -> str:
     """Explain why a node is pending."""
     if not puts_down:
         return f"{node} is still joining the cluster"
-    return f"{node} was cut off, and joins by itself when it has stopped what nobody hears there: {some(puts_down)}"
+    return (
+        f"{node} was isolated and will rejoin after stopping the resources that its expired lease blocks: "
+        f"{some(puts_down)}"
+    )
 
 
 def _putting_down(board: Board) -> Iterator[Problem]:
     for node in (each for each in board.nodes if each.puts_down):
         name = node.name
-        yield Problem(joining(name, node.puts_down), f"history failover {name}", "; {} tells more", "node", name, name)
+        yield Problem(
+            joining(name, node.puts_down), f"history failover {name}", "; {} shows details", "node", name, name
+        )
 
 
 def _fenced(board: Board) -> Iterator[Problem]:
@@ -193,17 +198,17 @@ def _fenced(board: Board) -> Iterator[Problem]:
     for event in board.fenced:
         if event.target in back:
             node = event.target
-            what = f"{event.reason}; " * bool(event.reason) + f"{node} {event.done}, and is back"
-            by = "the cluster" if event.by_cluster else f"somebody on {event.origin}"
-            yield Problem(what, f"why {node}", "; {} tells more", "node", node, node, event.when, by=by)
+            what = f"{event.reason}; " * bool(event.reason) + f"{node} {event.done} and has rejoined"
+            by = "the cluster" if event.by_cluster else f"a user on {event.origin}"
+            yield Problem(what, f"why {node}", "; {} shows details", "node", node, node, event.when, by=by)
 
 
 def _configured(board: Board) -> Iterator[Problem]:
     """Yield notices for the board's configuration warnings."""
     names = list(dict.fromkeys(name for name, _, _ in board.warnings))
     if len(board.warnings) > _WARNINGS:
-        what = f"the configuration of {some(names)} may fail them"
-        yield Problem(what, "configure verify", "; {} tells how")
+        what = f"the configuration of {some(names)} may cause failures"
+        yield Problem(what, "configure verify", "; {} shows details")
         return
     resources = {view.id for view in board.resources}
     for name, message, hint in board.warnings:

@@ -20,15 +20,15 @@ from hashell.status.ring.advice import IN_VAIN
 
 # Maximum number of names listed; the rest are counted.
 _NAMES = 12
-_WHY = "; {} tells why"
-_HANGS = "; it is started anew by itself, and if that does not help, {} resets the machine"
+_WHY = "; {} shows the reason"
+_HANGS = "; it will be restarted automatically, and if that does not help, {} resets the node"
 # Constant membership changes make even a healthy DC unresponsive, so fencing it is the last resort.
 _UNHEARD = (
-    "; it is started anew by itself. If that does not help, {{}} finds a node whose other corosync.conf holds up the"
-    " ring: stop the cluster there. Only if there is none, fence {}"
+    "; it will be restarted automatically. If that does not help, use {{}} to find a node whose differing "
+    "corosync.conf disrupts the membership, and stop the cluster there. Only if there is none, fence {}"
 )
 _BACK = ": {} brings it back"
-_AGAIN = "; it comes back by itself once its machine runs, and {} looks for it at once"
+_AGAIN = "; it is reconnected automatically once its host is up, and {} retries now"
 # States shared by problems, notices and events, in addition to node states.
 NO_DC, NO_QUORUM, MAINTENANCE, STANDBY = "no DC", "no quorum", "maintenance", "standby"
 
@@ -39,8 +39,8 @@ def problems_of(board: Board) -> list[Problem]:
     If ACLs hide part of the CIB, only that is reported, because other conclusions could be wrong.
     """
     if board.partial:
-        what = "you may see a part of the cluster only, and cannot tell from here how it is"
-        return [Problem(what, "help Security", "; {} tells who may see what", grave=False)]
+        what = "ACLs hide part of the cluster from you, so its health cannot be determined"
+        return [Problem(what, "help Security", "; {} explains access control", grave=False)]
     if board.drawn:
         return []
     broken = list(_broken(board))
@@ -61,15 +61,25 @@ def problems_of(board: Board) -> list[Problem]:
     found += _remembered(board)
     found += list_storage_problems(board)
     found += [
-        Problem(held.text(), f"resource clear {held.resource}", ": {} ends it", "constraint", held.id, grave=False)
+        Problem(
+            held.text(),
+            f"resource clear {held.resource}",
+            ": {} removes the constraint",
+            "constraint",
+            held.id,
+            grave=False,
+        )
         for held in board.held
         if not board.is_moving(held)
     ]
     if not board.stonith_enabled:
         found.append(no_fencing(board))
     elif board.unguarded and not any(is_fence_agent(resource.agent) for resource in board.resources):
-        what = f"no watchdog resets {some(list(board.unguarded))}: what runs there waits when the node is lost"
-        found.append(Problem(what, "help Fencing", "; {} tells how to set it up", grave=False))
+        what = (
+            f"no watchdog is active on {some(list(board.unguarded))}: "
+            "if the node is lost, its resources cannot fail over"
+        )
+        found.append(Problem(what, "help Fencing", "; {} explains how to set it up", grave=False))
     found += [*_missing_voters(board), *(begun(board, turn) for turn in board.turns)]
     found = explain_absences(board.membership, [*found, *board.risks], NO_QUORUM)
     return sorted([*found, *_lease(board), *other_kinds(board)], key=lambda problem: not problem.grave)
@@ -83,8 +93,8 @@ def _doubled(board: Board) -> Iterator[Problem]:
     """Yield a problem for each blocked resource that is active on several nodes, which risks data corruption."""
     for r in board.resources:
         if _is_doubled(r):
-            what = f"{r.id} runs on {some(list(r.nodes))} at once, which may destroy its data"
-            advice = ": stop it by hand on all but one, then {}"
+            what = f"{r.id} is active on {some(list(r.nodes))} at the same time, which may corrupt its data"
+            advice = ": stop it manually on all but one node, then run {}"
             yield Problem(what, f"resource cleanup {base_name(r.id)}", advice, "resource", r.id, r.nodes[0])
 
 
@@ -95,7 +105,7 @@ def _causes(board: Board) -> Iterator[Problem]:
     if not board.dc:
         yield Problem("no DC elected: no decisions are being made", "corosync status", RING, state=NO_DC)
     for since in (since for node, daemon, since in board.silent if (node, daemon) == (board.dc, CONTROLLER)):
-        what = f"the DC {board.dc} does not answer: nothing is decided, started or repaired"
+        what = f"the DC {board.dc} is not responding: no resources are started or recovered"
         yield Problem(what, "corosync diff", _UNHEARD.format(board.dc), "node", board.dc, board.dc, since)
     yield from to_be_fenced(board)
     yield from nobody_to_fence(board, "nothing is started or moved")
@@ -104,42 +114,42 @@ def _causes(board: Board) -> Iterator[Problem]:
 def nobody_to_fence(board: Board, meaning: str) -> Iterator[Problem]:
     """Yield a problem if fencing is enabled without any fence device. `meaning` describes the consequence."""
     if board.no_device and board.resources:
-        what = f"fencing is enabled and nobody can be fenced: {meaning}"
-        yield Problem(what, "help Fencing", "; {} tells how to set it up")
+        what = f"fencing is enabled but no fence device is configured: {meaning}"
+        yield Problem(what, "help Fencing", "; {} explains how to set it up")
 
 
 def _without_quorum(board: Board) -> Problem:
     meaning = {"stop": ": everything is stopped", "freeze": ": nothing is started or moved"}.get(board.no_quorum, "")
     serving = [r for r in board.resources if r.serves and r.kind == "primitive"]
     if board.no_quorum == "stop" and serving:
-        meaning = ": everything is to be stopped"  # ordering with a lost node's resource can block a stop
+        meaning = ": all resources must stop"  # ordering with a lost node's resource can block a stop
         if not all(r.managed for r in serving):
-            meaning = ": only what is in maintenance goes on"
+            meaning = ": only unmanaged resources keep running"
     what = f"this partition has no quorum{meaning}{' here' * any(r.lost for r in board.resources if meaning)}"
     if board.unseen:
         here = f"{meaning} here" if meaning else ""
-        what = f"this half has no quorum{here}; {some(board.unseen)} may be serving: look there first"
+        what = f"this partition has no quorum{here}; {some(board.unseen)} may be running resources: check there first"
     members = (node for node in board.nodes if node.kind == "member" and node.name not in board.unseen)
     if away := next((node for node in members if node.state == "offline"), None):
-        alone = "" if board.unseen else ", `help Quorum` tells how to go on without"
-        return Problem(what, away.way_back(), "; {} brings a vote back" + alone, state=NO_QUORUM)
+        alone = "" if board.unseen else ", and `help Quorum` explains how to continue without it"
+        return Problem(what, away.way_back(), "; {} restores a vote" + alone, state=NO_QUORUM)
     if board.unseen:
-        start = f", and `cluster start {board.unseen[0]}` starts one that is off"
+        start = f", and `cluster start {board.unseen[0]}` starts that node if it is stopped"
         return Problem(what, "corosync status", RING + start, state=NO_QUORUM)
-    return Problem(what, "corosync status quorum", "; {} shows whose votes it has", state=NO_QUORUM)
+    return Problem(what, "corosync status quorum", "; {} shows the votes", state=NO_QUORUM)
 
 
 def _down(board: Board) -> Iterator[Problem]:
     """Yield problems for resources that should run but do not, grouping those that are only waiting."""
     if board.stop_all:
         remedy = "configure property stop-all-resources=false"
-        yield Problem("an option keeps all resources stopped", remedy, "; {} lets them run", down=True)
+        yield Problem("stop-all-resources keeps all resources stopped", remedy, "; {} lets them run", down=True)
     waiting: list[str] = []
     confined = {one.resource: one for one in board.confined}
     for name in _idle(board):
         kept = confined.get(name)
         if kept is not None and not kept.places and board.have_quorum:
-            what = f"{name} does not run: {kept.text()}"
+            what = f"{name} is not running: {kept.text()}"
             yield Problem(what, kept.remedy(), "; {} changes that", "resource", name, down=True)
             continue
         current = replace(board, failures=tuple(f for f in board.failures if not f.over))
@@ -147,20 +157,20 @@ def _down(board: Board) -> Iterator[Problem]:
         if not failures:
             waiting.append(name)
         for failed in failures:
-            yield replace(failed, what=f"{name} does not run: {failed.what}", grave=True, down=True)
+            yield replace(failed, what=f"{name} is not running: {failed.what}", grave=True, down=True)
     if waiting:
         names = " ".join(waiting[:_NAMES]) + (f" and {len(waiting) - _NAMES} more" if len(waiting) > _NAMES else "")
-        what = f"{names} does not run" if len(waiting) == 1 else f"{len(waiting)} resources do not run: {names}"
+        what = f"{names} is not running" if len(waiting) == 1 else f"{len(waiting)} resources are not running: {names}"
         if len(waiting) > 1 and not any(r.nodes for r in board.resources):
             here = "" if board.have_quorum else " here"  # another partition may be running them
-            what = f"nothing runs{here}, and {len(waiting)} resources should: {names}"
+            what = f"nothing is running{here}, but {len(waiting)} resources should be: {names}"
         if not board.have_quorum and board.no_quorum in ("stop", "freeze"):
-            what += ", for want of quorum"
+            what += " (no quorum)"
         yield Problem(what, f"why {waiting[0]}", _WHY, "resource", waiting[0], down=True)
     for r in board.resources:
         if r.unled and not r.coming:
-            where = "nowhere, and has no primary" if board.have_quorum else "on no node that can be reached"
-            yield Problem(f"{r.id} is promoted {where}", f"why {r.id}", _WHY, "resource", r.id, down=True)
+            where = "on any node" if board.have_quorum else "on any reachable node"
+            yield Problem(f"{r.id} is not promoted {where}", f"why {r.id}", _WHY, "resource", r.id, down=True)
 
 
 def _silent(board: Board) -> Iterator[Problem]:
@@ -169,7 +179,7 @@ def _silent(board: Board) -> Iterator[Problem]:
         if (node, daemon) == (board.dc, CONTROLLER):
             continue  # already reported as a root cause
         unseen = ": nothing is started, stopped or monitored there" if daemon == EXECUTOR else ""
-        what = f"{daemon} does not answer on {node}{unseen}"
+        what = f"{daemon} is not responding on {node}{unseen}"
         yield Problem(what, f"node fence {node}", _HANGS, "node", node, node, since)
 
 
@@ -191,21 +201,24 @@ def _offline(board: Board, node: NodeView) -> Problem:
         return _shut_out(name)
     if node.connecting:
         what = f"{name} is offline: {node.connecting} is trying to connect to it"
-        return Problem(what, f"why {name}", " ({} tells more)", "node", name, name, node.since)
+        return Problem(what, f"why {name}", " ({} shows details)", "node", name, name, node.since)
     left = [r.id for r in board.resources if r.kind == "primitive" and r.lost and name in r.nodes]
-    what = f"{name} is offline" + (f", and nobody knows what became of {some(left)}" if left else "")
+    what = f"{name} is offline" + (f", and the state of {some(left)} is unknown" if left else "")
     advice, since = _BACK if node.can_start else _AGAIN, 0
     for event in (each for each in board.fenced if each.target == name):
-        what, since = f"{event.reason}; " * bool(event.reason) + f"{name} {event.done}, and is offline", event.when
-        advice = f"; `why {name}` tells more, and {{}} brings it back" if node.can_start else _AGAIN
+        what, since = f"{event.reason}; " * bool(event.reason) + f"{name} {event.done} and is offline", event.when
+        advice = f"; `why {name}` shows details, and {{}} brings it back" if node.can_start else _AGAIN
     return Problem(what, node.way_back(), advice, "node", name, name, since)
 
 
 def _missing_voters(board: Board) -> Iterator[Problem]:
     """Yield a problem for each offline voter, warning if restoring its vote would get unreachable nodes fenced."""
-    what, advice = "its vote is missing when another node is lost", _BACK
+    what, advice = "its vote will be missing if another node is lost", _BACK
     if board.unseen:
-        what, advice = "with its vote a node that has not come would be fenced", ": {} starts the others first"
+        what, advice = (
+            "starting it would cause the nodes that have not joined to be fenced",
+            ": {} starts the others first",
+        )
     for name in (name for name, here in board.voters if not here):
         remedy = f"cluster start {'--all' if board.unseen else name}"
         off = Problem(f"voter {name} is offline, and {what}", remedy, advice, "node", name, name)
@@ -217,7 +230,7 @@ def _shut_out(name: str) -> Problem:
 
 
 def _ill(node: NodeView) -> Problem:
-    what = f"{node.name} is not healthy, and takes nothing over ({node.ill})"
+    what = f"{node.name} is unhealthy and unavailable for failover ({node.ill})"
     return Problem(what, node.cure or f"why {node.name}", CLEANUP, "node", node.name, node.name, grave=False)
 
 
@@ -227,11 +240,13 @@ def _half(board: Board) -> Iterator[Problem]:
     if board.lists is None or not board.dc:
         return
     for name in board.lists.coming(node.name for node in members):
-        what = f"{name} has not joined, and corosync.conf counts its vote: the next loss may cost the quorum"
-        advice = f"; `cluster join -c {board.dc}` on {name} brings it in, and {{}} takes it out"
+        what = (
+            f"{name} has not joined, but corosync.conf counts its vote: the next node failure may cause loss of quorum"
+        )
+        advice = f"; `cluster join -c {board.dc}` on {name} completes the join, or {{}} removes it"
         yield Problem(what, f"cluster remove {name}", advice, "node", name, name, grave=False)
     for name in board.lists.going(node.name for node in members if node.state == "offline"):
-        what = f"{name} is out of corosync.conf, and the cluster still knows it"
+        what = f"{name} was removed from corosync.conf but is still in the CIB"
         yield Problem(what, f"cluster remove {name}", "; {} finishes its removal", "node", name, name, grave=False)
 
 
@@ -268,12 +283,12 @@ def _broken(board: Board) -> Iterator[Problem]:
 def _unusable(board: Board) -> Iterator[Problem]:
     said = {base_name(f.resource): f for f in reversed(board.failures) if f.refused and f.reason}
     for name, refusal in board.unusable:
-        what = f"resource {name} can run nowhere: {refusal}"
+        what = f"resource {name} cannot run on any node: {refusal}"
         if known := said.get(base_name(name)):
             remedy = f"resource cleanup {base_name(name)}"
             yield Problem(f"{what}: {known.reason}", remedy, cure(known), "resource", name)
         else:
-            yield Problem(what, f"why {name}", " ({} tells more)", "resource", name)
+            yield Problem(what, f"why {name}", " ({} shows details)", "resource", name)
 
 
 def _remembered(board: Board) -> Iterator[Problem]:
@@ -298,7 +313,7 @@ def _recovered(board: Board, name: str) -> str:
     ]
     places = list(dict.fromkeys(node for r in up for node in r.nodes))
     if failed <= {*places}:
-        return "; it runs again"
+        return "; it is running again"
     return f"; it runs on {places[0]}" if len(places) == 1 else ""
 
 
@@ -310,4 +325,4 @@ def _lease(board: Board) -> Iterator[Problem]:
     if remedy := lease.remedy():
         yield Problem(lease.text(), remedy, f"; {lease.advice()}", grave=lease.state == "muted")
     else:
-        yield Problem(lease.text(), "configure property fencing-lease=no", "; {} does without leases", grave=False)
+        yield Problem(lease.text(), "configure property fencing-lease=no", "; {} disables leases", grave=False)

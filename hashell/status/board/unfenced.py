@@ -12,9 +12,9 @@ from hashell.status.board.cures import alike
 from hashell.status.board.problem import Problem, some
 from hashell.status.board.views import Board
 
-_WHERE = "; {} shows the rules that keep it from the others"
+_WHERE = "; {} shows the constraints that ban the device from the other nodes"
 RING = "; {} shows whether the nodes reach each other"
-STARTING = "no node has joined yet: the cluster is starting, waits a while for all nodes, and fences who stays away"
+STARTING = "no node has joined yet: the cluster is starting and will fence nodes that do not join in time"
 
 
 def no_fencing(board: Board) -> Problem:
@@ -22,10 +22,10 @@ def no_fencing(board: Board) -> Problem:
 
     Enabling it is suggested only if a fence device exists, because otherwise no resource could start.
     """
-    what = "fencing is disabled: services of a lost node may run twice, which destroys data, or not at all"
+    what = "fencing is disabled: a lost node's resources may run twice and corrupt data, or not be recovered"
     if any(is_fence_agent(resource.agent) for resource in board.resources):
         return Problem(what, "configure property stonith-enabled=true", "; {} enables it", grave=False)
-    return Problem(what, "help Fencing", "; {} tells how to set it up", grave=False)
+    return Problem(what, "help Fencing", "; {} explains how to set it up", grave=False)
 
 
 def without_device(board: Board) -> Iterator[Problem]:
@@ -37,20 +37,24 @@ def without_device(board: Board) -> Iterator[Problem]:
         if lack.cause:
             yield _describe_cause(lack, names)
         elif not device:
-            what = f"no fencing device is for {some(names)}: what runs there may wait for ever when the node is lost"
-            yield Problem(what, "help Fencing", "; {} tells how to set it up")
+            what = f"no fencing device covers {some(names)}: if the node is lost, its resources may never fail over"
+            yield Problem(what, "help Fencing", "; {} explains how to set it up")
         elif lack.barred:
-            what = f"nobody can fence {some(names)}, as {lack}: {HARM}"
+            what = f"{some(names)} cannot be fenced, as {lack}: {HARM}"
             yield Problem(what, f"resource constraints {device}", _WHERE, "resource", device)
         else:
-            what = f"{lack}, and nothing else fences {some(names)}: {HARM}"
+            what = f"{lack}, and no other device can fence {some(names)}: {HARM}"
             since = next((r.ended for r in board.resources if r.id == device), 0)
-            yield Problem(what, f"resource start {device}", "; {} lets it fence again", "resource", device, since=since)
+            yield Problem(
+                what, f"resource start {device}", "; {} re-enables the device", "resource", device, since=since
+            )
     yield from in_doubt(board)
 
 
 def _describe_cause(lack: Lack, nodes: list[str]) -> Problem:
-    return Problem(f"{some(nodes)} cannot be fenced, as {lack}: {HARM}", "help Fencing", "; {} tells how to set it up")
+    return Problem(
+        f"{some(nodes)} cannot be fenced, as {lack}: {HARM}", "help Fencing", "; {} explains how to set it up"
+    )
 
 
 def in_doubt(board: Board) -> Iterator[Problem]:
@@ -63,7 +67,7 @@ def in_doubt(board: Board) -> Iterator[Problem]:
         if failed not in told:
             nodes.setdefault(failed, []).append(name)
     for (device, why), names in nodes.items():
-        what = f"fencing of {some(names)} is in doubt, as {device} does not run ({why}): {HARM} if that fails, too"
+        what = f"fencing of {some(names)} may fail, as {device} is not running ({why}); in that case, {HARM}"
         advice = f"; check its address and credentials with {{}}, then retry with `resource cleanup {device}`"
         yield Problem(what, f"configure edit {device}", advice, "resource", device)
 
@@ -81,44 +85,48 @@ def to_be_fenced(board: Board) -> Iterator[Problem]:
         yield from (_describe_cause(lack, names) for lack, names in by_reason(faulty).items())
         return
     for name in dict.fromkeys((*unclean, *pending)):
-        event, condition = pending.get(name), "if that does not end, "
+        event, condition = pending.get(name), "if this persists, "
         if not board.have_quorum and board.no_quorum != "ignore":
-            what = "without quorum the cluster does not fence it by itself"
+            what = "the cluster does not fence it without quorum"
         elif event is not None:
-            what = f"fencing of {name} is pending, asked for by {event.client or 'somebody'}@{event.origin}"
+            what = f"fencing of {name} is pending, requested by {event.client or 'unknown'}@{event.origin}"
         elif name in last and last[name].state == "failed":
             what, condition = "its fencing failed", ""
         else:
-            what = "it waits to be fenced"
+            what = "it is waiting to be fenced"
         ended = next((each for each in newest_first if each.target == name and each.state != "pending"), None)
         if ended is not None and ended.state == "failed" and ended.reason:
             what += f" (last attempt: {ended.reason})"
-        state = f"{name} is UNCLEAN, nobody knows what runs there: " if name in unclean else ""
+        state = f"{name} is UNCLEAN and may still be running resources: " if name in unclean else ""
         lack = dict(board.unfenced).get(name)
         bare = lack is not None and not lack.device
         if lack is not None and bare:
-            cause = lack.cause or "no fencing device is for it"
+            cause = lack.cause or "no fencing device covers it"
             what, condition = f"{what}, {'as' if board.have_quorum else 'and'} {cause}", ""
-        remedy, advice = f"node clearstate {name}", f"; {condition}make sure that it is off, then {{}}"
+        remedy, advice = f"node clearstate {name}", f"; {condition}make sure that it is powered off, then run {{}}"
         if name not in unclean:  # there is no unclean state to clear
-            remedy, advice = f"history node {name}", "; its device may still switch it off and on: {} shows why"
+            remedy, advice = f"history node {name}", "; its fence device may still power-cycle it: {} shows why"
         if not (board.have_quorum and board.dc):  # the other partition may be healthy
             remedy, advice = "corosync status", RING
         if board.no_device and board.have_quorum:  # even manual confirmation would not allow recovery
-            what, remedy, advice = "there is no fencing device", "help Fencing", "; {} tells how to set one up"
+            what, remedy, advice = "there is no fencing device", "help Fencing", "; {} explains how to set one up"
         if lack is not None and lack.device and not lack.barred:
-            what, remedy, advice = f"{what}, as {lack}", f"resource start {lack.device}", "; {} has it fenced"
+            what, remedy, advice = f"{what}, as {lack}", f"resource start {lack.device}", "; {} lets fencing proceed"
         elif lack is not None and lack.barred and board.have_quorum:
-            what, remedy = f"nobody can fence it, as {lack}", f"resource constraints {lack.device}"
-            advice = _WHERE + f"; or make sure that {name} is off, then `node clearstate {name}`" * (name in unclean)
+            what, remedy = f"it cannot be fenced, as {lack}", f"resource constraints {lack.device}"
+            confirm = f"; or make sure that {name} is powered off, then run `node clearstate {name}`"
+            advice = _WHERE + confirm * (name in unclean)
         elif failed := _failed_fencers(board).get(name):
             device, why = failed
-            what += f", and {device}, which is to do that, does not run ({why})"
+            what += f", and its fence device {device} is not running ({why})"
             # A power failure also takes down the node's management controller.
-            dead = f"; if {name} itself has no power: make sure of that, then `node clearstate {name}`"
-            remedy, advice = f"configure edit {device}", "; {} corrects it if it is wrong" + dead * (name in unclean)
+            dead = f"; if you have verified that {name} itself has no power, run `node clearstate {name}`"
+            remedy, advice = (
+                f"configure edit {device}",
+                "; check the device's parameters with {}" + dead * (name in unclean),
+            )
         if board.maintenance and board.have_quorum and event is None and not bare:
-            what = "it is not fenced, as the cluster is in maintenance, and nothing starts elsewhere"
+            what = "it is not fenced and its resources are not recovered, as the cluster is in maintenance"
             remedy, advice = "maintenance off", "; {} ends that"
         yield Problem(
             state + what + _waiting(board, name, lost=name in unclean) + _taken_over(board, name),
@@ -164,7 +172,7 @@ def _waiting(board: Board, node: str, *, lost: bool) -> str:
     promoted = [r for r in board.resources if r.role == "Promoted"]
     led = {r.id for r in promoted if node not in r.nodes}
     doubt = [r.id for r in promoted if r.id not in led]
-    return said + (f"; whether {some(doubt)} is still promoted there is not known" if doubt else "")
+    return said + (f"; {some(doubt)} may still be promoted there" if doubt else "")
 
 
 def _taken_over(board: Board, node: str) -> str:
@@ -173,4 +181,4 @@ def _taken_over(board: Board, node: str) -> str:
     for r in board.resources:
         if r.kind == "primitive" and node in r.left:
             places.setdefault(" ".join(r.nodes), []).append(r.id)
-    return "".join(f"; on {place} by now: {some(names)}" for place, names in places.items())
+    return "".join(f"; already recovered on {place}: {some(names)}" for place, names in places.items())

@@ -14,17 +14,17 @@ def add_options(add: Callable[..., object]) -> None:
     def switch(short: str, long: str, text: str) -> None:
         add(short, long, action="store_true", help=text)
 
-    switch("-n", "--group-by-node", "resources below their nodes")
-    switch("-r", "--inactive", "resources that run nowhere, too")
-    switch("-f", "--failcounts", "fail counts")
-    switch("-o", "--operations", "the history of operations")
-    switch("-t", "--timing-details", "the history with times and results")
-    switch("-c", "--tickets", "tickets")
-    switch("-A", "--show-node-attributes", "node attributes")
-    switch("-D", "--hide-headers", "without the summary")
-    switch("-R", "--show-detail", "node ids, and every instance of a clone")
-    add("--show-description", action="store_true", help="descriptions of resources")
-    switch("-b", "--brief", "numbers of resources by agent")
+    switch("-n", "--group-by-node", "group resources by node")
+    switch("-r", "--inactive", "also show inactive resources")
+    switch("-f", "--failcounts", "show fail counts")
+    switch("-o", "--operations", "show the operation history")
+    switch("-t", "--timing-details", "show the operation history with times and results")
+    switch("-c", "--tickets", "show tickets")
+    switch("-A", "--show-node-attributes", "show node attributes")
+    switch("-D", "--hide-headers", "hide the cluster summary")
+    switch("-R", "--show-detail", "show node ids and individual clone instances")
+    add("--show-description", action="store_true", help="show resource descriptions")
+    switch("-b", "--brief", "show only resource counts by agent")
     add(
         "-m",
         "--fence-history",
@@ -42,7 +42,7 @@ def add_options(add: Callable[..., object]) -> None:
         nargs="?",
         const="",
         default=None,
-        help="location constraints that keep resources away, those whose id begins so",
+        help="show negative location constraints, optionally filtered by id prefix",
     )
 
 

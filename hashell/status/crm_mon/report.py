@@ -50,7 +50,7 @@ def full_report(facts: Facts, form: str, directed: Callable[[str], str] = str) -
     board = facts.board()
     unknown = {view.key: "being probed" for view in board.resources if view.coming == "probe"}
     unknown |= {view.key: NOT_SEEN for view in board.resources if view.unseen}
-    unknown |= {view.key: "not yours to see" for view in board.resources if view.veiled}
+    unknown |= {view.key: "hidden by ACLs" for view in board.resources if view.veiled}
     facts.display = replace(facts.display, unknown=unknown)
     problems, notices = ([directed(each.text) for each in found] for found in (problems_of(board), notices_of(board)))
     if form == "json":

@@ -15,7 +15,7 @@ def unpack(tar: tarfile.TarFile, folder: Path) -> None:
     for member in tar:
         path = PurePosixPath(member.name)
         if path.is_absolute() or ".." in path.parts:
-            raise tarfile.ExtractError(f"{member.name} would be written elsewhere")
+            raise tarfile.ExtractError(f"{member.name} would be extracted outside the target directory")
         if member.isfile() or member.isdir():
             member.mode = 0o700 if member.isdir() else 0o600
             tar.extract(member, folder)

@@ -149,7 +149,7 @@ class Collector:
                 words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors, timeout=_SECONDS
             )
         except subprocess.TimeoutExpired:
-            return f"{words[0]}: no end after {_SECONDS} s\n".encode()
+            return f"{words[0]}: timed out after {_SECONDS} s\n".encode()
         except OSError:
             return None
         return done.stdout

@@ -130,7 +130,7 @@ class Gathering:
         try:
             process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         except FileNotFoundError:
-            return Answer(host.name, folder, "there is no ssh on this machine", "install an ssh client")
+            return Answer(host.name, folder, "ssh is not installed on this host", "install an ssh client")
         with self._lock:
             self._running.add(process)
         try:
@@ -171,11 +171,16 @@ class Gathering:
                 host.name,
                 folder,
                 f"no answer in {silence.seconds:.0f} s",
-                f"see whether this ends: ssh {host.name} true",
+                f"check that this does not hang: ssh {host.name} true",
             )
         except (OSError, EOFError, ValueError, KeyError, tarfile.TarError, subprocess.TimeoutExpired) as error:
             process.kill()
-            return Answer(host.name, folder, f"its answer broke off: {error}", "try again, or run it there")
+            return Answer(
+                host.name,
+                folder,
+                f"the transfer was interrupted: {error}",
+                "try again, or run the command on that node",
+            )
 
 
 class _Silent(Exception):
@@ -222,16 +227,16 @@ class _Stream:
 def _refused(host: Host, folder: Path, code: int, errors: bytes) -> Answer:
     """Return a failed result based on the exit code and error output of ssh or the remote shell."""
     lines = errors.decode(errors="replace").strip().splitlines()
-    reason = next((line for line in reversed(lines) if line.strip()), "it said nothing")
+    reason = next((line for line in reversed(lines) if line.strip()), "failed without an error message")
     if "timed out" in reason or "imeout" in reason:
         return Answer(
             host.name,
             folder,
             f"no answer in {_CONNECT_SECONDS} s",
-            f"see what keeps it: ssh {host.name}; the others are there without it",
+            f"check the connection with: ssh {host.name}; the other nodes are still included",
         )
     if code == 127:
-        return Answer(host.name, folder, "there is no python3 in the path of ssh", "install it there")
+        return Answer(host.name, folder, "python3 is not in the PATH of ssh sessions", "install it on that node")
     if code == 255:
         return Answer(
             host.name,
@@ -239,4 +244,4 @@ def _refused(host: Host, folder: Path, code: int, errors: bytes) -> Answer:
             f"cannot be reached: {reason.rpartition(': ')[2]}",
             f"check that this works without a password: ssh {host.name} true",
         )
-    return Answer(host.name, folder, reason, f"see there: ssh {host.name} python3 --version")
+    return Answer(host.name, folder, reason, f"check with: ssh {host.name} python3 --version")

@@ -36,7 +36,7 @@ def happenings(lines: list[LogLine], names: Names) -> list[Event]:
             alone = any(node == line.node and met.get(node, 0.0) < when < line.when for node, when in lost)
             missed = any(node == event.subject and abs(line.when - when) <= _SAME for node, when in lost)
             if event.id is EventId.QUORUM_LOST and alone:
-                text = f"{line.node} is cut off, and has no quorum"
+                text = f"{line.node} is isolated and has no quorum"
                 found.append(EventId.NODE_ISOLATED.create(text, when=line.when, node=line.node))
             elif not (event.id is EventId.NODE_LEFT and (alone or missed)):
                 found.append(replace(event, when=line.when))
@@ -59,7 +59,7 @@ def _find_failures(lines: list[LogLine]) -> Iterator[Event]:
     sources: dict[tuple[str, int], set[tuple[str, EventId]]] = defaultdict(set)
     reports = [(line, event) for line in lines if (event := line.failure)]
     for line, event in sorted(reports, key=lambda report: (not report[1]["output"], not report[1]["reason"])):
-        text = f"{event['resource']} FAILED on {event['node']}: {event['action']} says {event['result']}"
+        text = f"{event['resource']} FAILED on {event['node']}: {event['action']} returned {event['result']}"
         source, period = (line.node, event.id), int(line.when // _SAME)
         if all(sources[text, period + offset] <= {source} for offset in (-1, 0, 1)):
             sources[text, period].add(source)
@@ -81,13 +81,13 @@ def _describe(line: LogLine, names: Names) -> Iterator[Event]:
                 yield EventId.NODE_STARTED.create(f"{line.node} started", node=line.node)
             yield from (EventId.NODE_LEFT.create(f"{name} left", node=name) for name in names.of_ids(event["left"]))
         case EventId.QUORUM_LOST:
-            yield replace(event, text="no quorum: services stop", bad=True)
+            yield replace(event, text="no quorum: resources stop", bad=True)
         case EventId.QUORUM_GAINED:
-            yield replace(event, text="there is quorum")
+            yield replace(event, text="quorum gained")
         case EventId.FENCING_SUCCEEDED:
             yield replace(event, text=f"{node} was fenced by {event['executor'] or line.node}", bad=True)
         case EventId.FENCING_CONFIRMED:
-            yield replace(event, text=f"{node} was confirmed by hand to be down", bad=True)
+            yield replace(event, text=f"{node} was manually confirmed to be down", bad=True)
         case EventId.FENCING_FAILED:
             yield replace(event, text=f"{node} could not be fenced: {event['reason'] or 'no reason given'}", bad=True)
         case EventId.OPERATION_RESULT if event["outcome"] == "ok":

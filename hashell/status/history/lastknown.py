@@ -34,6 +34,6 @@ def last_known(source: Source, error: HashellError) -> LastKnown | None:
         except HashellError:  # it is being written, or was removed
             continue
         when = integer(cib.get("execution-date")) or int(saved.when)
-        what = f"this is what this node knew when it last decided, at {stamp(when)}, before it did it: {saved.path}"
+        what = f"showing the state before this node's last transition, at {stamp(when)}: {saved.path}"
         return LastKnown(cib, when, f"{error.diagnostics[0].text()}; {what}")
     return None

@@ -27,7 +27,7 @@ def hosts_with_records(source: Source, environ: Mapping[str, str]) -> list[Host]
     """Return all cluster nodes, or only this host if they are unknown. Raises HashellError for a CIB file."""
     if not isinstance(source, LiveSource):
         raise failed(
-            "the past of a cluster is in its nodes' files, and this is a CIB file",
+            "a CIB file has no history: logs and scheduler inputs are stored on the nodes",
             "unset CIB_file, or name a report: hashell -H FILE history",
             reason="live-cluster-required",
         )

@@ -65,7 +65,7 @@ class Records:
         """Return a hint for the user when a search of these records finds nothing."""
         if self.start or self.end != float("inf"):
             return "`history limit` widens the period"
-        return "`history info` shows of which nodes something is known"
+        return "`history info` shows which nodes are included"
 
     def inputs(self) -> list[PeInput]:
         """Return the scheduler inputs of all nodes within the period, in chronological order."""
@@ -252,7 +252,7 @@ def stored_records(path: Path) -> Records:
         stat = path.stat()
         folder = kept_folder(f"{path.name}-{stat.st_ino}-{stat.st_mtime_ns}", lambda made: _unpack(path, made))
     elif not path.is_dir():
-        raise HashellError(UnreadableFile(path=str(path), reason="there is no such file or folder"))
+        raise HashellError(UnreadableFile(path=str(path), reason="no such file or directory"))
     tops = sorted(
         {
             p.parent.parent if p.parent.name == "pengine" else p.parent
@@ -263,7 +263,9 @@ def stored_records(path: Path) -> Records:
     places = [(top.name, [d for d in (top / "pengine", top) if d.is_dir()], logs_in(top)) for top in tops]
     if not places:
         raise failed(
-            f"{path} holds no scheduler inputs and no logs", "name a report of `hashell report`", reason="no-history"
+            f"{path} holds no scheduler inputs and no logs",
+            "specify a report created by `hashell report`",
+            reason="no-history",
         )
     return Records(str(path), places)
 
@@ -273,4 +275,4 @@ def _unpack(path: Path, folder: Path) -> None:
         with tarfile.open(path) as tar:
             unpack(tar, folder)
     except (tarfile.TarError, OSError, EOFError) as error:
-        raise HashellError(UnreadableFile(path=str(path), reason=f"it is no report: {error}")) from None
+        raise HashellError(UnreadableFile(path=str(path), reason=f"not a report archive: {error}")) from None

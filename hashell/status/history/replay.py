@@ -62,5 +62,7 @@ def replay_in(folder: Path) -> Replay:
     """Return a replay of a directory or report. Raises HashellError if it has no scheduler inputs."""
     replay = Replay(stored_records(folder))
     if not replay.inputs:
-        raise failed(f"{folder} holds no saved policy inputs (pe-input-N, pe-warn-N, pe-error-N)", reason="no-history")
+        raise failed(
+            f"{folder} contains no saved scheduler inputs (pe-input-N, pe-warn-N, pe-error-N)", reason="no-history"
+        )
     return replay

@@ -14,24 +14,24 @@ _WIDTH = 24  # width in columns of the time axis, which ends when the last resou
 
 # {about} is the step's subject, and {be} is "is" or "are" to match.
 _TEXTS = {
-    Stage.LAST: "last sign of {about}",
-    Stage.MISSED: "{about} {be} missed",
-    Stage.FORMED: "new ring without {about}",
-    Stage.SILENT: "{about} {be} silent for certain (lease)",
-    Stage.TOLD: "the nodes are told",
+    Stage.LAST: "{about} last seen",
+    Stage.MISSED: "{about} {be} missing (token timeout)",
+    Stage.FORMED: "new membership without {about}",
+    Stage.SILENT: "{about} {be} blocked (lease expired)",
+    Stage.TOLD: "nodes are notified",
     Stage.NO_QUORUM: "no quorum: nothing is started",
     Stage.DC: "is the new DC",
-    Stage.ORDERED: "starts {about}, as planned beforehand",
-    Stage.DECIDED: "decides as the DC",
+    Stage.ORDERED: "starts {about} (precomputed plan)",
+    Stage.DECIDED: "starts a transition as DC",
     Stage.STARTED: "{about} {be} up",
     Stage.PROMOTED: "{about} {be} promoted",
     Stage.STOPPED: "{about} {be} stopped",
-    Stage.FAILED: "{about} does not start",
-    Stage.CONDEMNED: "asks to fence {about}",
+    Stage.FAILED: "{about} failed to start",
+    Stage.CONDEMNED: "requests fencing of {about}",
     Stage.FENCED: "{about} {be} fenced",
     Stage.NOT_FENCED: "{about} could not be fenced",
-    Stage.SPARED: "{about} is not fenced, as it is back",
-    Stage.CONFIRMED: "somebody confirms that {about} is off",
+    Stage.SPARED: "{about} rejoined, fencing cancelled",
+    Stage.CONFIRMED: "{about} is manually confirmed down",
     Stage.BACK: "{about} {be} back",
 }
 
@@ -77,7 +77,7 @@ def _headline(loss: Loss, up: Sequence[Step]) -> str:
     if not names:
         unknown = f", as far as is known without the logs of {', '.join(loss.unheard)}" if loss.unheard else ""
         return f"{lost} on {_moment(loss)}{sure}; nothing was started elsewhere{unknown}"
-    what = f"{names[0]} was down for" if len(names) == 1 else f"{len(names)} services were down for up to"
+    what = f"{names[0]} was down for" if len(names) == 1 else f"{len(names)} resources were down for up to"
     less = f"; less if it ran on {' or '.join(loss.unheard)} meanwhile, whose log is missing" if loss.unheard else ""
     return f"{what} {max(map(loss.away, names)):.2f} s on {_moment(loss)}: {lost}{sure}{less}"
 
@@ -87,7 +87,7 @@ def _lines(loss: Loss, resources: Collection[str]) -> list[str]:
     end = up[-1].after if up else 0.0
     lines = [_headline(loss, up), ""]
     if gone := loss.quorum_gone():
-        lines.insert(1, f"the quorum was lost after {gone.after:.2f} s, and nothing came up since: see `status`")
+        lines.insert(1, f"quorum was lost after {gone.after:.2f} s, and nothing has started since: see `status`")
     if loss.cause:
         lines.insert(1, f"{loss.cause['node']} was fenced because {describe_failure(loss.cause)}")
     width = max(len(step.who) for step in loss.steps)

@@ -51,9 +51,9 @@ def events_between(old: Board, new: Board, when: float, cib: etree._Element | No
 
 def _fencing(event: FencingEvent, when: float) -> Event:
     words = {"success": "succeeded", "failed": "FAILED", "pending": "began"}.get(event.state, event.state)
-    text = f"fencing ({event.action}) of {event.target} {words}, asked for by {event.origin}"
+    text = f"fencing ({event.action}) of {event.target} {words}, requested by {event.origin}"
     if event.by_hand:
-        text = f"{event.target} {event.done}, on {event.origin}: no device has switched it off"
+        text = f"{event.target} {event.done}, on {event.origin}: no fence device was used"
     elif event.reason:
         text += f": {event.reason}"
     event_id = EventId.FENCING_CONFIRMED if event.by_hand else _FENCING.get(event.state, EventId.FENCING_REQUESTED)
@@ -119,7 +119,7 @@ def _resources(old: Board, new: Board, when: float, cib: etree._Element | None) 
             yield _report_resource(
                 when,
                 name,
-                f"{name} {'has a problem' if r.problem else 'is well again'}: {', '.join(r.flags()) or r.state}",
+                f"{name} {'has a problem' if r.problem else 'has recovered'}: {', '.join(r.flags()) or r.state}",
                 r.problem,
             )
         elif was.managed != r.managed:

@@ -134,7 +134,7 @@ class Frames:
             del self._rest[: end + 1]
             yield self._read(text) if text.strip() else None
         if len(self._rest) > MOST_BYTES:
-            raise self._strange("more than 64 MiB without an end")
+            raise self._strange("a frame exceeds 64 MiB")
 
     def _read(self, text: bytes) -> etree._Element:
         try:
@@ -143,4 +143,4 @@ class Frames:
             raise self._strange(text[:120].decode("utf-8", "replace").strip()) from None
 
     def _strange(self, what: str) -> HashellError:
-        return HashellError(Refused(what=f"what {self._sender} sends", reason=f"it is no look at a cluster: {what}"))
+        return HashellError(Refused(what=f"data from {self._sender}", reason=f"not a valid cluster status: {what}"))

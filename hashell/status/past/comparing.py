@@ -39,10 +39,10 @@ def state_at(inputs: Sequence[PeInput], when: float) -> State | None:
     after = next((one for one in inputs if one.when >= when - 0.5), None)
     before = next((one for one in reversed(inputs) if one.when < when - 0.5), None)
     if after is not None and (after.when <= when + _PROMPT or before is None):
-        return State(read_input(after.path), f"as the cluster decided on it at {stamp(after.when)} ({after.name})")
+        return State(read_input(after.path), f"input of the transition at {stamp(after.when)} ({after.name})")
     if before is None:
         return None
-    words = f"as the cluster had decided it at {stamp(before.when)} ({before.name})"
+    words = f"expected outcome of the transition at {stamp(before.when)} ({before.name})"
     return State(outcome_of(read_input(before.path)), words)
 
 
@@ -63,9 +63,9 @@ def outcome_of(cib: etree._Element) -> etree._Element:
 def compared(old: State, new: State) -> list[str]:
     """Return lines describing the status changes between two states, followed by a configuration diff."""
     before, after = (replace(build_board(state.cib), version=(0, 0, 0)) for state in (old, new))
-    lines = ["Before", f"  {old.words}", "After", f"  {new.words}", "", "What is another way"]
-    lines += [f"  {event.text}" for event in events_between(before, after, 0.0)] or ["  nothing: all runs where it ran"]
-    return [*lines, "", "Configuration", *(difference(old.cib, new.cib) or ["  the same"])]
+    lines = ["Before", f"  {old.words}", "After", f"  {new.words}", "", "Status changes"]
+    lines += [f"  {event.text}" for event in events_between(before, after, 0.0)] or ["  none"]
+    return [*lines, "", "Configuration", *(difference(old.cib, new.cib) or ["  unchanged"])]
 
 
 def difference(old: etree._Element, new: etree._Element) -> list[str]:

@@ -43,24 +43,24 @@ def _sections(past: Past, moment: Moment, fencing: FencingEvent | None) -> Itera
         yield from _decision(records, next((one for one in inputs if str(one.path) == moment.place), followed))
         return
     if moment.kind is Kind.CHANGE:
-        yield "What was changed", _changed(inputs, followed)
+        yield "Configuration changes", _changed(inputs, followed)
     elif fencing is not None:
         yield "Why", [headline(fencing), *story_of(fencing, records)]
     elif moment.event == EventId.NODE_LOST:
-        yield "What happened then", _loss(past, moment)
+        yield "Failover", _loss(past, moment)
     if followed is not None:
-        yield "What the cluster did about it", _plan(followed)
+        yield "Resulting actions", _plan(followed)
     yield "Log", _around(past, moment)
 
 
 def _decision(records: Records, one: PeInput | None) -> Iterator[Section]:
     if one is None:
-        yield "What was decided", ["its input is not there any more"]
+        yield "Scheduled actions", ["the scheduler input is no longer available"]
         return
-    yield "What was decided", _plan(one)
+    yield "Scheduled actions", _plan(one)
     log, ended = TransitionLog(records.lines()).of(one.name, one.when)
     steps = [str(line) for line in log if is_step(line)]
-    yield "What came of it", steps + ([f"{stamp(log[-1].when)} done"] if ended else [])
+    yield "Results", steps + ([f"{stamp(log[-1].when)} done"] if ended else [])
 
 
 def _plan(one: PeInput) -> list[str]:
@@ -74,7 +74,7 @@ def _changed(inputs: list[PeInput], followed: PeInput | None) -> list[str]:
     """Return the configuration diff between the input `followed` and the previous one."""
     place = inputs.index(followed) if followed is not None else 0
     if not place:
-        return ["the configuration of before is not kept here"]
+        return ["the previous configuration is not available"]
     try:
         return difference(*(read_input(one.path) for one in inputs[place - 1 : place + 1]))
     except HashellError as error:

@@ -62,14 +62,14 @@ class Service:
         inputs = self._past.records.inputs()
         states = [_state(inputs, end) for end in asked["ends"]]
         if states[0] is None or states[1] is None:
-            yield "No decision of that time is in the records that could be read: the node that was DC then keeps them."
+            yield "No scheduler input from that time is available. Inputs are stored on the node that was DC."
         else:
             yield from compared(states[0], states[1])
 
 
 def _state(inputs: Any, end: dict[str, Any]) -> State | None:
     """Return the state for one side of a comparison, given as a time or as the current CIB."""
-    return State(parse(end["cib"].encode()), "as it is now") if "cib" in end else state_at(inputs, end["when"])
+    return State(parse(end["cib"].encode()), "current state") if "cib" in end else state_at(inputs, end["when"])
 
 
 def _plain(value: object) -> object:

@@ -13,15 +13,16 @@ _LOSSY = 0.02
 _SLOW = 0.1  # fraction of the token timeout that one token rotation may take
 _SMALL_MTU = 1000
 _IGNORED = {
-    "key": "{n} packets signed with another key came in: copy one authkey to all nodes and reload",
-    "duplicate-id": "{n} packets came from another machine that uses a node id of this ring: give it an id of its own",
-    "unknown-node": "{n} packets came from nodes that are not in the nodelist here: end a machine that was removed, "
-    "with `cluster stop` there, and delete its corosync.conf; if none was, bring that to one state on all nodes",
-    "source": "{n} packets came from addresses that are no node's: another cluster uses this network and port",
-    "magic": "{n} packets were of another protocol, or encrypted: compare transport and crypto settings of all nodes",
+    "key": "received {n} packets signed with a different key: copy the same authkey to all nodes and reload",
+    "duplicate-id": "received {n} packets from a host with a duplicate node id: give it a unique id",
+    "unknown-node": "received {n} packets from nodes that are not in this node's nodelist: on a removed node, "
+    "run `cluster stop` and delete corosync.conf; otherwise make corosync.conf identical on all nodes",
+    "source": "received {n} packets from unknown addresses: another cluster uses this network and port",
+    "magic": "received {n} packets with a different protocol or encryption: compare the transport and "
+    "crypto settings of all nodes",
 }
 # Message for a node that keeps failing to join.
-IN_VAIN = "{} runs, but gets into no ring with this node: not all nodes hear each other"
+IN_VAIN = "{} is running but cannot join this node's membership: not all nodes can reach each other"
 
 
 def advice(view: RingView) -> str:
@@ -42,7 +43,7 @@ def advice(view: RingView) -> str:
         words = rule(view)
         if words:
             return words
-    return f"the ring is well: {len(view.members)} of {len(view.names)} nodes, nothing lost"
+    return f"the ring is healthy: {len(view.members)} of {len(view.names)} nodes, no significant packet loss"
 
 
 def _explain_absence(view: RingView) -> str:
@@ -54,12 +55,12 @@ def _stall(view: RingView) -> str:
     if stalls is None or not stalls.count or stalls.since > _RECENT or stalls.last < view.token / 4:
         return ""
     remedy = {
-        "the machine was suspended": "do not suspend or migrate it live while it is in the cluster",
-        "others had the processor": "give it a processor more, or keep other work off it",
-        "the process was stopped": "find out who stops it (a debugger, a hypervisor, a full disk)",
-    }.get(stalls.cause, "see what it did in its log")
+        "the machine was suspended": "do not suspend or live-migrate it while it is in the cluster",
+        "others had the processor": "add a CPU or reduce other load",
+        "the process was stopped": "find out what pauses it (a debugger, a hypervisor, a full disk)",
+    }.get(stalls.cause, "check its log")
     bridged = "" if stalls.last < view.token else f", longer than the token timeout of {view.token:.1f} s"
-    return f"this node did not run for {stalls.last:.1f} s{bridged}: {stalls.cause}; {remedy}"
+    return f"this node stalled for {stalls.last:.1f} s{bridged}: {stalls.cause}; {remedy}"
 
 
 def _words(view: RingView, link: LinkView) -> str:
@@ -72,11 +73,11 @@ def _down(view: RingView) -> str:
         return ""
     here = [link for link in view.links if link.number == down[0].number]
     if len(here) > 1 and len(down) == len(view.links):
-        start = f"`hashell cluster start {view.name(down[0].node)}` starts one that is off"
-        return f"no other node answers: {start}; if they run, look at this node's own cable, address and firewall"
+        start = f"`hashell cluster start {view.name(down[0].node)}` starts that node if it is stopped"
+        return f"no other node answers: {start}; if they are running, check this node's cable, address and firewall"
     if len(here) > 1 and not any(link.connected for link in here):
-        return f"link {down[0].number} is down to every node: look at this node's own cable, address and firewall"
-    return f"{_words(view, down[0])} is down: check that node, the cable between, and UDP in the firewalls"
+        return f"link {down[0].number} is down to every node: check this node's cable, address and firewall"
+    return f"{_words(view, down[0])} is down: check that node, the cabling, and that firewalls allow UDP"
 
 
 def _shut_out(view: RingView) -> str:
@@ -85,7 +86,9 @@ def _shut_out(view: RingView) -> str:
     name = view.shut_out[0]
     down = [link for link in view.links if not link.connected and view.name(link.node) == name]
     if down:
-        return f"{IN_VAIN.format(name)}; {_words(view, down[0])} is down: check the cable and UDP in the firewalls"
+        return (
+            f"{IN_VAIN.format(name)}; {_words(view, down[0])} is down: check the cabling and that firewalls allow UDP"
+        )
     return f"{IN_VAIN.format(name)}; `hashell corosync status` on each of them shows which link is down"
 
 
@@ -100,16 +103,18 @@ def _missing(view: RingView) -> str:
     gone = [node for node in view.names if node not in view.members]
     if not gone:
         return ""
-    return f"{', '.join(map(view.name, gone))} {'are' if len(gone) > 1 else 'is'} not in the ring: start it there"
+    return (
+        f"{', '.join(map(view.name, gone))} {'are' if len(gone) > 1 else 'is'} not in the ring: start the cluster there"
+    )
 
 
 def _loss(view: RingView) -> str:
     lossy = [link for link in view.links if link.loss is not None and link.loss > _LOSSY]
     if lossy:
         worst = max(lossy, key=lambda link: link.loss or 0.0)
-        return f"{_words(view, worst)} loses {100 * (worst.loss or 0):.0f} % of its packets: look at cable and switch"
+        return f"{_words(view, worst)} loses {100 * (worst.loss or 0):.0f} % of its packets: check cable and switch"
     if view.sent > 1000 and view.retransmitted > view.sent * _LOSSY:
-        return f"{view.retransmitted} messages had to be sent again: the network of the ring loses packets"
+        return f"{view.retransmitted} messages were retransmitted: the cluster network is losing packets"
     return ""
 
 
@@ -118,18 +123,18 @@ def _slow(view: RingView) -> str:
     if not slow:
         return ""
     worst = max(slow, key=lambda link: link.latency or 0.0)
-    text = f"{(worst.latency or 0) * 1000:.0f} ms there and back over {_words(view, worst)}"
-    return f"{text} is much for a token timeout of {view.token:.1f} s: `hashell corosync tune` proposes another"
+    text = f"the round trip of {(worst.latency or 0) * 1000:.0f} ms on {_words(view, worst)}"
+    return f"{text} is long for a token timeout of {view.token:.1f} s: `hashell corosync tune` suggests a better one"
 
 
 def _mtu(view: RingView) -> str:
     small = [link for link in view.links if link.connected and 0 < link.mtu < _SMALL_MTU]
-    return f"{_words(view, small[0])} carries only {small[0].mtu} bytes a packet: look for a tunnel" if small else ""
+    return f"{_words(view, small[0])} has an MTU of only {small[0].mtu} bytes: check for a tunnel" if small else ""
 
 
 def _unsteady(view: RingView) -> str:
     if view.gathers_in_a_row > 5:
-        return "the nodes cannot agree on a ring: is UDP between all of them open in both directions?"
+        return "the nodes cannot agree on a membership: check that UDP is open between all of them in both directions"
     if view.tokens_lost > 3:
-        return f"the token was lost {view.tokens_lost} times: `hashell corosync tune` looks for a better timeout"
+        return f"the token was lost {view.tokens_lost} times: `hashell corosync tune` suggests a better timeout"
     return ""

@@ -22,10 +22,14 @@ def translate_errors() -> Iterator[None]:
         if error.errno in (errno.EACCES, errno.EPERM):
             hint = "run as root, or with haclient as the primary group: newgrp haclient"
             refused = CommandFailed(
-                message="the ring of this node: permission denied", hint=hint, reason="permission-denied"
+                message="cannot connect to this node's membership daemon: permission denied",
+                hint=hint,
+                reason="permission-denied",
             )
             raise HashellError(refused, exit_code=ExitCode.INSUFFICIENT_PRIV) from None
-        raise HashellError(NotConnected(where="the ring of this node", reason=str(error.strerror or error))) from None
+        raise HashellError(
+            NotConnected(where="this node's membership daemon", reason=str(error.strerror or error))
+        ) from None
     except (CorosyncError, TimeoutError) as error:
         message = f"the membership daemon refused the request: {error}"
         raise failed(message, "see: corosync log", reason="corosync-config-rejected") from None

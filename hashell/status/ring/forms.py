@@ -21,16 +21,16 @@ def status_text(view: RingView) -> str:
         lines.append(f"  {view.name(node)} ({node}): {view.state(node)}")
         lines += [f"    {_link_text(link)}" for link in view.links if link.node == node]
     if view.rotation:
-        lines.append(f"the token takes {view.rotation * 1000:.1f} ms round the ring")
+        lines.append(f"token rotation time: {view.rotation * 1000:.1f} ms")
     if view.late:
-        lines.append(f"this node got to run {view.late * 1000:.1f} ms late at worst within the last hour")
+        lines.append(f"worst scheduling delay on this node in the last hour: {view.late * 1000:.1f} ms")
     if view.late:
         lines.append(token_text(view))
     if view.stalls and view.stalls.count:
         stalls = view.stalls
         lines.append(
-            f"this node did not run {stalls.count} times, {stalls.longest:.1f} s at most, last "
-            f"{stalls.last:.1f} s, {_ago(stalls.since)} ago: {stalls.cause}"
+            f"stalls on this node: {stalls.count}, longest {stalls.longest:.1f} s, last {stalls.last:.1f} s, "
+            f"{_ago(stalls.since)} ago: {stalls.cause}"
         )
     for kind, count in view.ignored.items():
         if kind not in _EVERYDAY:
@@ -42,12 +42,10 @@ def status_text(view: RingView) -> str:
 def token_text(view: RingView) -> str:
     """Describe whether the token timeout is fixed or tuned automatically."""
     if view.false_alarms is None:
-        return (
-            "the token timeout is the one of corosync.conf; `hashell help Token` tells how the ring chooses it itself"
-        )
+        return "the token timeout is set in corosync.conf; `hashell help Token` explains automatic tuning"
     return (
-        "the ring chooses its token timeout itself (hashell_token: auto); "
-        f"false alarms within a day: {view.false_alarms}"
+        "the token timeout is tuned automatically (hashell_token: auto); false alarms within a day: "
+        f"{view.false_alarms}"
     )
 
 
@@ -94,17 +92,17 @@ def _plain(value: object) -> str:
 def tune_text(proposal: Proposal) -> str:
     lines = [f"because {reason}" for reason in proposal.reasons]
     if not proposal.changes:
-        return "\n".join([f"token: {proposal.current} ms stays as it is", *lines])
+        return "\n".join([f"token: keep {proposal.current} ms", *lines])
     lines.insert(
         0,
-        f"token: {proposal.token} ms instead of {proposal.current} ms "
-        f"({proposal.effective / 1000:.2f} s with the nodes of this ring)",
+        f"token: {proposal.token} ms instead of {proposal.current} ms ({proposal.effective / 1000:.2f} s effective "
+        "for this cluster size)",
     )
     options = {"token": proposal.token, **({"token_coefficient": 0} if proposal.flatten else {})}
     if proposal.retransmits != 4:
         options["token_retransmits_before_loss_const"] = proposal.retransmits
     lines += [
-        "to have it on all nodes, type on one of them:",
+        "to apply this to all nodes, run on one of them:",
         *(f"    hashell corosync set totem.{name} {value}" for name, value in options.items()),
         "    hashell corosync push",
         "    hashell corosync reload",

@@ -75,22 +75,22 @@ class LeaseView:
 
     def advice(self) -> str:
         """Return the text that accompanies the remedy, with {} in place of the command."""
-        return "{} tells what helps" if self.state == "muted" and self.stale else "{} changes that"
+        return "{} shows how to fix it" if self.state == "muted" and self.stale else "{} changes that"
 
     def text(self) -> str:
         """Describe the lease state and its consequence in one sentence."""
         why = f": {self.reason}" if self.reason else ""
         if self.state == "muted":
-            return f"this node is mute at {' '.join(self.stale) or 'its floating addresses'}{why}"
+            return f"this node is blocked from sending from {' '.join(self.stale) or 'its virtual IPs'}{why}"
         if self.state == "held" and self.reason == _OUTVOTED:
-            return f"this node's lease has run out: its floating addresses are {self.reason}"
+            return "this node's lease has expired: its virtual IPs are blocked until it rejoins a majority"
         if self.reason == "maintenance-mode=true":
             return f"this node has no lease, and nothing is started elsewhere if it is lost{why}"
         if not self.held:
-            return f"this node has no lease, so all its services wait until it is fenced{why}"
+            return f"this node has no lease, so its resources fail over only after fencing{why}"
         if not self.spare:
-            return "this node has a lease, but one more loss ends the quorum: then all services stop"
-        return "this node has a lease: services that keep no data start elsewhere before it is fenced"
+            return "this node has a lease, but another node failure would cause loss of quorum and stop all resources"
+        return "this node has a lease: stateless resources can fail over before it is fenced"
 
 
 def uses_dlm(query: CibQuery) -> bool:
@@ -124,7 +124,7 @@ def _against(cib: _Element) -> tuple[str, str]:
     maintained = left.get("name") == "maintenance"
     state = "in maintenance" if maintained else "not managed"
     if owner is None:
-        return f"all that is configured is {state}", ""
+        return f"all resources are {state}", ""
     id = owner.get("id")
     return f"{id} is {state}", f"resource maintenance {id} off" if maintained else f"resource manage {id}"
 

@@ -56,7 +56,7 @@ def propose(view: RingView) -> Proposal:
     """Return the smallest token timeout that covers the measured delays."""
     current = round(view.configured_token * 1000)
     if view.late and view.minutes < ENOUGH:
-        text = f"the ring here has measured for {view.minutes} min so far: after {ENOUGH} min it can tell"
+        text = f"this node has only {view.minutes} min of measurements, and a proposal needs {ENOUGH} min"
         return Proposal(current, _RETRANSMITS, round(view.token * 1000), current, (text,))
     nodes = max(2, len(view.names))
     # Without scheduling delay data, assume a busy host that needs a longer timeout.
@@ -67,8 +67,8 @@ def propose(view: RingView) -> Proposal:
     if retransmits != _RETRANSMITS:
         need = least * retransmits / _RETRANSMITS
         demands.append(_Demand(need, need, f"{100 * loss:.1f} % of the packets of a link are lost"))
-    kind = "that runs its ring in time" if view.late else "at work"
-    demands.append(_Demand(least, least, f"{least:.1f} s is the least for a machine {kind}"))
+    kind = "with low scheduling delay" if view.late else "under load"
+    demands.append(_Demand(least, least, f"{least:.1f} s is the minimum for a node {kind}"))
     flatten = bool(view.late and view.coefficient and nodes > 2)
     growth = max(0, nodes - 2) * view.coefficient
     raised, kept = max(demand.usual for demand in demands), max(demand.worst for demand in demands)
@@ -80,21 +80,21 @@ def propose(view: RingView) -> Proposal:
     demands.sort(key=lambda demand: (-demand.usual, -demand.worst))
     reasons = (*(demand.text for demand in demands), _basis(view))
     if wanted > raised:
-        single = f"the worst single event below needs {kept:.1f} s, and it is not lowered beyond that"
-        reasons = (single + (": ask again an hour after it" if view.minutes else ""), *reasons)
+        single = f"the worst single event below needs {kept:.1f} s, so the timeout is not lowered further"
+        reasons = (single + (": try again an hour after that event" if view.minutes else ""), *reasons)
     return Proposal(round(token * 1000), retransmits, round((token + extra) * 1000), current, reasons, flatten)
 
 
 def _demands(view: RingView, nodes: int) -> Iterator[_Demand]:
     if view.late:
         usual, worst = (_LATE_MARGIN * late + 2 * view.rotation for late in (view.late_usual, view.late))
-        often = f"this node got to run at most {view.late_usual * 1000:.1f} ms late in nearly every minute"
+        often = f"this node's scheduling delay was usually at most {view.late_usual * 1000:.1f} ms"
         yield _Demand(usual, worst, f"{often}, and {view.late * 1000:.1f} ms at worst")
     if view.stalls and view.stalls.longest:
         need = view.stalls.longest * _STALL_MARGIN
-        text = f"this node once did not run for {view.stalls.longest:.1f} s ({view.stalls.cause})"
+        text = f"this node once stalled for {view.stalls.longest:.1f} s ({view.stalls.cause})"
         if need > MOST:
-            text += f"; no timeout below {MOST:.0f} s bridges that: mend the cause"
+            text += f"; no timeout below {MOST:.0f} s covers that: fix the cause"
         yield _Demand(0.0, min(need, MOST), text)
     measured = [link for link in view.links if link.latency]
     if measured:
@@ -102,7 +102,7 @@ def _demands(view: RingView, nodes: int) -> Iterator[_Demand]:
         slow = max(link.latency_usual or link.latency or 0.0 for link in measured)
         slowest = max(link.latency_max or link.latency or 0.0 for link in measured)
         usual, worst = (max(average, _SLOW_ROUNDS * nodes / 2 * trip) for trip in (slow, slowest))
-        text = f"packets took at most {slow * 1000:.1f} ms there and back in nearly every minute"
+        text = f"the round trip time was usually at most {slow * 1000:.1f} ms"
         yield _Demand(usual, worst, f"{text}, and {slowest * 1000:.1f} ms at worst")
 
 
@@ -114,5 +114,5 @@ def _retransmits(loss: float) -> int:
 
 def _basis(view: RingView) -> str:
     if view.minutes:
-        return f"that is what the ring here measured in the last {view.minutes} min; a single event raises nothing"
-    return "that is what Corosync has counted since it was started; it does not tell how late it got to run"
+        return f"these measurements cover the last {view.minutes} min; a single event never raises the timeout"
+    return "these are Corosync's counters since it started; it does not report scheduling delays"

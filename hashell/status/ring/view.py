@@ -64,7 +64,7 @@ class LinkView:
         parts = [] if self.loss is None else [f"loss {100 * self.loss:.1f} %"]
         parts += [] if self.latency is None else [f"round trip {self.latency * 1000:.2f} ms"]
         parts += [f"mtu {self.mtu}"] if self.mtu else []
-        return parts + ([f"{self.downs} times down"] if self.downs else [])
+        return parts + ([f"down {self.downs} times"] if self.downs else [])
 
 
 @dataclass(frozen=True)

@@ -26,13 +26,13 @@ _TEXTS = {
     "Stop": ("stops{at}", "stop{at}"),
     "Start": ("starts{to}", "start{to}"),
     "Move": ("moves{to}", "move{to}"),
-    "Migrate": ("moves{to} without a stop", "move{to} without a stop"),
+    "Migrate": ("live-migrates{to}", "live-migrate{to}"),
     "Restart": ("restarts", "restart"),
     "Recover": ("restarts{to}", "restart{to}"),
-    "Reload": ("takes its new parameters", "take their new parameters"),
+    "Reload": ("reloads its parameters", "reload their parameters"),
     "Promote": ("is promoted{to}", "are promoted{to}"),
     "Demote": ("is demoted{at}", "are demoted{at}"),
-    "Re-promote": ("is demoted for a moment{at}", "are demoted for a moment{at}"),
+    "Re-promote": ("is briefly demoted{at}", "are briefly demoted{at}"),
 }
 
 
@@ -73,18 +73,18 @@ def effects(
         text = _TEXTS[kind][len(names) > 1].format(**place)
         said.append(f"{listed(names, whole)} {text}{', too' if not mine and kind in theirs else ''}")
     more = len(said) - _SENTENCES
-    return said if more <= 1 or whole else [*said[:_SENTENCES], f"and {more} changes more"]
+    return said if more <= 1 or whole else [*said[:_SENTENCES], f"and {more} more changes"]
 
 
 def unmoved(present: _Element) -> list[str]:
     """Return the message for a change without effects. Without quorum, it covers only the local partition."""
-    return ["no service stops or moves" + " in this half of the cluster" * (present.get("have-quorum") == "0")]
+    return ["no service stops or moves" + " in this partition" * (present.get("have-quorum") == "0")]
 
 
 def _noticed(present: _Element, wanted: _Element, plan: Plan) -> Iterator[str]:
     """Yield the effects that clients notice: outages and interruptions of services with an IP address."""
     sides = unserved(present, wanted, plan.stopped, plan.disturbed)
-    for services, what in zip(sides, ("no longer served", "interrupted for a moment")):
+    for services, what in zip(sides, ("no longer served", "briefly interrupted")):
         if known := [service for service in services if "(" in service]:
             yield f"{listed(known)} {'is' if len(known) == 1 else 'are'} {what}"
 

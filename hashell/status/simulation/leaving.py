@@ -83,11 +83,11 @@ def _rests_for_good(cib: Cib, node: str) -> bool:
 def left_running(cib: Element, nodes: Collection[str]) -> str:
     """Describe the risk from resources left running on stopped `nodes`, without a final period, or return ""."""
     if doubled := freed_by_stop(cib, nodes):
-        return f"{' '.join(doubled)} would go on running in maintenance, and without fencing be started elsewhere too"
+        return f"{' '.join(doubled)} would keep running in maintenance and, without fencing, also be started elsewhere"
     if fenced := fenced_by_stop(cib, nodes):
         return (
-            f"{fenced[0]} would be fenced: its maintenance ends with its stop, and services go on there; "
-            f"`node maintenance {fenced[0]}` lasts"
+            f"{fenced[0]} would be fenced: stopping it ends its transient maintenance while resources still run "
+            f"there; `node maintenance {fenced[0]}` makes it permanent"
         )
     return ""
 
@@ -120,13 +120,13 @@ def check_leaves_nothing(cib: Element, node: str) -> None:
     check_nothing_left(cib, node)
     if kept := kept_on(cib, [node]):
         raise failed(
-            f"{' '.join(kept)} would go on running on {node}, and be started elsewhere too",
-            "have the cluster manage them first: `status` tells how",
+            f"{' '.join(kept)} would keep running on {node} and also be started elsewhere",
+            "make them managed first: `status` shows how",
             reason="resource-unmanaged",
         )
 
 
-def unseen(cib: Element, nodes: Sequence[str], then: str = "what runs there stops") -> str:
+def unseen(cib: Element, nodes: Sequence[str], then: str = "those resources will stop") -> str:
     """Return a warning that unreachable `nodes` may be active in another partition, or "" if this one has quorum.
 
     `then` describes the consequence if they are.
@@ -135,7 +135,7 @@ def unseen(cib: Element, nodes: Sequence[str], then: str = "what runs there stop
     away = [name for name in nodes if name not in heard]
     if not away or (heard and is_true(cib.get("have-quorum"))):
         return ""
-    return f"{' '.join(away)} may be serving, as there is no quorum here: look there first, or {then}"
+    return f"{' '.join(away)} may be running resources, as this partition has no quorum: check there first, or {then}"
 
 
 def in_standby(cib: Element, nodes: Sequence[str]) -> Leaving:

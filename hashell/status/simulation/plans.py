@@ -153,7 +153,9 @@ def _possible(plan: Plan, working_set: WorkingSet) -> Plan:
         for one in plan.nodes
     ]
     changes = [
-        each._replace(blocked=True, reason=f"as nothing fences {each.origin} (blocked)") if each.origin in why else each
+        each._replace(blocked=True, reason=f"as {each.origin} cannot be fenced (blocked)")
+        if each.origin in why
+        else each
         for each in plan.changes
     ]
     return Plan(tuple(nodes), tuple(changes))

@@ -73,7 +73,7 @@ class Simulation:
 
     @property
     def model(self) -> WorkingSet:
-        assert self._model is not None, "status comes first"
+        assert self._model is not None, "call status() first"
         return self._model
 
     @property

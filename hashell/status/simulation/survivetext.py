@@ -54,7 +54,7 @@ def table_lines(survival: Survival, ranked: list[Outcome], width: int = 0) -> li
     if harmless:
         others = "In the other case" if harmless == 1 else f"In the other {harmless} cases"
         nothing = f"{others} nothing" if harmful else "Nothing"
-        lines += ["", f"{nothing} has to move: at most what failed is restarted where it is."]
+        lines += ["", f"{nothing} has to move: at most the failed resource restarts in place."]
     if harmful:
         lines += ["", f"Worst: {_words(ranked[-1])}"]
     return lines
@@ -116,8 +116,8 @@ def _words(outcome: Outcome) -> str:
     if outcome.fewer:
         parts.append(f"{_names([unit for unit, _, _ in outcome.fewer])} would have fewer instances")
     if not parts and outcome.unfenced:
-        return f"{outcome.loss.text()}: nothing fences {_names(outcome.unfenced)}."
-    why = f", because nothing fences {_names(outcome.unfenced)}" if outcome.unfenced else ""
+        return f"{outcome.loss.text()}: {_names(outcome.unfenced)} cannot be fenced."
+    why = f", because {_names(outcome.unfenced)} cannot be fenced" if outcome.unfenced else ""
     why = why if outcome.quorum else ", because quorum is lost"
     return f"{outcome.loss.text()}: {'; '.join(parts)}{why}."
 

@@ -61,7 +61,7 @@ def _answer(cib: etree._Element, loss: Loss, lease: LeaseView | None = None, rin
     ids = [integer_of(state, "id") for state in lost.iterfind("status/node_state") if state.get("uname") in silent]
     outcome = survival.outcome(loss)
     if outcome.unfenced:
-        said = [f"nothing fences {listed(outcome.unfenced)}: what runs there starts nowhere else"]
+        said = [f"{listed(outcome.unfenced)} cannot be fenced: its resources do not fail over"]
     else:
         said = effects(present, lost, silent=ids, whole=True)
     said += _ended(survival, outcome)
@@ -86,11 +86,11 @@ def _ended(survival: Survival, outcome: Outcome) -> Iterator[str]:
     }
     down = [unit for unit in outcome.down if not unit.endswith(PROMOTED) and unit not in stopped]
     if down:
-        yield f"{listed(down, whole=True)} {'runs' if len(down) == 1 else 'run'} on no node then"
+        yield f"{listed(down, whole=True)} {'stays' if len(down) == 1 else 'stay'} down"
     for unit in outcome.down:
         name = unit.removesuffix(PROMOTED)
         if name != unit and name not in outcome.down:
-            yield f"{name} is promoted nowhere then"
+            yield f"{name} is left without a promoted instance"
 
 
 def _takeovers(survival: Survival, outcome: Outcome, lease: LeaseView) -> Iterator[str]:

@@ -18,9 +18,9 @@ INCIDENT = "incident"
 _SOFT = ("score", "tie", "stickiness", "target-role", "stop-all", Kind.CLONE_MAX, Kind.CAPACITY, AVOIDED)
 # Labels for remedies that do not remove their cause, by command prefix.
 _PURPOSES = {
-    "resource constraints ": "to see the rules",
-    "resource move ": "to have it there",
-    "corosync status": "to see who is heard",
+    "resource constraints ": "to list the constraints",
+    "resource move ": "to move it there",
+    "corosync status": "to check connectivity",
 }
 
 
@@ -89,7 +89,7 @@ class Explanation:
     def in_short(self) -> str:
         """Return the first answer and its chain of decisive causes on one line."""
         if not self.answers:
-            return f"nothing is known of {self.resource or self.node}"
+            return f"no information about {self.resource or self.node}"
         parts, causes = [self.answers[0].text], self.answers[0].causes
         while causes:
             parts.append(causes[0].text)
@@ -101,7 +101,11 @@ class Explanation:
 
         `called` renders a shell command for the front end.
         """
-        found = [f"{' '.join(self.unseen)} may be serving: this is only how it looks from here."] if self.unseen else []
+        found = (
+            [f"{' '.join(self.unseen)} may be running resources: this is only the view of the local partition."]
+            if self.unseen
+            else []
+        )
         for answer in self.answers:
             # An incident ends in quoted output, to which punctuation would seem to belong.
             found.append(answer.text + ("" if answer.question == INCIDENT else ":" if answer.causes else "."))
@@ -117,7 +121,9 @@ def _write(cause: Cause, indent: str, found: list[str], called: Callable[[str], 
     if cause.first:
         found.append(f"{indent}    first: {advised(cause.first, called)}")
     if cause.remedy:
-        purpose = next((words for start, words in _PURPOSES.items() if cause.remedy.startswith(start)), "to lift it")
+        purpose = next(
+            (words for start, words in _PURPOSES.items() if cause.remedy.startswith(start)), "to change this"
+        )
         found.append(f"{indent}    {'next' if cause.kind == 'next' else purpose}: {called(cause.remedy)}")
     for deeper in cause.because:
         _write(deeper, indent + "    ", found, called)

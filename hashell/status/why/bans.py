@@ -50,7 +50,7 @@ def _not_allowed(case: Case, rsc: Resource, node: Node) -> Cause:
         kind="opt-in",
         node=node.name,
         id=case.option("symmetric-cluster"),
-        text=f"no location constraint lets {top} run on {node.name}, and symmetric-cluster=false demands one",
+        text=f"no location constraint lets {top} run on {node.name}, and symmetric-cluster=false requires one",
         remedy=f"configure location allow-{top}-{node.name} {top} 0: {node.name}",
     )
 
@@ -70,7 +70,7 @@ def location_name(case: Case, id: str) -> tuple[str, str]:
 def going_down(constraint: str, node: Node) -> Cause | None:
     """Return the cause for an internal ban that represents a stop begun before the node joined, otherwise None."""
     ground = banned_for(constraint)
-    text = f"{ground} is still going down on {node.name}; the cluster goes on by itself afterwards"
+    text = f"{ground} is still stopping on {node.name}; the cluster continues automatically afterwards"
     return Cause(kind="action", node=node.name, text=text) if ground else None
 
 
@@ -83,7 +83,7 @@ def _location(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -
         text = f"the rule of a location constraint keeps it off {node.name} ({rule})"
     remedy = constraint_remedy(case, id, rsc)
     if rsc.fence_device and targets_of(case.original, rsc.xml_id()) == [node.name]:
-        text, remedy = f"{text}, and rightly: it is there to fence that node", ""
+        text, remedy = f"{text}, as intended: it is that node's fence device", ""
     return [Cause(kind=entry.kind, id=id, node=node.name, value=-INF, text=text, remedy=remedy)]
 
 
@@ -130,7 +130,7 @@ def _orphan(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> 
     return [
         Cause(
             kind=entry.kind,
-            text="it is not configured any more, only its history is left",
+            text="it is orphaned: it was removed from the configuration but still has history",
             remedy=f"resource refresh {rsc.id}",
         )
     ]
@@ -143,7 +143,7 @@ def _lock(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -> li
             kind=entry.kind,
             id=case.option("shutdown-lock"),
             node=node.name,
-            text=f"it is kept for {home}, which was shut down (shutdown-lock)",
+            text=f"it is locked to {home}, which was shut down (shutdown-lock)",
             remedy=f"resource refresh {rsc.id} {home}",
         )
     ]
@@ -165,7 +165,7 @@ def _exclusive(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) 
             kind=entry.kind,
             id=id,
             node=node.name,
-            text=f"only nodes with a resource-discovery=exclusive constraint may run it, {node.name} has none",
+            text=f"only nodes with a resource-discovery=exclusive constraint may run it, and {node.name} has none",
             remedy=f"configure location allow-{top.id}-{node.name} {top.id} "
             f"resource-discovery=exclusive 0: {node.name}",
         )
@@ -178,7 +178,7 @@ def _colocation(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int)
         return []
     other = found.other
     if found.role and not found.place and placed(other):
-        text = f"{found.words}, and nowhere it is"
+        text = f"{found.words}, but no instance has that role"
         return [Cause(kind=entry.kind, id=found.id, because=_promotion(case, other), text=text)]
     if not found.wanted:
         return [found.cause(node, remedy=found.lift)]
@@ -203,7 +203,7 @@ def _incomplete(case: Case, found: Companion, there: list[Resource], node: Node,
     state, why = f"which is blocked on {node.name}", [cause for leaf in there for cause in case.unmanaged_causes(leaf)]
     part = next((leaf for leaf in found.other.leaves() if leaf.assigned_node is None), None)
     if not why and part is not None and depth < DEEPEST:
-        state, why = f"of which {part.display_id()} is stopped", case.stopped_causes(part, depth + 1)
+        state, why = f"whose member {part.display_id()} is stopped", case.stopped_causes(part, depth + 1)
     text = f"{found.words}, {state}" if why else found.words
     return Cause(kind=Kind.COLOCATION, id=found.id, text=text, because=tuple(why[:1]))
 
@@ -226,7 +226,7 @@ def _dependent(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) 
     if other is None or depth >= DEEPEST:
         return []
     if case.keeps_apart(entry, rsc):
-        text = f"{other.id}, which must not run with it, is better off on {node.name}"
+        text = f"{other.id}, which must not run with it, prefers {node.name}"
         return [
             Cause(kind=AVOIDED, id=entry.id, node=node.name, text=text, remedy=constraint_remedy(case, entry.id, rsc))
         ]
@@ -281,7 +281,7 @@ def _capacity(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -
     ]
     by = f" (used by {', '.join(users)})" if users else ""
     if not missing:
-        text = f"{node.name} has no room for it and what must run with it{by}"
+        text = f"{node.name} lacks the capacity for it and its colocated resources{by}"
         return [Cause(kind=entry.kind, node=node.name, text=text)]
     said = ", ".join(f"{name}: needs {need}, {free} left" for name, (need, free) in missing.items())
     name, (need, free) = next(iter(missing.items()))
@@ -292,7 +292,7 @@ def _capacity(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -
             kind=entry.kind,
             id=id,
             node=node.name,
-            text=f"{node.name} has no room for it{by}: {said}",
+            text=f"{node.name} lacks the capacity for it{by}: {said}",
             remedy=f"node utilization {node.name} set {name} {total}",
         )
     ]
@@ -328,7 +328,10 @@ def _clone_node_max(case: Case, rsc: Resource, entry: Entry, node: Node, depth: 
     most = clone.clone.clone_node_max
     return [
         Cause(
-            kind=entry.kind, id=id, node=node.name, text=f"{node.name} runs clone-node-max={most} of {clone.id} already"
+            kind=entry.kind,
+            id=id,
+            node=node.name,
+            text=f"{node.name} already runs the maximum number of instances of {clone.id} (clone-node-max={most})",
         )
     ]
 
@@ -343,7 +346,7 @@ def _ordering(case: Case, rsc: Resource, entry: Entry, node: Node, depth: int) -
             kind=entry.kind,
             id=case.ordering(first, rsc),
             because=deeper,
-            text=f"an instance of {first.id} has to be started on the same node before, and none is going to be",
+            text=f"an instance of {first.id} must start on the same node first, and none will",
         )
     ]
 
@@ -385,7 +388,7 @@ def _contribution(case: Case, rsc: Resource, entry: Entry, node: Node) -> Cause:
         text = f"{points} because it runs there (resource-stickiness)"
     elif entry.kind == Kind.LOCATION:
         id, rule = location_name(case, id)
-        text = f"{points} by a location constraint" + (f" with the rule {rule}" if rule else "")
+        text = f"{points} from a location constraint" + (f" with the rule {rule}" if rule else "")
     elif entry.kind == Kind.HEALTH:
         return health_cause(case, node, entry)
     elif entry.kind == Kind.COLOCATION:
@@ -399,7 +402,7 @@ def _contribution(case: Case, rsc: Resource, entry: Entry, node: Node) -> Cause:
         id, way = _shown(rsc, id), "is kept apart from it" if apart else "runs with it"
         text = f"{points} because {other}, which {way}, {wish}"
     elif entry.kind == Kind.PROMOTION_SCORE:
-        text = f"{points} by the promotion score that its agent set"
+        text = f"{points} from the promotion score that its agent set"
     else:
         text = f"{points} ({entry.kind})"
     return Cause(kind=entry.kind, id=id, node=node.name, value=value, text=text)

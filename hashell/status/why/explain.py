@@ -58,7 +58,7 @@ def explain_resource(
     node = case.node(node_name) if node_name else None
     answers: list[Answer] = []
     if rsc.removed and is_partial(cib):
-        text = f"{name} is not yours to see: access rules hide its configuration, and with that how it is"
+        text = f"the state of {name} is unknown: ACLs hide its configuration from you"
         return Explanation(resource=name, node=node_name, answers=(Answer(question="veiled", text=text),))
     clone = rsc if rsc.variant in (Variant.CLONE, Variant.BUNDLE) else None
     if clone is not None:
@@ -92,7 +92,7 @@ def _taken_over(case: Case, rsc: Resource) -> list[Answer]:
     up = [node.name for node in rsc.active_nodes if node.online and not node.unclean]
     if not lost or not up:
         return []
-    return [Answer(question="here", text=f"{rsc.display_id()} runs on {', '.join(up)} already")]
+    return [Answer(question="here", text=f"{rsc.display_id()} already runs on {', '.join(up)}")]
 
 
 def _state(case: Case, rsc: Resource) -> Answer:
@@ -106,7 +106,7 @@ def _state(case: Case, rsc: Resource) -> Answer:
         places = ", ".join(node.name for node in rsc.active_nodes)
         was = f"ran on {places} before its maintenance" if rsc.maintenance else f"runs on {places}"
         where = f"was on {places}, which is lost," if is_lost(rsc) else was if places else "is stopped"
-        state = "is blocked" if rsc.blocked else "is left alone"
+        state = "is blocked" if rsc.blocked else "is unmanaged"
         return Answer(
             question="unmanaged", text=f"{name} {where} and {state}", causes=tuple(unmanaged_causes(case, rsc))
         )
@@ -116,20 +116,20 @@ def _state(case: Case, rsc: Resource) -> Answer:
         text = f"{name} is stopped {'for now' if for_now else 'and stays stopped'}"
         if current is not None:
             stopping = rsc.pending_action == "stop" and begun(case, rsc)
-            text = stopping or f"{name} on {current.name} is to be stopped"
+            text = stopping or f"{name} on {current.name} must stop"
         return Answer(question="stopped", text=text + _stuck(rsc), causes=tuple(causes))
     blocked = start_hindrances(case, rsc)
     if blocked and (current is None or current is not target or not _stays(rsc)):
         if current is None:
-            text = f"{name} is stopped: it is to run on {target.name}, but cannot be started"
+            text = f"{name} is stopped: it is assigned to {target.name}, but cannot be started"
         else:
-            text = f"{name} on {current.name} is to be stopped"
+            text = f"{name} on {current.name} must stop"
             text += f" and cannot be started on {target.name}" if current is not target else ""
         return Answer(question="stopped", text=text, causes=tuple(blocked))
     if current is None:
         return Answer(
             question="starts",
-            text=f"{said}; if it runs nowhere, it is started on {target.name}"
+            text=f"{said}; if it is stopped, it will be started on {target.name}"
             if (said := probed(case, rsc))
             else f"{name} is stopped and is going to be started on {target.name}",
             causes=tuple(here_causes(case, rsc, target)),
@@ -161,10 +161,10 @@ def _staying(case: Case, rsc: Resource, node: Node) -> Answer:
     if change is not None and change.kind in ("Recover", "Restart", "Reload", "Re-promote"):
         causes = restart_causes(case, rsc)
         word = {
-            "Recover": "is recovered",
-            "Restart": "is restarted",
-            "Reload": "is reloaded",
-            "Re-promote": "is demoted and promoted again",
+            "Recover": "will be recovered",
+            "Restart": "will be restarted",
+            "Reload": "will be reloaded",
+            "Re-promote": "will be demoted and promoted again",
         }[change.kind]
         if rsc.failed:
             causes = [Cause(kind="failed", text=describe_last(case, rsc, node)), *causes]

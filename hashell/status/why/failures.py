@@ -42,17 +42,14 @@ def failure_causes(case: Case, rsc: Resource, entry: Entry, node: Node | None) -
     what = _describe(operation, where)
     id = (operation.get("id") or "") if operation is not None else entry.id
     if entry.kind == Kind.FAILED_STOP:
-        text = f"{what}, so whether it still runs there is not known"
+        text = f"{what}, so it may still be running there"
     elif entry.kind == Kind.FATAL_FAILURE:
-        text, said = f"{what}, an error that would be the same on every node", ""
+        text, said = f"{what}, a fatal error that prevents it from running on any node", ""
     elif entry.kind == Kind.ON_FAIL_STOP and rsc.remote_reconnect_ms:
-        text, said = (
-            f"{what}; it is tried again {rsc.remote_reconnect_ms // 1000} s after that (reconnect_interval)",
-            "",
-        )
+        text, said = (f"{what}; it is retried after {rsc.remote_reconnect_ms // 1000} s (reconnect_interval)", "")
         cleanup = f"resource refresh {name}"
     elif entry.kind == Kind.ON_FAIL_STOP:
-        text, said = f"{what}, and on-fail=stop wants it to stay stopped", ""
+        text, said = f"{what}, and on-fail=stop keeps it stopped", ""
     elif entry.kind == Kind.ON_FAIL_BLOCK:
         text = what
     else:
@@ -82,7 +79,7 @@ def repeated_failures(case: Case, rsc: Resource, node: Node | None = None) -> li
     for active in rsc.active_nodes:
         count, _ = failcount(case.ws, active, rsc)
         if node in (None, active) and 1 < count < INF:
-            cause = Cause(kind="failed", node=active.name, text=f"the last time {describe_last(case, rsc, active)}")
+            cause = Cause(kind="failed", node=active.name, text=f"most recently, {describe_last(case, rsc, active)}")
             said = f"{name_of(rsc)} has failed {count} times on {active.name}"
             answers.append(Answer(question="failures", text=said, causes=(cause,)))
     return answers
@@ -104,7 +101,7 @@ def _threshold(case: Case, rsc: Resource, node: Node, cleanup: str) -> Cause:
         first = _repair(failed, node, worst)
     else:
         times = "once" if count == 1 else f"{count} times"
-        text = f"{name} failed {times} on {node.name}, migration-threshold={limit} is reached"
+        text = f"{name} failed {times} on {node.name} and reached migration-threshold={limit}"
     remedy = cleanup if name == name_of(rsc) else f"resource cleanup {name} {node.name}"
     return Cause(kind=Kind.THRESHOLD, id=id, node=node.name, text=text, remedy=remedy, first=first, failed=name)
 
@@ -119,7 +116,7 @@ def _repair(operation: _Element | None, node: Node | None, rsc: Resource) -> str
         return f"install its agent{at}: apt-get install {package}"
     lasting = {
         "2": f"correct the parameters of {name}: `configure edit {name}`",
-        "4": f"give the agent the rights{at}",
+        "4": f"give the agent the required permissions{at}",
         "5": f"install what is missing{at}, or correct its parameters: `configure edit {name}`",
         "6": f"correct the parameters of {name}: `configure edit {name}`",
     }

@@ -58,7 +58,7 @@ def story_and_loss(event: FencingEvent, records: Records | None) -> tuple[list[s
         cib, when, reason, gone, promoted = decided
         # After a user's request or a known failure, the scheduler may have seen only the effect of the fencing.
         if event.by_cluster and not (is_done and event.reason):
-            said.append(f"before that, this had been seen: {reason}")
+            said.append(f"the scheduler's reason: {reason}")
         before = (loss for loss in losses(lines, Names.of(cib)) if loss.when <= moment + _LATER)
         loss = next((loss for loss in before if event.target in loss.nodes), None)
         if loss is not None and _was_back(loss, event.target, moment - _LATER, when):
@@ -66,12 +66,16 @@ def story_and_loss(event: FencingEvent, records: Records | None) -> tuple[list[s
         may_be_lost = loss is not None
         up = loss.taken_over() if loss is not None else []
         away = {step.about: f"{step.about} on {step.who} after {loss.away(step.about):.1f} s" for step in up if loss}
-        led = "was then to be promoted on {}" if is_done else "had to wait for it, to be promoted on {}"
+        led = (
+            "was then scheduled for promotion on {}"
+            if is_done
+            else "had to wait for fencing before its promotion on {}"
+        )
         said += [f"{name} {led.format(target)}" for name, target in promoted.items() if name not in away]
         said += _services(gone, away, is_done)
     seconds = fencing_seconds([line for line in lines if line.when <= moment + _LATER], event.target)
     if seconds is not None and is_done and not event.by_hand:
-        said.append(f"from the request to its end it took {seconds:.1f} s")
+        said.append(f"fencing took {seconds:.1f} s")
     return said, may_be_lost
 
 
@@ -85,10 +89,10 @@ def _was_back(loss: Loss, node: str, before: float, decided: float) -> bool:
 def _asked(event: FencingEvent) -> str:
     tool = event.client.partition(".")[0]
     if event.by_hand:
-        return f"somebody on {event.origin} said so, and no device has switched it off"
+        return f"a user on {event.origin} confirmed this; no fence device was used"
     if event.by_cluster:
-        return f"the cluster itself asked for it: {event.origin} led it then"
-    return f"somebody on {event.origin} asked for it" + (f", with {tool}" if tool else "")
+        return f"requested by the cluster, whose DC was {event.origin}"
+    return f"requested by a user on {event.origin}" + (f", with {tool}" if tool else "")
 
 
 def _decision(
@@ -127,11 +131,15 @@ def _services(gone: dict[str, str], away: dict[str, str], is_done: bool) -> Iter
     `is_done` is whether fencing succeeded. Only the logs show whether the following starts did.
     """
     if away:
-        yield f"services were up again: {listed(list(away.values()))}"
+        yield f"resources recovered: {listed(list(away.values()))}"
     for target in dict.fromkeys(gone.values()):
         names = [name for name, place in gone.items() if place == target and name not in away]
         if names and target:
-            sent = f"the cluster sent {listed(names)}" if is_done else f"{listed(names)} had to wait for it, to go"
+            sent = (
+                f"the cluster assigned {listed(names)}"
+                if is_done
+                else f"{listed(names)} had to wait for fencing before moving"
+            )
             yield f"{sent} to {target}"
         elif names:
-            yield f"{listed(names)} ran there and had nowhere to go"
+            yield f"{listed(names)} ran there, and no other node could take over"

@@ -105,7 +105,9 @@ def explain_fencing(failures: Sequence[Event], fencing: FencingEvent, board: Boa
     rule = f"{name} might still have been running" if action == "stop" else f"the {action} has on-fail=fence"
     offline = next((node for node in board.nodes if node.name == fencing.target and node.state == "offline"), None)
     remedy = offline.way_back() if offline else f"history resource {name}"
-    text = f"fix the cause on {fencing.target}" if offline else f"{fencing.target} is back, and can fail the same way"
+    text = (
+        f"fix the cause on {fencing.target}" if offline else f"{fencing.target} has rejoined, but the failure may recur"
+    )
     chain = _to_causes(f"{headline(fencing)}, because {rule}", _locate(name, board))
     return [*answers[:-1], replace(answers[-1], causes=(*chain, Cause(kind="next", text=text, remedy=remedy)))]
 

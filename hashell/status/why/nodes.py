@@ -72,32 +72,32 @@ def maintenance(case: Case, node: Node) -> Cause:
 def _unclean(case: Case, node: Node) -> Cause:
     fencing = next((a for a in case.ws.actions if a.task == "stonith" and a.node is node), None)
     reason = f" ({fencing.reason})" if fencing is not None and fencing.reason else ""
-    said = f"{node.name} is unclean{reason}: what runs there is not known"
+    said = f"{node.name} is unclean{reason} and may still be running resources"
     confirm = f"node clearstate {node.name}"
     devices = [leaf for top in case.ws.resources for leaf in top.leaves() if leaf.fence_device]
     failed = {operation.get("rsc_id") for operation in case.ws.failed}
     broken = [leaf.id for leaf in devices if leaf.id in failed]
     if case.ws.fencing_enabled and broken and not any(leaf.active_nodes and not leaf.failed for leaf in devices):
         name = broken[0]
-        text = f"{said}, and {name}, which is to fence it, does not run"
+        text = f"{said}; its fence device {name} is not running"
         return Cause(kind="unclean", node=node.name, text=text, remedy=f"why {name}")
     lack = lacks_at(case.original, case.ws.now.epoch()).get(node.name) if case.ws.fencing_enabled else None
     if lack is not None and lack.device and case.ws.quorate:
         remedy = f"resource {'constraints' if lack.barred else 'start'} {lack.device}"
-        return Cause(kind="unclean", node=node.name, text=f"{said}; it cannot be fenced, {lack}", remedy=remedy)
+        return Cause(kind="unclean", node=node.name, text=f"{said}; it cannot be fenced: {lack}", remedy=remedy)
     bare = lack is not None and not lack.device
     if fencing is not None and not fencing.optional and fencing.runnable and not bare:
-        return Cause(kind="unclean", node=node.name, text=f"{said}, it is being fenced (`status` tells if that fails)")
+        return Cause(kind="unclean", node=node.name, text=f"{said}; it is being fenced (`status` shows if that fails)")
     if not case.ws.fencing_enabled:
-        why, id = "; it cannot be fenced, fencing is off", case.option("stonith-enabled")
+        why, id = "; it cannot be fenced: fencing is disabled", case.option("stonith-enabled")
     elif not case.ws.have_fencing:
-        why, id = "; it cannot be fenced, there is no fence device", ""
+        why, id = "; it cannot be fenced: there is no fence device", ""
     elif not case.ws.quorate:
-        why, id = "; without quorum the cluster does not fence it by itself", ""
+        why, id = "; the cluster does not fence it without quorum", ""
     elif lack is not None and lack.cause:
-        why, id = f"; it cannot be fenced, {lack}", ""
+        why, id = f"; it cannot be fenced: {lack}", ""
     else:
-        why, id = "; it cannot be fenced, no fencing device is for it" if bare else "", ""
+        why, id = "; it cannot be fenced: no fencing device covers it" if bare else "", ""
     if not case.ws.quorate:  # the other partition may be healthy and running the resources
         return Cause(kind="unclean", node=node.name, id=id, remedy="corosync status", text=f"{said}{why}")
     return Cause(
@@ -105,7 +105,7 @@ def _unclean(case: Case, node: Node) -> Cause:
         node=node.name,
         id=id,
         remedy=confirm,
-        text=f"{said}{why} (make sure it is off before you confirm that)",
+        text=f"{said}{why} (make sure it is powered off before clearing its state)",
     )
 
 

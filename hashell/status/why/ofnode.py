@@ -68,7 +68,7 @@ def explain_node(
         causes = [Cause(kind="health", node=name, text=f"{name} is not healthy: {shown}", remedy=remedy)]
     if causes:
         here = _services(case, node) if node.online and not node.unclean else []
-        said = f"{name} takes no services" + (f", and still has {', '.join(here)}" if here else "")
+        said = f"{name} does not accept resources" + (f", and still has {', '.join(here)}" if here else "")
         answers.append(Answer(question="state", text=said, causes=tuple(causes)))
     elif node.remote is not None and not node.remote.active_nodes:
         answers.append(Answer(question="state", text=f"{name} is not connected yet"))
@@ -101,6 +101,6 @@ def _fenced(event: FencingEvent, records: Records | None, *, remote: bool, with_
     said = headline(event) + (f" ({event.reason})" if event.reason and with_reason else "")
     story, may_be_lost = story_and_loss(event, records)
     if may_be_lost and not remote:
-        said += f"; `history failover {event.target}` tells which services were down, and for how long"
+        said += f"; `history failover {event.target}` shows which resources were down and for how long"
     causes = tuple(Cause(kind="fencing", text=text) for text in story)
     return Answer(question="fencing", text=said, causes=causes)

@@ -64,12 +64,12 @@ def here_causes(case: Case, rsc: Resource, node: Node, depth: int = 0) -> list[C
 
 
 def _tie(case: Case, rsc: Resource, node: Node, best: Node, score: int) -> str:
-    equal = f"{node.name} and {best.name} are as good (score {score_text(score)})"
+    equal = f"{node.name} and {best.name} have the same score ({score_text(score)})"
     if node in rsc.active_nodes:
-        return f"{equal}, and it runs on {node.name} already"
+        return f"{equal}, and it already runs on {node.name}"
     if case.ws.placement_strategy == "balanced" and rsc.utilization:
-        return f"{equal}, {node.name} has more capacity left"
-    return f"{equal}, {node.name} had fewer resources or comes first by name"
+        return f"{equal}, but {node.name} has more capacity left"
+    return f"{equal}, but {node.name} had fewer resources or comes first by name"
 
 
 def _below(case: Case, rsc: Resource, node: Node) -> list[Cause]:
@@ -79,7 +79,10 @@ def _below(case: Case, rsc: Resource, node: Node) -> list[Cause]:
     if best is None:
         return []
     own, rival = score_on(rsc, node), score_text(score_on(rsc, best))
-    text = f"{node.name} has the highest score, {score_text(own)}; {best.name} has {rival}, and below 0 it runs nowhere"
+    text = (
+        f"{node.name} has the highest score, {score_text(own)}; {best.name} has {rival}, and a negative score "
+        "excludes a node"
+    )
     against = tuple(below_causes(case, rsc, best)[:2])
     return [Cause(kind="score", node=node.name, value=own, text=text, because=against)]
 
@@ -88,7 +91,7 @@ def _only_node(case: Case, rsc: Resource, node: Node) -> list[Cause]:
     """Explain that no other node is allowed, giving the decisive ban for each."""
     others = [n for n in case.ws.nodes if n is not node and (node.is_pacemaker_remote() or not n.is_pacemaker_remote())]
     if not others:
-        return [Cause(kind="only-node", node=node.name, text=f"{node.name} is the only node there is")]
+        return [Cause(kind="only-node", node=node.name, text=f"{node.name} is the only node")]
     each = [sorted(hindrances(case, rsc, other), key=_is_of_another)[:1] for other in others]
     if not all(each):
         return []
@@ -98,7 +101,7 @@ def _only_node(case: Case, rsc: Resource, node: Node) -> list[Cause]:
     found = list(alike.values())
     if any(_is_of_another(cause) and follows(cause) for cause in found):
         return found
-    both = " and what has to run with it" if any(map(_is_of_another, found)) else ""
+    both = " and its colocated resources" if any(map(_is_of_another, found)) else ""
     text = f"{node.name} is the only node that can run it{both} now"
     return [Cause(kind="only-node", node=node.name, text=text, because=tuple(found))]
 

@@ -65,7 +65,7 @@ def _promoted(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
         best = max(rivals, key=lambda other: other.promotion_priority)
         text += f", that of {_where(best)} is {score_text(best.promotion_priority)}"
     else:
-        text += ", no other instance can be promoted"
+        text += ", and no other instance can be promoted"
     return [
         Cause(
             kind="promotion-score",
@@ -113,7 +113,7 @@ def _scores(case: Case, rsc: Resource, instance: Resource) -> list[Cause]:
                         id=id,
                         node=node.name,
                         value=entry.score,
-                        text=f"{sign}{score_text(entry.score)} by a location constraint for the promoted role{by}",
+                        text=f"{sign}{score_text(entry.score)} from a location constraint for the promoted role{by}",
                     )
                 )
     for written in case.facts(instance, Kind.PROMOTED_WITH):

@@ -38,9 +38,9 @@ def unmanaged_causes(case: Case, rsc: Resource) -> list[Cause]:
     found: list[Cause] = []
     for entry in case.facts(rsc, Kind.ON_FAIL_BLOCK):
         for cause in failure_causes(case, rsc, entry, entry.node):
-            hands = "so the cluster touches it no more until you have looked after it"
+            hands = "so the cluster takes no further action on it until you clean it up"
             if "stop" in cause.text and not case.ws.fencing_enabled:
-                hands = "and without fencing nobody can be sure that it is down"
+                hands = "and without fencing the cluster cannot be sure that it has stopped"
             found.append(replace(cause, text=f"{cause.text}, {hands}", first=""))
     for entry in case.facts(rsc, Kind.TICKET_FREEZE):
         found.append(ticket_cause(case, rsc, entry.id))
@@ -55,7 +55,7 @@ def unmanaged_causes(case: Case, rsc: Resource) -> list[Cause]:
                 found.append(
                     Cause(
                         kind=cause.kind,
-                        text=f"{cause.text}: stop it by hand on all but one, then clean up",
+                        text=f"{cause.text}: stop it manually on all but one node, then clean up",
                         remedy=f"resource refresh {name_of(each)}",
                     )
                 )
@@ -76,7 +76,7 @@ def unmanaged_causes(case: Case, rsc: Resource) -> list[Cause]:
             Cause(
                 kind=Kind.ORPHAN,
                 id=case.option("stop-orphan-resources"),
-                text="it is not configured any more, and stop-orphan-resources=false lets it run",
+                text="it was removed from the configuration, but stop-orphan-resources=false keeps it running",
             )
         )
     return shortest_first(found)
@@ -86,7 +86,7 @@ def no_fence_device(case: Case) -> Cause:
     return Cause(
         kind=Kind.NO_FENCING,
         id=case.option("stonith-enabled"),
-        text="fencing is on, but there is no fence device: nothing is started until one is configured",
+        text="fencing is enabled, but there is no fence device: nothing is started until one is configured",
         remedy="configure primitive fencing stonith:AGENT params …",
     )
 

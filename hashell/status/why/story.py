@@ -89,10 +89,10 @@ def resource_story(
     story.add(
         "Failures",
         [
-            f"{stamp(f.when)} {f.operation} on {f.node}: {f.result}" + (f", it said: {f.reason}" if f.reason else "")
+            f"{stamp(f.when)} {f.operation} on {f.node}: {f.result}" + (f", reason: {f.reason}" if f.reason else "")
             for f in failures
         ]
-        + [f"its log there: {log}" for log in dict.fromkeys(f.log for f in failures) if log],
+        + [f"log on that node: {log}" for log in dict.fromkeys(f.log for f in failures) if log],
     )
     for failure in failures:
         story.add(
@@ -124,7 +124,7 @@ def _arrival(shot: Snapshot, name: str) -> list[str]:
     fenced = [
         f"{e.target} {e.done}" for e in shot.board.fencing if e.state == "success" and 0 <= came - e.when <= _TAKEN_OVER
     ]
-    return [f"{name} came to {places[0]} on {stamp(came)}, after {fenced[0]}"] if fenced else []
+    return [f"{name} started on {places[0]} on {stamp(came)}, after {fenced[0]}"] if fenced else []
 
 
 def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs, records: Records | None = None) -> Story:
@@ -138,13 +138,13 @@ def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs, records: Re
         "UNCLEAN": "it may still run resources: it has to be fenced before they start elsewhere",
         "offline": "it is not in the cluster",
         "pending": joining("it", view.puts_down),
-        "standby": "it takes nothing over until it is online again",
-        "maintenance": "its resources are left alone",
+        "standby": "it accepts no resources until it is online again",
+        "maintenance": "its resources are not managed or monitored",
     }
     state = view.state + (f": {what[view.state]}" if view.state in what else "")
     lines = [f"{state} (id {view.id}{', the DC' if view.dc else ''})"]
     if view.ill:
-        lines.append(f"not healthy, so that it takes nothing over: {view.ill}")
+        lines.append(f"unhealthy, so it accepts no resources: {view.ill}")
         story.help_with(view.cure)
     story.add("State", lines)
     story.add(
@@ -170,7 +170,7 @@ def node_story(shot: Snapshot, name: str, logs: LogReader = no_logs, records: Re
     story.add(
         "Fencing",
         [
-            f"{stamp(f.when)} {f.action} {f.state}{f' by {f.delegate}' if f.delegate else ''}, asked for by "
+            f"{stamp(f.when)} {f.action} {f.state}{f' by {f.delegate}' if f.delegate else ''}, requested by "
             f"{f.client}@{f.origin}{': ' + f.reason if f.reason else ''}"
             for f in events
         ],

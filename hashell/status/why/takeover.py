@@ -36,9 +36,9 @@ def _not_taken_over(cib: _Element, name: str, *, spare: bool) -> str:
     if top is None or len(nodes) != 1:
         return ""
     if not any(leaf.managed for leaf in top.leaves()):
-        return "is not started elsewhere when its node is lost, for as long as it is left alone"
+        return "is not started elsewhere when its node is lost, as long as it is unmanaged"
     if spare and survival.outcome(Loss(nodes=(*nodes,))).has_no_place_for(top):
-        return "stays down when its node is lost: no other node may take it now"
+        return "stays down when its node is lost: no other node can currently run it"
     return ""
 
 

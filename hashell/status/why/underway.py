@@ -32,7 +32,7 @@ def begun(case: Case, rsc: Resource) -> str:
     if not since:
         return said
     most = Timeouts(case.ws.cib, case.ws.now).of(base_name(rsc.xml_id()), task)
-    return f"{said} since {clock(since, case.ws.now.epoch())}, which may take {most // 1000} s"
+    return f"{said} (since {clock(since, case.ws.now.epoch())}, timeout {most // 1000} s)"
 
 
 def _way(migration: _Element | None) -> str:
@@ -44,7 +44,7 @@ def _way(migration: _Element | None) -> str:
 def probed(case: Case, rsc: Resource) -> str:
     """Describe the resource's pending probes, or return "" if there are none."""
     nodes = [node.name for node in case.ws.nodes if node.online and _pending(case, rsc, node, "monitor") is not None]
-    return f"nobody knows yet if {rsc.display_id()} runs: it is being probed on {' '.join(nodes)}" if nodes else ""
+    return f"the state of {rsc.display_id()} is not known yet: it is being probed on {' '.join(nodes)}" if nodes else ""
 
 
 def _pending(case: Case, rsc: Resource, node: Node, task: str) -> _Element | None:

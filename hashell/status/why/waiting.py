@@ -54,7 +54,7 @@ def quorum_cause(case: Case, policy: str) -> Cause:
     return Cause(
         kind="quorum",
         id=id,
-        text=f"there is no quorum, {said} (no-quorum-policy={policy})",
+        text=f"there is no quorum, so {said} (no-quorum-policy={policy})",
         remedy=f"cluster start {stopped.name}" if stopped is not None else "corosync status" if away else "",
     )
 
@@ -113,7 +113,7 @@ def _blocker(case: Case, action: Action, cause: Action, colocation: str, depth: 
             id=id,
             because=tuple(deeper[:1]),
             remedy=lift,
-            text=f"{first.display_id()} has to be {state} before, and that cannot be done",
+            text=f"{first.display_id()} has to be {state} first, which is not possible",
         )
     ]
 
@@ -127,7 +127,7 @@ def _gate(case: Case, action: Action, gate: Action, depth: int) -> list[Cause]:
                 kind="ordering",
                 id=id,
                 remedy=f"configure delete {id}",
-                text=f"{gate.required_runnable_before} instances have to be started before, too few can be",
+                text=f"{gate.required_runnable_before} instances have to start first, but too few can",
             )
         ]
     if gate.task == "stonith" and gate.node is not None:
@@ -208,7 +208,7 @@ def _own_restart_causes(case: Case, rsc: Resource) -> list[Cause]:
             found.append(
                 Cause(
                     kind="failed",
-                    text=f"{inside.display_id()}, which it holds, has failed",
+                    text=f"{inside.display_id()}, which it contains, has failed",
                     remedy=f"resource cleanup {inside.display_id()}",
                 )
             )

@@ -34,8 +34,10 @@ class ClusterCollector:
         self._source = source
 
     def collect(self) -> Iterator[GaugeMetricFamily]:
-        success = GaugeMetricFamily(PREFIX + "scrape_success", "Whether a part could be read", labels=["collector"])
-        duration = GaugeMetricFamily(PREFIX + "scrape_duration_seconds", "How long that took", labels=["collector"])
+        success = GaugeMetricFamily(PREFIX + "scrape_success", "Whether a collector succeeded", labels=["collector"])
+        duration = GaugeMetricFamily(
+            PREFIX + "scrape_duration_seconds", "Duration of a collector's run", labels=["collector"]
+        )
         readers = self._find_readers()
         if "drbd" in readers:
             yield drbd.collect_split_brains()

@@ -46,10 +46,10 @@ def pacemaker_families(facts: Facts) -> Iterator[GaugeMetricFamily]:
         moment = 0.0
     yield _plain("pacemaker_config_last_change", "When the configuration was last changed, epoch seconds", moment)
     board = facts.board()
-    yield _told("problems", "What `hashell status` says needs attention", problems_of(board))
+    yield _told("problems", "Number of problems that `hashell status` reports", problems_of(board))
     yield _told(
         "notices",
-        "What is down, unwatched or without a spare on purpose, and warnings about the configuration",
+        "Number of notices that `hashell status` reports, such as disabled resources and configuration warnings",
         notices_of(board),
     )
 
@@ -107,7 +107,7 @@ def _fail_counts(found: Metrics) -> Iterator[GaugeMetricFamily]:
     )
     limits = GaugeMetricFamily(
         PREFIX + "pacemaker_migration_threshold",
-        "Failures that make a resource leave a node",
+        "Fail count that bans a resource from a node",
         labels=["node", "resource"],
     )
     for one in found.fail_counts:
@@ -152,8 +152,8 @@ def corosync_families(ring: RingView) -> Iterator[GaugeMetricFamily]:
 
 
 def _votes(ring: RingView, votes: Votes) -> Iterator[GaugeMetricFamily]:
-    yield _plain("corosync_quorate", "Whether the ring has quorum", float(votes.total >= votes.quorum > 0))
-    family = GaugeMetricFamily(PREFIX + "corosync_quorum_votes", "Votes of the ring", labels=["type"])
+    yield _plain("corosync_quorate", "Whether this partition has quorum", float(votes.total >= votes.quorum > 0))
+    family = GaugeMetricFamily(PREFIX + "corosync_quorum_votes", "Quorum vote counts", labels=["type"])
     for kind, value in (
         ("expected_votes", votes.expected),
         ("highest_expected", votes.expected),

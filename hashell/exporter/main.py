@@ -23,11 +23,11 @@ def build_parser() -> argparse.ArgumentParser:
         allow_abbrev=False,
         description="Prometheus metrics of the cluster under the names of ha_cluster_exporter, at /metrics.",
     )
-    parser.add_argument("-N", "--node", default="", help="the embedded node to talk to")
-    parser.add_argument("-x", "--file", metavar="FILE", default="", help="a CIB file in place of a cluster")
-    parser.add_argument("--host", default="0.0.0.0", help="the address to listen on (all)")
-    parser.add_argument("--port", type=int, default=PORT, help=f"the port to listen on ({PORT})")
-    parser.add_argument("--once", action="store_true", help="print the metrics and end")
+    parser.add_argument("-N", "--node", default="", help="the embedded node to connect to")
+    parser.add_argument("-x", "--file", metavar="FILE", default="", help="read a CIB file instead of a live cluster")
+    parser.add_argument("--host", default="0.0.0.0", help="the address to listen on (default: all)")
+    parser.add_argument("--port", type=int, default=PORT, help=f"the port to listen on (default: {PORT})")
+    parser.add_argument("--once", action="store_true", help="print the metrics once and exit")
     parser.add_argument(
         "--health",
         choices=("local", "all", "off"),
@@ -47,7 +47,7 @@ def main(argv: list[str]) -> int:
         from prometheus_client import CollectorRegistry, generate_latest
     except ModuleNotFoundError:
         how = install_command("prometheus_client")
-        print(f"error: the exporter needs prometheus_client, which this installs: {how}", file=sys.stderr)
+        print(f"error: the exporter needs prometheus_client; install it with: {how}", file=sys.stderr)
         return int(ExitCode.NOT_INSTALLED)
     from hashell.exporter.collector import ClusterCollector
     from hashell.exporter.health import HealthCollector

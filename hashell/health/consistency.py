@@ -54,7 +54,7 @@ def check_keys(context: Context) -> Iterator[Check]:
     """Compare the key files. A node with another key works until its next restart."""
     members = _select_hosts(context, "member", "voter")
     if members and context.conf and (path := find_authkey(context.settings, context.conf)):
-        yield from _conclude(context, "keys", list(compare_key(members, path)), "the nodes have one authkey")
+        yield from _conclude(context, "keys", list(compare_key(members, path)), "the nodes have the same authkey")
     if members and context.list_online("remote", "guest"):
         hosts = _select_hosts(context, "member", "remote")
         # No node has this file if the cluster uses certificates or another location.
@@ -80,7 +80,7 @@ def check_corosync_conf(context: Context) -> Iterator[Check]:
         at_once(hosts, Host.conf)  # `unlike` skips a file that cannot be read
         other = unlike(hosts)
         found = [Check("corosync-conf", State.PROBLEM, other.text(), other.remedy(), separator=": ")] if other else []
-        yield from _conclude(context, "corosync-conf", found, "the nodes have one corosync.conf")
+        yield from _conclude(context, "corosync-conf", found, "the nodes have the same corosync.conf")
 
 
 def check_releases(context: Context) -> Iterator[Check]:
@@ -96,7 +96,7 @@ def check_releases(context: Context) -> Iterator[Check]:
         return
     subject, product = ("the nodes", "hashell") if installed == answers else ("the nodes with hashell", "it")
     yield from _conclude(
-        context, "releases", found, f"{subject} have one release of {product}: {installed[0].installed}"
+        context, "releases", found, f"{subject} have the same release of {product}: {installed[0].installed}"
     )
 
 

@@ -55,16 +55,16 @@ def _check_encryption(connection: Connection, settings: NodeSettings) -> Iterato
             return
         is_exposed = conf.is_open()
     if is_exposed:
-        message = "the ring is OPEN: any host on its network can disturb the cluster"
+        message = "cluster traffic is UNAUTHENTICATED: any host on its network can disrupt the cluster"
         yield Check("encryption", State.PROBLEM, message, "see `help Encryption`")
     else:
-        yield Check("encryption", State.OK, "the ring is encrypted")
+        yield Check("encryption", State.OK, "cluster traffic is encrypted")
 
 
 def check_lease(context: Context) -> Iterator[Check]:
     """Report blocked and duplicate addresses. Having no lease is only a note: failover then waits for fencing."""
     if context.settings.embedded:
-        message = "these nodes share one machine, so they have no lease: all services wait until a lost one is fenced"
+        message = "embedded nodes share one host and have no lease: resources fail over only after fencing"
         yield Check("lease", State.NOTE, message)
     lease = context.connection.run(expected_lease(context.source)) if context.has_real_hosts else None
     if lease is None:
@@ -73,17 +73,17 @@ def check_lease(context: Context) -> Iterator[Check]:
     names = {node.id: node.name for node in context.board.nodes}
     for nodeid, address in lease.doubles:
         node = names.get(str(nodeid), f"node {nodeid}")
-        message = f"{node} has {address}, too, which the cluster has elsewhere"
+        message = f"duplicate IP address: {node} has {address}, which the cluster runs on another node"
         yield Check("lease", State.PROBLEM, message, "remove it with ip addr del", node)
     for address in lease.stale:
-        message = f"{address} is silent here, as this node was cut off"
+        message = f"traffic from {address} is blocked here, because this node was isolated"
         yield Check("lease", State.PROBLEM, message, _STALE_ADVICE.format(address), context.local_name)
     if lease.state != "muted":
         can_have_lease = len(names) + len(context.board.voters) > 2
         advice = f"`{lease.remedy()}` changes that" if lease.remedy() and can_have_lease else ""
         yield Check("lease", State.OK if lease.held else State.NOTE, lease.text(), advice)
     elif not lease.stale:
-        yield Check("lease", State.PROBLEM, lease.text(), f"`{lease.remedy()}` here ends it", context.local_name)
+        yield Check("lease", State.PROBLEM, lease.text(), f"run `{lease.remedy()}` on this node", context.local_name)
 
 
 def check_voter(connection: Connection, source: LiveSource) -> Iterator[Check]:
@@ -102,8 +102,8 @@ def check_voter(connection: Connection, source: LiveSource) -> Iterator[Check]:
             found.append(Check("status-node", State.PROBLEM, message, advice, name))
         found = conclude("status-node", found, "all nodes are in the ring")
     else:
-        message = f"this machine has no quorum, and does not hear {', '.join(lost) or 'enough votes'}"
-        advice = "`hashell status` there shows whether they serve, `corosync status` here whether they are reached"
+        message = f"this node has no quorum and cannot reach {', '.join(lost) or 'enough votes'}"
+        advice = "check their resources with `hashell status` there, and the links with `corosync status` here"
         yield Check("status-cluster", State.PROBLEM, message, advice)
     yield from found
     yield from _check_encryption(connection, source.settings)

@@ -74,7 +74,7 @@ class Report:
     def summarize(self) -> str:
         """Return the closing line of the report."""
         total, unknown = len(self.checks) - self.count(State.NOTE), self.count(State.UNKNOWN)
-        return f"{self.count(State.OK)} of {total} checks are good" + (f", {unknown} unknown" if unknown else "")
+        return f"{self.count(State.OK)} of {total} checks passed" + (f", {unknown} unknown" if unknown else "")
 
 
 def conclude(id: str, findings: Iterable[Check], message: str) -> list[Check]:

@@ -43,14 +43,14 @@ def check_health(connection: Connection, scope: Scope | None = None) -> Report:
         advice = f"on {' or '.join(others)}, `hashell cluster health` checks the resources, too"
         with translate_errors():
             checks = tuple(network.check_voter(connection, source))
-        return Report((*checks, Check("scope", State.NOTE, "this machine only votes", advice)))
+        return Report((*checks, Check("scope", State.NOTE, "this node only votes", advice)))
     return Report(tuple(run_checks(Context(connection, scope or Scope()))))
 
 
 def run_checks(context: Context) -> Iterator[Check]:
     """Yield the results of all checks. A check that fails is unknown, and does not prevent the others."""
     if context.board.partial:
-        message = "you may see a part of the cluster only, so its health is unknown"
+        message = "ACLs hide part of the cluster from you, so its health is unknown"
         yield Check("status-cluster", State.UNKNOWN, message, "see `help Security`")
         return
     is_isolated = context.is_live and context.scope.peers and not context.board.have_quorum

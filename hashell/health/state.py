@@ -18,8 +18,8 @@ from hashell.status.ring.lease import uses_dlm
 _HEALTHY = {
     "cluster": "there is a DC and quorum, and fencing is enabled",
     "node": "no node is lost",
-    "resource": "all resources run that should, and none has failed",
-    "constraint": "no constraint of move or ban is left over",
+    "resource": "all resources that should run are running, and none has failed",
+    "constraint": "no move or ban constraint is left over",
 }
 #: Boolean cluster options: the safe value, and the effect of the other one.
 _SAFEGUARDS = {

@@ -1,1 +1,1 @@
-"""The controller: it joins the nodes, and the one that is DC has the cluster's transitions carried out."""
+"""The cluster controller: elects the DC, joins nodes and executes transitions."""

@@ -1,7 +1,7 @@
-"""The state that the controller's parts share: who we are, what was decided, and the effects asked for so far.
+"""State shared by the controller's components: node identity, cluster state and pending effects.
 
-Every input method of the core opens a `Context` turn (`now` set, `out` emptied) and returns `out`. Parts talk to each
-other through `raise_input` (inputs of the state machine) and to the world through `emit`.
+Every input method of the core starts a turn (sets `now`, clears `out`) and returns `out`. Components signal each other
+through `raise_input` (state machine inputs) and request I/O through `emit`.
 """
 
 from __future__ import annotations
@@ -50,18 +50,20 @@ CibCallback = Callable[[int, etree._Element | None], None]
 
 
 class Context:
-    """Shared state of one controller. `now` is the time of the running turn in seconds of the monotonic clock;
-    `epoch` the time of day, epoch seconds, for what others read. A difference of times of day means nothing.
+    """Shared state of one controller.
+
+    `now` is the monotonic time of the current turn, in seconds. `epoch` is the wall-clock time, for timestamps that
+    other programs read; never use it to measure durations.
     """
 
     def __init__(self, node_id: int, name: str, feature_set: str = FEATURE_SET) -> None:
         self.node_id = node_id
         self.name = name
         self.feature_set = feature_set
-        self.kept = feature_set  #: what the cluster keeps to, for nodes of an older release
-        self.led_by = ""  #: the make of the last DC
+        self.kept = feature_set  # the cluster's feature set, limited by its oldest node
+        self.led_by = ""  # implementation of the last DC (hashell or Pacemaker)
         self.now = self.epoch = 0.0
-        self.mark = ""  #: tells this process from the others that the node has had
+        self.mark = ""  # distinguishes this process from the node's earlier controllers
         self.out: list[Effect] = []
         self.inputs: deque[tuple[str, Any]] = deque()
         self.state = State.STA
@@ -72,11 +74,11 @@ class Context:
         self.had_quorum = False
         self.quorum_grace = QuorumGrace()
         self.ring_id = ""
-        self.silent: frozenset[int] = frozenset()  #: the lost nodes that cannot speak at a floating address any more
-        self.leases = False  #: this ring gives leases
+        self.silent: frozenset[int] = frozenset()  # lost nodes whose fencing lease has expired
+        self.leases = False  # the membership daemon grants fencing leases
         self.questions = Questions()
         self.unwritten = UnwrittenAttributes()
-        self.held = ""  #: the reference of our own message that must come back before anything is begun; '' = go on
+        self.held = ""  # reference of the message to ourselves that must return before actions resume, or ''
         self.held_since = 0.0
         self._put_off: list[Callable[[], None]] = []
         self.peers = PeerTable()
@@ -97,7 +99,7 @@ class Context:
             self.kept = kept
 
     def fit(self, element: etree._Element) -> None:
-        """Give the node states in an element the form that all nodes of the cluster know."""
+        """Convert the node states in `element` to a format that all cluster nodes support."""
         if not knows(self.kept, TIMES):
             with_flags(element)
 
@@ -126,11 +128,11 @@ class Context:
         return peer is not None and peer.node_id in self.counted_silent
 
     def remote(self, name: str) -> RemoteNode | None:
-        """The remote node of that name. Where a member of the cluster has it, too, the member is meant."""
+        """Return the remote node called `name`, unless a cluster node has the same name."""
         return self.remotes.get(name) if self.peers.get(name) is None else None
 
     def identity(self, name: str, node_id: str = "") -> NodeIdentity | None:
-        """The cluster node or remote node of that name, or with that id; None for one that is not known."""
+        """Return the identity of a cluster or remote node, looked up by id or name, or None if it is unknown."""
         if peer := self.peers.by_id(node_id) if node_id else self.peers.get(name):
             return NodeIdentity(str(peer.node_id), peer.name)
         remote = self.remote(node_id or name)
@@ -155,7 +157,7 @@ class Context:
         return self._token
 
     def reference(self, task: str, sys_from: str) -> str:
-        """A new message reference: task, sender, epoch seconds, counter from 0."""
+        """Return a new message reference, made of task, sender, epoch seconds and a counter starting at 0."""
         self._reference += 1
         return make_reference(task, sys_from, self.epoch, self._reference - 1)
 
@@ -170,9 +172,9 @@ class Context:
         host: str | None = None,
         user: str = "hacluster",
     ) -> int:
-        """Ask the CIB manager for `user`; `done(rc, output)` is called in a later turn (never with DISCARD_REPLY).
+        """Send a CIB request as `user` and return its call id.
 
-        Returns the call id.
+        `done(rc, output)` is called in a later turn, except with DISCARD_REPLY.
         """
         if element is not None:
             self.fit(element)
@@ -198,7 +200,7 @@ class Context:
             self._deadlines[call] += seconds
 
     def overdue(self) -> list[tuple[int, CibCallback | None]]:
-        """Take out the requests that nobody answered in time (the answering node may be gone)."""
+        """Remove and return the CIB requests that timed out, for example because the answering node left."""
         late = [call for call, deadline in self._deadlines.items() if deadline <= self.now]
         found = [(call, self.answered(call)) for call in late]
         if self.pending_cib:
@@ -216,7 +218,7 @@ class Context:
         origin: str,
         extra: dict[str, str] | None = None,
     ) -> etree._Element:
-        """A request envelope (docs/reference/daemons.md 1.4)."""
+        """Build a request envelope (docs/reference/daemons.md 1.4)."""
         if sys_from in ("crmd", "dc"):
             extra = {**(extra or {}), MAKE: OURS, **({MARK: self.mark} if task in MARKED else {})}
         return Envelope(
@@ -233,12 +235,12 @@ class Context:
         self.emit(SendPeer(message, to, to_daemon))
 
     def reply(self, request: etree._Element, payload: etree._Element | None, origin: str) -> None:
-        """Answer a request, to a peer or to the local client it came from."""
+        """Send a reply to the peer or local client that made the request."""
         message = envelope.reply(request, payload, origin=origin, version=self.feature_set)
         self.deliver(message, request.get("src"))
 
     def deliver(self, message: etree._Element, host: str | None) -> None:
-        """Hand an answer to a local client, or send it to the node whose client it is for."""
+        """Deliver a reply to a local client, or forward it to the client's node."""
         if host and host.lower() != self.name.lower():
             self.send(message, to=host)
             return
@@ -248,5 +250,5 @@ class Context:
 
 
 def compatible(dc: str | None, joiner: str | None) -> bool:
-    """True when a node of feature set `joiner` may join a DC of feature set `dc` (docs/reference/daemons.md 1.4)."""
+    """Return whether a node with feature set `joiner` may join a DC with `dc` (docs/reference/daemons.md 1.4)."""
     return feature_set_compatible(dc or "", joiner or "")

@@ -68,9 +68,9 @@ from hashell.stack.wire.crmd.names import CONTROLLER_NAMES
 from hashell.stack.wire.pacemaker.envelope import is_envelope
 
 _TIMED_OUT = -110
-#: Seconds from which on a pause of this process is no everyday matter.
+# A process pause of at least this many seconds is logged as a warning.
 _LONG_PAUSE = 0.5
-#: Timers whose end is an input of the state machine.
+# Timers whose expiry is a state machine input.
 _TIMEOUTS = {
     "dc-deadtime": "DC_TIMEOUT",
     "integration": "INTEGRATED",
@@ -82,11 +82,13 @@ _TIMEOUTS = {
 
 
 class Controller(StateMachine):
-    """One node's controller as its daemon sees it. `now` of all inputs is seconds of the monotonic clock."""
+    """The controller's input methods, called by its daemon. `now` is always in monotonic seconds."""
 
     def start(self, now: float, registered: Mapping[str, AgentId] | None = None) -> list[Effect]:
-        """CIB manager, cluster and executor are connected: begin. `registered`: the agents of the executor's resources,
-        with which they may run since before the configuration named others."""
+        """Start the controller once the CIB manager, cluster layer and executor are connected.
+
+        `registered` maps the executor's resources to their agents, which may differ from those configured by now.
+        """
         self._turn(now)
         self.lrm.state.registered.update(registered or {})
         self.fencing.began = now
@@ -94,26 +96,26 @@ class Controller(StateMachine):
         return self._finish()
 
     def shutdown(self, now: float) -> list[Effect]:
-        """The supervisor wants us to end: have the resources moved away, then leave."""
+        """Begin a graceful shutdown: ask the DC to move the resources away, then exit."""
         self._turn(now)
         self.startup.stop()
         return self._finish()
 
     def peer_message(self, sender: str, message: etree._Element, now: float) -> list[Effect]:
-        """An envelope of the group `crmd`, with the sender's node name from the frame."""
+        """Handle a message from the controller on node `sender`."""
         self._turn(now)
         self.router.from_peer(sender, message)
         return self._finish()
 
     def client_request(self, client_id: str, message: etree._Element, now: float) -> list[Effect]:
-        """An envelope of a local IPC client."""
+        """Handle a request from a local IPC client."""
         self._turn(now)
         if is_envelope(message):
             self.router.from_client(client_id, message)
         return self._finish()
 
     def refuse(self, sender: str, message: etree._Element, now: float) -> list[Effect]:
-        """A request of a client, ours or that of `sender`, whose user may not have it done."""
+        """Reject an unauthorized request from a client on node `sender`, which may be this node."""
         self._turn(now)
         message.set("src", sender)
         self.router.refuse(message)
@@ -122,8 +124,11 @@ class Controller(StateMachine):
     def cpg_members(
         self, members: Sequence[Member], now: float, fallen: Collection[int] = (), resumed: Collection[int] = ()
     ) -> list[Effect]:
-        """The members of the controllers' group: node ids and names. The nodes `fallen` have left the ring, though they
-        may be back already. The controllers of the nodes `resumed` are back as the processes that left."""
+        """Handle a membership change of the controllers' process group.
+
+        The `fallen` nodes left the cluster membership, though they may be back already. The controllers of the
+        `resumed` nodes rejoined without having restarted.
+        """
         self._turn(now)
         before = self.ctx.peers.active_names()
         self.members.cpg(members, fallen, resumed)
@@ -139,14 +144,14 @@ class Controller(StateMachine):
             self.lease_recovery.returned()
 
     def node_list(self, nodes: Sequence[Member], now: float) -> list[Effect]:
-        """The node list of corosync.conf was changed."""
+        """Handle a change to the node list in corosync.conf."""
         self._turn(now)
         self.ctx.peers.listed(nodes)
         self._shorten_wait()
         return self._finish()
 
     def quorum(self, quorate: bool, ring_id: str, members: Sequence[Member], now: float) -> list[Effect]:
-        """The cluster's membership as the quorum service sees it; an empty first view is ignored."""
+        """Handle a membership update from the quorum service. An empty first update is ignored."""
         self._turn(now)
         before = self.ctx.peers.active_names()
         self.members.quorum(quorate, ring_id, members)
@@ -157,7 +162,7 @@ class Controller(StateMachine):
         return self._finish()
 
     def lease(self, state: str, silent: Collection[int], now: float) -> list[Effect]:
-        """What the ring says of leases after its members changed: our own, and which of the lost nodes are silent."""
+        """Handle a fencing lease update: this node's lease state, and the lost nodes whose lease has expired."""
         self._turn(now)
         self.ctx.leases = state in (HELD, MUTED)
         self.members.silence(silent)
@@ -169,7 +174,7 @@ class Controller(StateMachine):
         return self._finish()
 
     def cib_reply(self, call_id: int, rc: int, output: etree._Element | None, now: float) -> list[Effect]:
-        """The CIB manager answered; `rc` is 0 or a negative code."""
+        """Handle a reply from the CIB manager; `rc` is 0 or a negative error code."""
         self._turn(now)
         self._answered(self.ctx.answered(call_id), call_id, rc, output)
         self.scheduling.resume_after_updates()
@@ -182,7 +187,7 @@ class Controller(StateMachine):
             self.ctx.log("info", f"CIB request {call_id} failed with {rc}")
 
     def cib_changed(self, notification: etree._Element, now: float) -> list[Effect]:
-        """A `cib_diff_notify` of the CIB manager."""
+        """Handle a CIB change notification (`cib_diff_notify`)."""
         self._turn(now)
         diff = next(notification.iter("diff"), None)
         if diff is None or integer_of(notification, "cib_rc") < 0:
@@ -205,7 +210,7 @@ class Controller(StateMachine):
             self.results.take(findings(diff, self._expected_down, busy=busy))
         renewed = notification.get("cib_op") in ("cib_replace", "cib_erase")
         own = str(self.ctx.node_id)
-        # The CIB of a node that was away may have the values of our former life.
+        # The CIB of a returning node may hold our attributes from before we restarted.
         brought = renewed and notification.get("cib_clientname") in CONTROLLER_NAMES and brings_attributes(diff, own)
         if (brought or wipes_attributes(diff, own)) and not self.ctx.shutting_down:
             self.ctx.emit(AttrdRefresh(self.ctx.name))
@@ -227,21 +232,21 @@ class Controller(StateMachine):
             self.ctx.log("notice", failure.text, failure)
 
     def cib_saw_leave(self, node_ids: list[int], version: str, now: float) -> list[Effect]:
-        """The CIB manager had this version when it saw these nodes leave the ring."""
+        """Record the CIB version at which the CIB manager saw these nodes leave the membership."""
         self._turn(now)
         self.standing.left_at(node_ids, version)
         self.belated.look()
         return self._finish()
 
     def scheduler_reply(self, reference: str, graph: etree._Element | None, source: str, now: float) -> list[Effect]:
-        """A computed transition, or None when the scheduler could not; `source` is the saved input's path."""
+        """Handle the scheduler's transition graph (None on failure); `source` is the path of the saved input."""
         self._turn(now)
         if not (self.preparation.answered(reference, graph) or self.belated.answered(reference, graph)):
             self.scheduling.scheduled(reference, graph, source)
         return self._finish()
 
     def operation_result(self, done: Operation, now: float) -> list[Effect]:
-        """The executor completed an operation (again, for recurring ones)."""
+        """Handle an operation result from the local executor. Recurring operations report repeatedly."""
         self._turn(now)
         self.lease_recovery.result(done)
         self.lease_recovery.advance()
@@ -249,7 +254,7 @@ class Controller(StateMachine):
         return self._finish()
 
     def operation_refused(self, token: int, rc: int, reason: str, now: float) -> list[Effect]:
-        """The executor would not run the operation `token`."""
+        """Handle an executor's refusal to run the operation `token`."""
         self._turn(now)
         self.lrm.refused(token, rc, reason)
         self.hosting.refused(token, rc, reason)
@@ -257,14 +262,14 @@ class Controller(StateMachine):
         return self._finish()
 
     def operation_cancelled(self, token: int, rc: int, now: float) -> list[Effect]:
-        """The executor's answer to a CancelOperation."""
+        """Handle an executor's reply to a CancelOperation."""
         self._turn(now)
         self.lrm.cancelled(token, rc)
         self.hosting.cancelled(token, rc)
         return self._finish()
 
     def metadata(self, agent: AgentId, text: etree._Element | None, now: float) -> list[Effect]:
-        """An agent's metadata, or None when it has none."""
+        """Handle fetched agent metadata; `text` is None if the agent provides none."""
         self._turn(now)
         self.lrm.metadata(agent, text)
         self.hosting.metadata(agent, text)
@@ -272,7 +277,7 @@ class Controller(StateMachine):
         return self._finish()
 
     def fencing_result(self, token: int, ok: bool, has_device: bool, now: float) -> list[Effect]:
-        """The fencer's answer to a RequestFencing."""
+        """Handle the fencer's reply to a RequestFencing."""
         self._turn(now)
         self.fencing.result(token, ok, has_device)
         return self._finish()
@@ -280,7 +285,7 @@ class Controller(StateMachine):
     def fencing_notice(
         self, target: str, action: str, origin: str, ok: bool, now: float, late: FencingTiming | None = None
     ) -> list[Effect]:
-        """The fencer tells that `origin` had `target` fenced."""
+        """Handle the fencer's notification that `target` was fenced at the request of `origin`."""
         self._turn(now)
         if ok and action != "on":
             late = late or FencingTiming()
@@ -294,37 +299,37 @@ class Controller(StateMachine):
         return self._finish()
 
     def remote_result(self, node: str, done: Operation, now: float) -> list[Effect]:
-        """The executor of a remote node completed an operation."""
+        """Handle an operation result from a remote node's executor."""
         self._turn(now)
         self.hosting.result(node, done)
         return self._finish()
 
     def remote_connected(self, node: str, number: int, uptime: float, start_state: str, now: float) -> list[Effect]:
-        """The connection `number` to a remote node is up, whose executor has run for `uptime` seconds."""
+        """Handle a successful connection to a remote node whose executor has run for `uptime` seconds."""
         return self._of_connection(node, now, lambda found: found.connected(number, uptime, start_state))
 
     def remote_refused(self, node: str, number: int, reason: str, hopeless: bool, now: float) -> list[Effect]:
-        """The attempt `number` to connect to a remote node has failed; `hopeless` if another one would, too."""
+        """Handle a failed attempt to connect to a remote node; `hopeless` means that a retry would fail too."""
         return self._of_connection(node, now, lambda found: found.refused(number, reason, hopeless=hopeless))
 
     def remote_listens(self, node: str, number: int, listens: bool, now: float) -> list[Effect]:
-        """Whether anybody can be reached where the attempt `number` has failed."""
+        """Handle the result of checking a remote node's port after connection attempt `number` failed."""
         return self._of_connection(node, now, lambda found: found.listens(number, listens))
 
     def remote_lost(self, node: str, number: int, reason: str, now: float) -> list[Effect]:
-        """The connection `number` to a remote node has ended unasked."""
+        """Handle the unexpected loss of connection `number` to a remote node."""
         return self._of_connection(node, now, lambda found: found.lost(number, reason))
 
     def remote_poked(self, node: str, now: float) -> list[Effect]:
-        """A remote node has answered."""
+        """Handle a remote node's reply to a keepalive."""
         return self._of_connection(node, now, lambda found: found.poked())
 
     def remote_taken_over(self, node: str, now: float) -> list[Effect]:
-        """A remote node tells that somebody else has connected to it."""
+        """Handle a remote node's notification that another client has connected to it."""
         return self._of_connection(node, now, lambda found: found.taken_over())
 
     def remote_wants_to_stop(self, node: str, now: float) -> list[Effect]:
-        """A remote node is to be shut down."""
+        """Handle a remote node's shutdown request."""
         return self._of_connection(node, now, lambda found: self.hosting.wants_to_stop(found.name))
 
     def _of_connection(self, node: str, now: float, tell: Callable[[Connection], None]) -> list[Effect]:
@@ -334,21 +339,21 @@ class Controller(StateMachine):
         return self._finish()
 
     def load(self, mode: int, limit: int, now: float) -> list[Effect]:
-        """This node's load was measured; `limit` is its maximum of parallel jobs."""
+        """Handle a load measurement of this node; `limit` is its maximum number of parallel jobs."""
         self._turn(now)
         if self.startup.started:
             self.own_load.measured(NodeLoad(Mode(mode), limit))
         return self._finish()
 
     def watchdog(self, guarded: bool, now: float) -> list[Effect]:
-        """Whether one resets this machine when its stack hangs."""
+        """Record whether a watchdog would reset this node if its cluster stack hung."""
         self._turn(now)
         self.role.watchdog(guarded)
         self.unguarded.looked(guarded=guarded)
         return self._finish()
 
     def stalled(self, seconds: float, now: float) -> list[Effect]:
-        """This process did not run for so long: the others may have gone on without us."""
+        """Suspend actions after this process was paused, because the other nodes may have continued without it."""
         self._turn(now)
         if self.ctx.state not in (State.STA, State.STO, State.TER):
             level = "warning" if seconds >= _LONG_PAUSE else "debug"
@@ -358,7 +363,7 @@ class Controller(StateMachine):
         return self._finish()
 
     def lost(self, what: str, now: float) -> list[Effect]:
-        """A connection the controller cannot do without is gone: leave, to be started anew."""
+        """Exit after losing an essential connection, so that the supervisor restarts the controller."""
         self._turn(now)
         if self.ctx.state in (State.STO, State.TER):
             self.ctx.emit(Exit(0))
@@ -368,7 +373,7 @@ class Controller(StateMachine):
         return self._finish()
 
     def timer(self, name: str, now: float) -> list[Effect]:
-        """A timer fired."""
+        """Handle the expiry of timer `name`."""
         self._turn(now)
         self.ctx.timers.pop(name, None)
         if name.startswith(ACTION_TIMER):
@@ -419,9 +424,10 @@ class Controller(StateMachine):
         return peer.expected == "down" or self.te.expects_down(peer)
 
     def _history_replaced(self, notification: etree._Element, diff: etree._Element) -> bool:
-        """True when a DC may have replaced our history: in one change, or in several where nodes know no such.
+        """Return whether the DC may have replaced this node's operation history.
 
-        Attributes are written in the same ways. To write our failures again for each count of them would never end.
+        The DC uses a transaction, or several updates if some nodes lack transactions. Attribute updates arrive the same
+        way and must not match: rewriting our failures after each fail count update would loop forever.
         """
         by_dc = notification.get("src") == self.ctx.dc != self.ctx.name and not knows(self.ctx.kept, TRANSACTIONS)
         replaced = by_dc or notification.get("cib_op") == HISTORY_REPLACED
@@ -429,17 +435,17 @@ class Controller(StateMachine):
 
     @staticmethod
     def _status_replaced(notification: etree._Element, diff: etree._Element) -> bool:
-        """True when a client or a CIB manager (not a join) replaced or erased nodes or states.
+        """Return whether a client or CIB manager, rather than a join, replaced or erased nodes or node states.
 
-        A manager does so where copies differ. The one that has counted more changes may know less of what runs.
+        A CIB manager does so when copies diverge. The copy with the higher version may have staler resource states.
         """
         own = notification.get("cib_clientname") in CONTROLLER_NAMES
         return not own and touches(diff, "status", "nodes")
 
     def _forgot_members(self, diff: etree._Element) -> bool:
-        """True when somebody removed a node that has joined, or its state.
+        """Return whether the diff removes a joined node or its state.
 
-        Nothing would be decided for it any more, and what runs there would be started elsewhere as well.
+        The scheduler would then ignore the node and start its resources a second time elsewhere.
         """
         joined = [str(peer.node_id) for peer in self.ctx.peers.all() if peer.phase is JoinPhase.CONFIRMED]
         return self.ctx.state in (State.IDLE, State.PE, State.TE) and forgotten(diff, joined)

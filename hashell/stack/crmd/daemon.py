@@ -1,8 +1,8 @@
-"""The controller's process: it carries out the effects of `core.Controller` and brings it everything that happens.
+"""The controller daemon: feeds events to `core.Controller` and performs its effects.
 
-It talks to the peers' controllers over the group `crmd`, to local clients over the IPC service `crmd`, and as a
-client to the other daemons of the node (`connections/`); it follows the quorum. Exit codes: 0 after an orderly
-stop, 100 to stay down, 101 to have the node reset, anything else to be started anew (docs/reference/daemons.md 3.11).
+It talks to other controllers through the process group `crmd`, serves local clients on the IPC service `crmd`, connects
+to the node's other daemons (`connections/`) and tracks quorum. Exit codes: 0 after a graceful stop, 100 to stay down,
+101 to reset the node, anything else to be restarted (docs/reference/daemons.md 3.11).
 """
 
 from __future__ import annotations
@@ -58,13 +58,13 @@ _DC_VERSION = f"3.0.0-{OUR_MARK}"
 
 
 class ControllerDaemon(Daemon[Controller]):
-    #: It has moved nothing away then. The supervisor knows whether there may have been something.
+    # No resources were moved away in that case. The supervisor knows whether any may be active.
     stopped_early = ExitCode.NOT_RUNNING
 
     def __init__(self, settings: NodeSettings, stop: asyncio.Event) -> None:
         super().__init__(settings, stop, "crmd", clock=time.monotonic)
         self._pulse = Pulse(time.monotonic())
-        self._sure_at = 0  #: when this process last knew that it had missed nothing; nanoseconds of CLOCK_BOOTTIME
+        self._sure_at = 0  # time of the last check for a process pause, in CLOCK_BOOTTIME nanoseconds
         rules = CibRules(settings, CLIENT_NAME)
         self.gate = Gate("crmd", rules.permit, lambda: self.link.name)
         self.serve("crmd", gate=self.gate)
@@ -117,7 +117,7 @@ class ControllerDaemon(Daemon[Controller]):
         }
 
     def _to_connections(self) -> dict[type[Effect], Callable[[Any], object]]:
-        """The effects that one of our connections carries out as they are."""
+        """Return the handlers for effects that are passed directly to a daemon connection."""
         to_executor = (fx.RegisterResource, fx.UnregisterResource, fx.ExecuteOperation, fx.CancelOperation)
         to_attributes = (fx.AttrdUpdate, fx.AttrdClearFailures, fx.AttrdPurge, fx.AttrdRefresh)
         return {
@@ -191,7 +191,7 @@ class ControllerDaemon(Daemon[Controller]):
 
     @property
     def core(self) -> Controller:
-        """The core, which hears of a pause of this process before anything else, whatever wakes the process first."""
+        """The controller core. Every access first reports any process pause, so that no other event precedes it."""
         self._sure_at = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
         core, now = super().core, self.now()
         if missed := self._pulse.missed(now):
@@ -208,7 +208,7 @@ class ControllerDaemon(Daemon[Controller]):
         cores = os.cpu_count() or 1
         while True:
             await asyncio.sleep(_LOAD_PERIOD)
-            self._pulse.follow(await self.link.token_timeout())  # it may be changed while the ring runs
+            self._pulse.follow(await self.link.token_timeout())  # it can change at run time
             options = self.core.ctx.options
             mode = int(load_mode(os.getloadavg()[0], 0.0, cores, options.load_threshold))
             self.perform(self.core.load(mode, options.node_action_limit or 2 * cores, self.now()))
@@ -218,12 +218,13 @@ class ControllerDaemon(Daemon[Controller]):
             self.perform(self.core.watchdog(guard.look(self.settings).there, self.now()))
             await asyncio.sleep(_WATCHDOG_PERIOD)
 
-    # -- what comes in ---------------------------------------------------------------------------------------
+    # -- inputs ----------------------------------------------------------------------------------------------
 
     def _input(self, method: Callable[[Controller], Callable[..., list[Effect]]]) -> Callable[..., None]:
-        """A function that brings the core what another daemon of this node says.
+        """Return a callback that passes an event from another local daemon to a method of the core.
 
-        Before our own name is known there is no core. It reads what it has to know when it starts.
+        Events are dropped until the node name is known and the core exists. The core reads the current state at
+        start-up.
         """
 
         def bring(*told: object) -> None:
@@ -252,7 +253,7 @@ class ControllerDaemon(Daemon[Controller]):
             super().message(sender, element)
 
     async def _of_their_client(self, sender: Peer, element: etree._Element) -> None:
-        """What a client of another node's controller asks of us: that one may have let through what we do not."""
+        """Authorize and handle a client request forwarded by another controller, whose checks may be less strict."""
         user = element.get("crm_user") or ""
         verdict = self.gate.judge(element, privileged=user in SUPERUSERS)
         if verdict is Verdict.ASK:
@@ -294,7 +295,7 @@ class ControllerDaemon(Daemon[Controller]):
             self.perform(self.core.refuse(self.link.name, element, self.now()))
 
     def closed(self, client: Client) -> None:
-        """Nothing is kept for a client."""
+        """Do nothing, because the controller keeps no per-client state."""
 
     @staticmethod
     def _introduce(client: Client, hello: etree._Element) -> bool:
@@ -306,7 +307,7 @@ class ControllerDaemon(Daemon[Controller]):
 
 
 async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
-    """Run the controller of this node until it ends; returns its exit code."""
+    """Run this node's controller and return its exit code."""
     try:
         return await ControllerDaemon(settings, stop).run()
     except (IpcError, LrmdError, TimeoutError) as error:

@@ -1,4 +1,4 @@
-"""Becoming the DC and ceasing to be it (docs/reference/daemons.md 3.3)."""
+"""Taking over and releasing the DC role (docs/reference/daemons.md 3.3)."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _WATCHDOG = "have-watchdog"
 
 
 class DcRole:
-    """`properties` are the cluster properties that a DC announces, name to value."""
+    """The DC role of this node. `properties` are the cluster properties that it sets on becoming DC."""
 
     def __init__(
         self,
@@ -40,10 +40,10 @@ class DcRole:
         self.scheduling = scheduling
         self.properties = properties
         self.guarded = False  #: a watchdog guards this node
-        self._told = ""  #: what the cluster's properties say of that, as far as we know
+        self._told = ""  # last known value of `have-watchdog`
 
     def take_over(self, te_uuid: str) -> None:
-        """Become DC: make the CIB primary and announce who runs the cluster."""
+        """Become DC: make the local CIB primary and set cluster properties such as `dc-version`."""
         self.ctx.log("notice", f"{self.ctx.name} is now the DC", EventId.DC_ELECTED.create(node=self.ctx.name))
         self.ctx.is_dc, self.ctx.dc, self.ctx.led_by = True, self.ctx.name, OURS
         self.join.bad_sources.clear()
@@ -57,7 +57,7 @@ class DcRole:
         self.fencing.take_over()
 
     def _announce(self, rc: int, crm_config: etree._Element | None) -> None:
-        """Set the cluster's own properties where they differ from what stands there."""
+        """Write the DC-maintained cluster properties that differ from those in the CIB."""
         if not self.ctx.is_dc:
             return
         known = {p.get("name"): p for p in crm_config.iter("nvpair")} if crm_config is not None and not rc else {}
@@ -78,7 +78,7 @@ class DcRole:
             self.ctx.cib("cib_modify", "crm_config", update)
 
     def watchdog(self, guarded: bool) -> None:
-        """Does one guard this node? Looked at again and again, because it may come and go while we are the DC."""
+        """Record whether this node has a watchdog and, on the DC, keep `have-watchdog` up to date."""
         self.guarded = guarded
         if self.ctx.is_dc and self._told and (self._told != self._of_watchdog() or self._has_theirs(self._told)):
             self.ctx.cib("cib_query", "crm_config", None, 0, self._watchdog_read)
@@ -90,7 +90,7 @@ class DcRole:
     def _announce_watchdog(self, known: Mapping[str | None, etree._Element]) -> None:
         pair = known.get(_WATCHDOG)
         self._told = pair.get("value", "") if pair is not None else ""
-        # Where nodes are to fence themselves, the original's run with a watchdog only.
+        # With watchdog self-fencing enabled, Pacemaker nodes only run if they have a watchdog.
         sure = self._has_theirs(self._told) and waiting_ms(known.values()) > 0
         wanted = "true" if sure else self._of_watchdog()
         if wanted != self._told:
@@ -98,21 +98,21 @@ class DcRole:
             self._set(_WATCHDOG, wanted, known)
 
     def _of_watchdog(self) -> str:
-        """What the property is to say. That the original's nodes have one stays true although none guards us."""
+        """Return the value for `have-watchdog`. With Pacemaker peers, "true" is kept even without a local watchdog."""
         theirs = self._told if not self.ctx.peers.all_take_orders() else ""
         return "true" if self.guarded else theirs or "false"
 
     def _has_theirs(self, told: str) -> bool:
-        """Are there nodes of the original, whose watchdogs the property does not tell of yet?"""
+        """Return whether Pacemaker nodes have joined while `have-watchdog` is not yet "true"."""
         joined = [peer for peer in self.ctx.peers.active() if peer.phase is JoinPhase.CONFIRMED]
         return told != "true" and not all(peer.takes_orders for peer in joined)
 
     def release(self) -> None:
-        """Stop being DC; what the transition started goes on."""
+        """Release the DC role. Actions that are already running continue."""
         if self.ctx.is_dc:
             self.ctx.cib("cib_slave")
             peer = self.ctx.peers.get(self.ctx.name)
-            # Not if we leave with what runs here, or give up this role alone.
+            # Not if we exit with resources still active, or only give up the DC role.
             if peer is not None and self.te.expects_down(peer):
                 state = etree.Element("node_state", id=str(peer.node_id), uname=peer.name, expected="down")
                 state.set("crm-debug-origin", "do_dc_release")

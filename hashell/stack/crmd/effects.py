@@ -1,7 +1,7 @@
-"""What the controller core asks of its daemon, beside the effects every core may ask for.
+"""Controller-specific effects: the I/O that the core requests from its daemon.
 
-Durations are milliseconds where the field name ends in `_ms`, seconds otherwise. Each request with a `call_id` or
-`token` is answered exactly once through the input method named in its docstring.
+Durations are milliseconds if the field name ends in `_ms`, otherwise seconds. Each request with a `call_id` or `token`
+is answered exactly once, through the input method named in its docstring.
 """
 
 from __future__ import annotations
@@ -17,16 +17,16 @@ from hashell.stack.effects import Effect
 
 @dataclass(frozen=True, slots=True)
 class InvokeScheduler(Effect):
-    """Have a transition computed; answered through `scheduler_reply(reference, graph, input_file, now)`."""
+    """Compute a transition; answered through `scheduler_reply(reference, graph, input_file, now)`."""
 
     reference: str
     cib: etree._Element
-    unhurried: bool = False  #: nothing depends on it yet: whatever else is asked comes first, and no input is kept
+    unhurried: bool = False  # background request: runs at low priority, and its input is not saved
 
 
 @dataclass(frozen=True, slots=True)
 class RegisterResource(Effect):
-    """Make the resource known to the executor (again)."""
+    """Register or re-register a resource with the executor."""
 
     resource: str
     agent: AgentId
@@ -34,7 +34,7 @@ class RegisterResource(Effect):
 
 @dataclass(frozen=True, slots=True)
 class UnregisterResource(Effect):
-    """Make the executor forget the resource and its recurring operations."""
+    """Remove a resource and its recurring operations from the executor."""
 
     resource: str
 
@@ -57,15 +57,15 @@ class CancelOperation(Effect):
     interval_ms: int
 
 
-#: What an executor does.
+# The effects that an executor performs.
 ExecutorEffect = RegisterResource | UnregisterResource | ExecuteOperation | CancelOperation
 
 
 @dataclass(frozen=True, slots=True)
 class OnRemote(Effect):
-    """Have the executor of a remote node do something, over the connection that this controller holds.
+    """Send a request to the executor of a remote node that this controller is connected to.
 
-    Results come through `remote_result(node, operation)`, the other answers as those of the own executor.
+    Results arrive through `remote_result(node, operation)`, other replies as for the local executor.
     """
 
     node: str
@@ -74,11 +74,11 @@ class OnRemote(Effect):
 
 @dataclass(frozen=True, slots=True)
 class ConnectRemote(Effect):
-    """Connect to a remote node, in place of the connection that there may be.
+    """Connect to a remote node, replacing any existing connection.
 
     Answered through `remote_connected(node, number, uptime, start_state)` or `remote_refused(node, number, reason,
-    hopeless)`. The end of a connection that was made comes through `remote_lost(node, number, reason)`, unless it was
-    ordered. `port` 0 is that of the settings.
+    hopeless)`. An unexpected disconnect arrives through `remote_lost(node, number, reason)`. A `port` of 0 selects the
+    default from the settings.
     """
 
     node: str
@@ -90,21 +90,21 @@ class ConnectRemote(Effect):
 
 @dataclass(frozen=True, slots=True)
 class DisconnectRemote(Effect):
-    """End the connection to a remote node, or the attempt to make one."""
+    """Close the connection to a remote node, or cancel the connection attempt."""
 
     node: str
 
 
 @dataclass(frozen=True, slots=True)
 class PokeRemote(Effect):
-    """See whether a remote node answers; if so, `remote_poked(node)` says it."""
+    """Send a keepalive to a remote node; its reply arrives through `remote_poked(node)`."""
 
     node: str
 
 
 @dataclass(frozen=True, slots=True)
 class AnswerRemoteStop(Effect):
-    """Tell a remote node that wants to stop: wait until all has been moved away, or (not `wait`) end at once."""
+    """Answer a remote node's shutdown request: `wait` until its resources have moved, or exit at once."""
 
     node: str
     wait: bool
@@ -112,9 +112,9 @@ class AnswerRemoteStop(Effect):
 
 @dataclass(frozen=True, slots=True)
 class TellWatchdogTimeout(Effect):
-    """Tell a remote node that it will be taken for dead so long after it is lost. One without a watchdog ends then.
+    """Send `stonith-watchdog-timeout` to a remote node, which exits if it has no watchdog.
 
-    `timeout` is the cluster's option; below 0 it is the double of the watchdog's own.
+    A lost node is presumed dead after this time. A negative `timeout` means twice the watchdog's own timeout.
     """
 
     node: str
@@ -123,9 +123,9 @@ class TellWatchdogTimeout(Effect):
 
 @dataclass(frozen=True, slots=True)
 class LookForRemote(Effect):
-    """See whether anybody listens at an address, without connecting as a cluster node would.
+    """Check whether a remote node's port is open, without starting a cluster session.
 
-    Answered through `remote_listens(node, number, listens)`. `port` 0 is that of the settings.
+    Answered through `remote_listens(node, number, listens)`. A `port` of 0 selects the default from the settings.
     """
 
     node: str
@@ -136,7 +136,7 @@ class LookForRemote(Effect):
 
 @dataclass(frozen=True, slots=True)
 class WantLease(Effect):
-    """Tell the ring whether this cluster has a use for leases, and whether a part of it goes on without quorum."""
+    """Enable or disable fencing leases in the membership daemon; `alone` means that partitions ignore quorum."""
 
     wanted: bool
     alone: bool = False
@@ -144,12 +144,12 @@ class WantLease(Effect):
 
 @dataclass(frozen=True, slots=True)
 class FallSilent(Effect):
-    """Have the ring silence the floating addresses of this node: the others take it for fenced."""
+    """Block traffic from this node's virtual IPs, because the other nodes consider it fenced."""
 
 
 @dataclass(frozen=True, slots=True)
 class RequestFencing(Effect):
-    """Have a node fenced; answered through `fencing_result(token, ok, has_device, now)`."""
+    """Fence a node; answered through `fencing_result(token, ok, has_device, now)`."""
 
     token: int
     target: str
@@ -164,7 +164,7 @@ class AttrdUpdate(Effect):
 
     host: str
     values: tuple[tuple[str, str | None], ...]
-    remote: bool = False  #: it is a remote node
+    remote: bool = False  # `host` is a remote node
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,17 +180,17 @@ class AttrdClearFailures(Effect):
 
 @dataclass(frozen=True, slots=True)
 class AttrdPurge(Effect):
-    """Make the attribute manager forget a node that was removed from the cluster, or what a remote node had."""
+    """Purge the attributes of a remote node, or of a node that was removed from the cluster."""
 
     host: str
 
 
 @dataclass(frozen=True, slots=True)
 class AttrdRefresh(Effect):
-    """Have the attribute manager write all that it knows into the CIB again, if it is the one that writes.
+    """Ask the local attribute manager to rewrite all attributes to the CIB, if it is the writer.
 
-    With `host`, which is this node, it has the writer do so wherever that is, and deletes the values of this node
-    that it does not know.
+    With `host` (this node), the request reaches the writer on any node, and this node's values that the attribute
+    manager does not know are deleted.
     """
 
     host: str | None = None

@@ -1,6 +1,6 @@
-"""Who is there and who shall lead: membership changes and elections as the controller reacts to them.
+"""The controller's handling of membership changes and DC elections.
 
-Rules: docs/reference/daemons.md 3.3 (elections), 3.5 (departures) and 1.5 (views of the two services).
+See docs/reference/daemons.md 3.3 (elections), 3.5 (departures) and 1.5 (process group and quorum views).
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ Member = tuple[int, str]
 
 
 class Membership:
-    """Follows the two membership views and takes part in elections."""
+    """Tracks process group and quorum membership, and takes part in DC elections."""
 
     def __init__(
         self,
@@ -53,8 +53,10 @@ class Membership:
         self._early: list[tuple[str, etree._Element]] = []
 
     def cpg(self, members: Sequence[Member], fallen: Collection[int], resumed: Collection[int]) -> None:
-        """The members of the controllers' group changed; the nodes `fallen` have left the ring, and the controllers of
-        those `resumed` are the same processes as before they left."""
+        """Handle a membership change of the controllers' process group.
+
+        The `fallen` nodes left the cluster membership. The `resumed` controllers rejoined without having restarted.
+        """
         before = self.ctx.peers.active_names()
         for peer in self.ctx.peers.set_online(members, self.ctx.now, self.ctx.epoch, resumed):
             if peer.name == self.ctx.name:
@@ -71,7 +73,7 @@ class Membership:
         self._activity(before)
 
     def quorum(self, quorate: bool, ring_id: str, members: Sequence[Member]) -> None:
-        """The cluster's membership changed; an empty first view is ignored."""
+        """Handle a change of cluster membership or quorum. An empty first update is ignored."""
         if not members and not self.ctx.ring_id:
             return
         before = self.ctx.peers.active_names()
@@ -92,8 +94,8 @@ class Membership:
             for peer in changed:
                 if peer.name not in before and not peer.member:
                     self.states.write_loss(peer)
-                    # One that was to go disturbs nothing. But what was decided while its controller had ended and its
-                    # ring daemon had not may wait for it: the scheduler expected it to join.
+                    # An expected departure is harmless. But a transition computed after the node's controller exited
+                    # and before it left the membership may wait for it, because the scheduler expected it to join.
                     priority = 0 if peer.expected == "down" else INFINITY
                     self.te.abort(priority, Completion.RESTART, "Membership lost")
         early, self._early = self._early, []
@@ -101,17 +103,17 @@ class Membership:
             self.vote(sender, message)
 
     def silence(self, nodes: Collection[int]) -> None:
-        """The ring says which nodes are silent. A decision that was made without knowing it is made anew."""
+        """Record the lost nodes whose lease has expired, and recompute the transition if there are new ones."""
         here = {peer.node_id for peer in self.ctx.peers.all() if peer.member}
         before, self.ctx.silent = self.ctx.counted_silent, frozenset(nodes) - here
         if self.ctx.is_dc and self.ctx.counted_silent - before:
             self.te.restart("Lost nodes are silent")
 
     def vote(self, sender: str, message: etree._Element) -> None:
-        """A vote or no-vote of the group. One that comes before the ring names its sender counts when it does.
+        """Process a vote or no-vote, deferring it until the quorum service lists the sender as a member.
 
-        After a pause both services have much to say, and are read one after the other; an election whose votes are
-        dropped ends after minutes only.
+        After a process pause, the backlogs of the two services are read one after the other. Dropping early votes would
+        stall the election for minutes.
         """
         peer = self.ctx.peers.get(sender)
         if peer is not None and peer.online and not peer.member:
@@ -126,9 +128,9 @@ class Membership:
         )
 
     def start_election(self) -> None:
-        """Stand for DC, unless the state forbids.
+        """Start a DC election, unless the current state forbids it.
 
-        A DC that lets everybody join anew does not: it would win, which lets everybody join anew.
+        A DC that is integrating nodes starts none, because winning would restart the integration.
         """
         if self.ctx.state in _NO_VOTE_STATES or (self.ctx.is_dc and self.ctx.state is State.INT):
             return
@@ -140,7 +142,7 @@ class Membership:
         return candidacy.age(self._cpu(), self.ctx.kept, others, self.ctx.led_by, self.ctx.options.dc_preference)
 
     def elected(self, effects: list[Effect]) -> None:
-        """Pass an election's effects on and turn its outcome into an input."""
+        """Emit an election's effects and convert its outcome to a state machine input."""
         for effect in effects:
             if not isinstance(effect, ElectionOutcome):
                 self.ctx.emit(effect)
@@ -156,24 +158,25 @@ class Membership:
                     self.ctx.raise_input("PENDING")
 
     def _process_gone(self, peer: Peer, *, alone: bool = True) -> None:
-        """A controller left the group, or its node, whose controller had left before, left the ring.
+        """Purge a peer's transient attributes, if needed, after its controller or its node left.
 
-        The attributes stay for a controller that vanished on a node that did not: the attribute manager there still
-        has them, and would not write them again; without them what is promoted there would be moved. It is not `alone`
-        where the node left the ring, though it may be back in it at once.
+        They are kept if only the controller crashed: the node's attribute manager would not write them again, and
+        promoted instances would move without them. `alone` is false if the node left the membership, however briefly.
         """
         vanished = alone and peer.vanished and peer.expected != "down"
         if not vanished and (self.ctx.is_dc or self.ctx.dc in (None, peer.name) or self._dc_leaves_attributes()):
             self.states.purge_attributes(peer)
 
     def _dc_leaves_attributes(self) -> bool:
-        """A DC of a newer release counts on the attribute manager that writes, which may be one of ours: that leaves
-        them to the controllers."""
+        """Return whether the DC relies on the attribute manager to purge the attributes of lost nodes.
+
+        Newer Pacemaker releases do, but hashell's attribute manager leaves that to the controllers.
+        """
         dc = self.ctx.peers.get(self.ctx.dc or "")
         return dc is not None and knows(dc.feature_set, PURGED_BY_ATTRD)
 
     def _activity(self, before: list[str]) -> None:
-        """Compare the active nodes with those before a membership event, and react."""
+        """Handle the nodes that became active or inactive in a membership change."""
         after = self.ctx.peers.active_names()
         gone = [p for p in self.ctx.peers.all() if p.name in before and p.name not in after]
         came = [name for name in after if name not in before and name != self.ctx.name]
@@ -186,11 +189,11 @@ class Membership:
             set_phase(peer, JoinPhase.NONE)
             self.election.peer_lost(peer.name, was_owner=was_dc)
             self.ctx.remotes.host_lost(peer.name, self.ctx.now)
-            self.te.throttle.forget(peer.name)  # whoever becomes DC would spare a node that is not there
+            self.te.throttle.forget(peer.name)  # a future DC would otherwise throttle for an absent node
             if self.ctx.is_dc:
                 self._node_lost(peer)
             elif peer.expected != "down":
-                # Whoever becomes DC has to know that this node did not say goodbye.
+                # The next DC must know that this node did not shut down cleanly.
                 peer.expected = "member"
             if was_dc:
                 self.ctx.log("notice", f"our DC {peer.name} is gone")
@@ -202,10 +205,10 @@ class Membership:
             self.ctx.raise_input("NODE_JOIN")
 
     def _node_lost(self, peer: Peer) -> None:
-        """A node or its controller is gone: write it down and let nothing wait for it.
+        """Record the loss of a node or its controller in the CIB, and stop waiting for it.
 
-        Only a node that was told to go, or that was fenced, is written as expected down: one that merely wanted to
-        shut down still has its resources.
+        Only a node that was ordered to shut down or was fenced is recorded as expected down. A node that merely
+        requested shutdown still has its resources.
         """
         expected = self.te.expects_down(peer) or self._was_refused(peer)
         self.join.peer_lost(peer)
@@ -220,8 +223,10 @@ class Membership:
             self.te.restart("Node lost")
 
     def _was_refused(self, peer: Peer) -> bool:
-        """A node of an older release stays out as soon as it hears our feature set. It was down, and still is: whoever
-        fences it has it come again, for ever."""
+        """Return whether a cleanly stopped node returned and left again because its feature set is too old.
+
+        It still counts as down. Fencing it would cause a reboot loop.
+        """
         return peer.was_down and bool(peer.feature_set) and not compatible(self.ctx.kept, peer.feature_set)
 
     def _quorum_changed(self, quorate: bool) -> None:

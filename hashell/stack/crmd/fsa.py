@@ -1,7 +1,7 @@
-"""The controller's state machine as data: next states, actions of each input, order of actions.
+"""The controller's state machine tables: next states, actions per input, and action order.
 
-The tables are those of docs/reference/daemons.md 3.1. `step()` is the whole mechanism; what an action does
-is the controller's business. The manual's state diagram is drawn from the same tables.
+The tables follow docs/reference/daemons.md 3.1 and also generate the manual's state diagram. `step()` looks them up,
+and `statemachine.py` implements the actions.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import Final
 
 
 class State(StrEnum):
-    """A state; the value is the name that `ping` answers with."""
+    """A controller state; the value is the name reported in `ping` replies."""
 
     IDLE = "S_IDLE"
     ELEC = "S_ELECTION"
@@ -144,7 +144,7 @@ _COMPOSITES: Final = MappingProxyType(
     }
 )
 
-#: The order in which actions that are due together are done.
+# Execution order of actions triggered by the same input.
 _PRIORITY: Final = """
     ERROR WARN LOG EXIT_1 O_LRM_RECONNECT STARTUP CIB_START HA_CONNECT READCONFIG LRM_CONNECT TE_START PE_START
     DC_TIMER_STOP MSG_ROUTE RECOVER CL_JOIN_RESULT CL_JOIN_REQUEST SHUTDOWN_REQ ELECTION_VOTE ELECTION_COUNT
@@ -155,7 +155,7 @@ _PRIORITY: Final = """
 """
 PRIORITY: Final = tuple(_PRIORITY.split())
 
-#: Actions that make no sense any more once the controller is stopping.
+# Actions that are skipped once the controller is stopping.
 STARTUP_ACTIONS: Final = frozenset(
     {"STARTUP", "CIB_START", "LRM_CONNECT", "HA_CONNECT", "READCONFIG", "STARTED", "CL_JOIN_QUERY"}
 )
@@ -199,5 +199,5 @@ ACTIONS: Final[Mapping[tuple[str, State], tuple[str, ...]]] = MappingProxyType(_
 
 
 def step(state: State, event: str) -> tuple[State, tuple[str, ...]]:
-    """The next state and the actions, in their order, of input `event` (without `I_`). Raises KeyError on no input."""
+    """Return the next state and ordered actions for input `event` (without `I_`). Raises KeyError if it is unknown."""
     return NEXT_STATE[event, state], ACTIONS[event, state]

@@ -1,6 +1,6 @@
-"""Messages of peers and local clients: who handles them here, and what is answered.
+"""Routing and handling of messages from peer controllers and local clients.
 
-Rules: docs/reference/daemons.md 1.4, 3.6, 3.7, 3.10; local IPC: docs/reference/ipc.md 3.3.
+See docs/reference/daemons.md 1.4, 3.6, 3.7 and 3.10, and for local IPC docs/reference/ipc.md 3.3.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from hashell.stack.wire.access.verdicts import SHUTDOWN
 from hashell.stack.wire.pacemaker.envelope import is_envelope
 
 HOLD_TIMER = "hold"
-#: Seconds until a message to ourselves that has not come back is sent again.
+# Seconds before an unanswered membership check is resent.
 _HOLD_AGAIN = 5.0
 #: Messages that are inputs of the state machine: task and target system to input.
 _INPUTS: Final = {
@@ -43,14 +43,14 @@ _INPUTS: Final = {
     ("join_offer", "crmd"): "JOIN_OFFER",
     ("join_ack_nack", "crmd"): "JOIN_RESULT",
 }
-#: What a DC always says in them; a message without would end this node for want of an answer that it understands.
+# Attributes that a DC always sends. Processing a message without them would make this node exit.
 _REQUIRED: Final = {"join_offer": ("crm_feature_set",), "join_ack_nack": ("join_ack_nack",)}
-#: Requests of clients that every node answers when they name none.
+# Client requests that are broadcast if they name no node.
 _OF_ALL: Final = ("ping", "probe_again")
 
 
 class Router:
-    """Dispatches envelopes. `vote(sender, message)` takes election messages."""
+    """Dispatches controller messages to their handlers. Election messages go to `vote(sender, message)`."""
 
     def __init__(
         self,
@@ -95,7 +95,7 @@ class Router:
         }
 
     def from_peer(self, sender: str, message: etree._Element) -> None:
-        """An envelope from the group, our own broadcasts included."""
+        """Route a message from the process group, including this node's own broadcasts."""
         task = message.get("crm_task", "")
         message.set("src", sender)
         if (peer := self.ctx.peers.get(sender)) is not None:
@@ -117,7 +117,7 @@ class Router:
         return self.ctx.is_dc and message.get("crm_sys_from") == "dc" and sender.lower() != self.ctx.name.lower()
 
     def from_client(self, client_id: str, message: etree._Element) -> None:
-        """An envelope from a local IPC client; answers go to `client_id`."""
+        """Route a message from a local IPC client; replies go to `client_id`."""
         message.set("crm_sys_from", client_id)
         host, system = message.get("crm_host_to", ""), message.get("crm_sys_to", "")
         task = message.get("crm_task", "")
@@ -137,10 +137,10 @@ class Router:
         self._dispatch(message)
 
     def refuse(self, message: etree._Element) -> None:
-        """Tell a client that its user may not have something done.
+        """Send a permission error to a client.
 
-        The tools know a refused cleanup. For the rest they know no such answer, and wait for a minute without one; one
-        without `reference` they take for a failure, and `status`, an exit code, is for our own.
+        Pacemaker's tools only understand the refusal of a cleanup, and wait a minute if they get no reply. They treat a
+        reply without `reference` as a failure. hashell's clients read the exit code in `status`.
         """
         if message.get("crm_task") == "lrm_delete":
             self.hosting.executor_for(message).refuse_deletion(message)
@@ -158,7 +158,7 @@ class Router:
         self.ctx.deliver(answer, host)
 
     def local(self, message: etree._Element) -> None:
-        """A request of our own transition engine."""
+        """Route a request from the local transition engine."""
         self._dispatch(message)
 
     def _dispatch(self, message: etree._Element) -> None:
@@ -251,19 +251,19 @@ class Router:
             self.ctx.emit(AttrdUpdate(self.ctx.name, ((SHUTDOWN, None),)))
             return
         if self.lease_recovery.put_off:
-            # What is being put down was told as stopped. The DC orders it again when this node has joined.
+            # Resources that are still stopping were reported as stopped. The DC repeats the order after the join.
             self.ctx.log("notice", "this node goes when it has put down what was taken from it")
             return
-        if self.ctx.is_dc:  # we have given the order ourselves, and go when our transition is over
+        if self.ctx.is_dc:  # our own order: exit when the transition ends
             self.te.graph.abort(0, Completion.SHUTDOWN, "local shutdown")
         elif not self.inheritance.holds_back():
             self.ctx.raise_input("STOP")
 
     def hold(self) -> None:
-        """This process did not run for a while: begin nothing until the ring has told what happened meanwhile.
+        """Suspend new actions after a process pause, until the membership is confirmed.
 
-        A message to ourselves comes back after all that the ring has for us, first of all that we were out of it. It is
-        sent again until one comes back: a controller that waits for ever has nobody fenced.
+        A message to ourselves is delivered after all queued events, including any exclusion from the membership. It is
+        resent until it arrives, because a controller that waits forever would never request fencing.
         """
         if not self.ctx.held:
             self.ctx.held_since = self.ctx.now
@@ -277,7 +277,7 @@ class Router:
         self.ctx.emit(SetTimer(HOLD_TIMER, _HOLD_AGAIN))
 
     def still_held(self) -> None:
-        """Our message has not come back for a while."""
+        """Resend the membership check if it is still unanswered."""
         if self.ctx.held:
             self.ctx.log("warning", f"the ring was not heard for {_HOLD_AGAIN:.0f} s: asking again")
             self._ask_the_ring(self.ctx.held)  # any copy that comes back will do
@@ -319,4 +319,4 @@ class Router:
 
 
 def _nothing(_message: etree._Element) -> None:
-    """A peer has made itself known; its name stood in the frame."""
+    """Ignore a message whose only purpose is to announce the sender's name."""

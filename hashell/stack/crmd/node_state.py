@@ -1,4 +1,4 @@
-"""The states of nodes in the CIB, which the DC keeps (docs/reference/daemons.md 3.5)."""
+"""The `<node_state>` entries that the DC maintains in the CIB (docs/reference/daemons.md 3.5)."""
 
 from __future__ import annotations
 
@@ -14,35 +14,35 @@ from hashell.stack.crmd.transition.engine import TransitionEngine
 
 
 class NodeStates:
-    """Writes what the DC knows of the nodes."""
+    """Writes the DC's view of nodes and quorum to the CIB."""
 
     def __init__(self, context: Context, te: TransitionEngine) -> None:
         self.ctx = context
         self.te = te
 
     def write_all(self) -> None:
-        """After a join: node list, all node states and quorum (section 3.5)."""
+        """Write the node list, all node states and quorum after a join round (section 3.5)."""
         self.ctx.peers.recall()
         self.ctx.cib("cib_modify", "nodes", nodes_element(self.ctx.peers.all()), CallOption.CAN_CREATE)
         states, glimpsed = self.of_all("do_state_transition")
         for state in states:
             peer = self.ctx.peers.get(state.get("uname", ""))
             if peer is not None and peer.active and peer.expected == "down" and not self.te.expects_down(peer):
-                state.set("expected", "member")  # it wants to stop, and runs its resources until it is told to go
+                state.set("expected", "member")  # it requested shutdown but may still run resources
         self.ctx.cib("cib_modify", "status", states, CallOption.CAN_CREATE)
         for state in glimpsed:
             self._correct(state)
         self.write_quorum()
 
     def _correct(self, state: etree._Element) -> None:
-        """Change a state that a DC has written. One made by an attribute manager says that nobody saw the node."""
+        """Update a node state only if a DC wrote it. One created by an attribute manager marks an unseen node."""
         self.ctx.cib("cib_modify", f"/cib/status/node_state[@id='{state.get('id')}'][@in_ccm]", state, CallOption.XPATH)
 
     def of_all(self, origin: str) -> tuple[etree._Element, list[etree._Element]]:
-        """A `<status>` with the state of every known node, and the states of those only glimpsed, one by one.
+        """Return a `<status>` with all node states and, separately, the states of nodes that were seen only briefly.
 
-        The latter may change what the CIB has, never make a state where it has none: one without `expected` means a
-        node that is down for sure (docs/reference/scheduler-model.md 10.2), and these may be running anything.
+        The latter may update a CIB entry but must never create one. A state without `expected` means that the node is
+        safely down (docs/reference/scheduler-model.md 10.2), whereas these nodes may be running resources.
         """
         status, glimpsed = etree.Element("status"), []
         for peer in self.ctx.peers.all():
@@ -60,11 +60,11 @@ class NodeStates:
         self.ctx.cib("cib_modify", "cib", root)
 
     def write_arrival(self, peer: Peer) -> None:
-        """A controller appeared in the group."""
+        """Record in the CIB that a peer's controller is online."""
         self.ctx.cib("cib_modify", "status", node_state(peer, "peer_update_callback", "peer"), CallOption.CAN_CREATE)
 
     def write_loss(self, peer: Peer) -> None:
-        """The state of a node of which a part is gone: its controller, its membership, or both."""
+        """Record in the CIB that a node lost its controller, its membership or both."""
         known = ("expected",) if peer.expected in ("down", "member") else ()
         fields = ("cluster", "peer", "join", *known)
         state = node_state(peer, "peer_update_callback", *fields)
@@ -74,10 +74,10 @@ class NodeStates:
             self.ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE)
 
     def purge_attributes(self, peer: Peer) -> None:
-        """The transient attributes of a node end with it (section 3.5).
+        """Delete the transient attributes of a departed node (section 3.5).
 
-        Whoever hears of the loss only after a pause must not take those of a node that is back: nobody would write them
-        again.
+        If the loss is noticed only after a process pause and the node is back, they are kept, because no daemon would
+        write them again.
         """
         path = f"//node_state[@uname={literal(peer.name)}]/transient_attributes"
         late = bool(self.ctx.held)
@@ -90,9 +90,9 @@ class NodeStates:
 
 
 def node_state(peer: Peer, origin: str, *fields: str) -> etree._Element:
-    """A `<node_state>` with the wanted ones of `cluster` (in_ccm), `peer` (crmd), `join`, `expected`.
+    """Build a `<node_state>` with the given fields: `cluster` (in_ccm), `peer` (crmd), `join`, `expected`.
 
-    What is expected of a node that this controller never met stays as the CIB has it: it may have to be fenced.
+    `expected` is left unchanged for a node that this controller never saw, because it may need fencing.
     """
     element = etree.Element("node_state", id=str(peer.node_id), uname=peer.name)
     if "cluster" in fields:
@@ -108,7 +108,7 @@ def node_state(peer: Peer, origin: str, *fields: str) -> etree._Element:
 
 
 def nodes_element(peers: Sequence[Peer]) -> etree._Element:
-    """A `<nodes>` section with one entry a node."""
+    """Build a `<nodes>` section with one entry per node."""
     nodes = etree.Element("nodes")
     for peer in peers:
         etree.SubElement(nodes, "node", id=str(peer.node_id), uname=peer.name)

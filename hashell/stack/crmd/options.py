@@ -21,13 +21,13 @@ from hashell.model.values import integer, is_true
 
 
 def seconds(text: str | None, default: float) -> float:
-    """A duration such as `20`, `20s`, `2min`, `PT10M`; anything else gives `default`."""
+    """Parse a duration such as `20`, `20s`, `2min` or `PT10M` into seconds; return `default` if it is invalid."""
     value = parse_interval(text) if text else None
     return default if value is None else value / 1000
 
 
 def _option(name: str, read: Callable[[str], Any]) -> Any:
-    """A field that has the value of this option; its default where `read` gives None."""
+    """Return a dataclass field for cluster option `name`, which keeps its default if `read` returns None."""
     return field(default=read(PROPERTIES[name].default or ""), metadata={"name": name, "read": read})
 
 
@@ -50,7 +50,7 @@ _PREFERENCES = PROPERTIES["dc-preference"].choices
 
 @dataclass(frozen=True)
 class Options:
-    """The options in force."""
+    """The effective cluster options."""
 
     dc_deadtime: float = _duration("dc-deadtime")
     election_timeout: float = _duration("election-timeout")
@@ -63,7 +63,7 @@ class Options:
     stonith_enabled: bool = _option("stonith-enabled", is_true)
     stonith_timeout: float = _duration("stonith-timeout")
     stonith_max_attempts: int = _option("stonith-max-attempts", _attempts)
-    #: A lost node is taken for dead after so long: "" where no watchdogs are relied on.
+    # Time after which a lost node is presumed to have self-fenced; "" if watchdog fencing is off.
     watchdog_timeout: str = _option("stonith-watchdog-timeout", lambda text: text if integer(text) else "")
     have_watchdog: bool = _option("have-watchdog", is_true)
     fence_reaction: str = _option("fence-reaction", str)

@@ -1,8 +1,7 @@
-"""Noticing that this process did not run, and that the others may have gone on without it (pure).
+"""Detection of process pauses during which the cluster may have continued without this node (pure).
 
-They act on the loss of a node one token timeout after they last heard of it, at the earliest. So a pause of half a
-timeout has to be noticed for certain. One that was only the everyday life of a busy machine costs one message around
-the ring.
+Peers act on a node loss after one token timeout at the earliest, so a pause of half a timeout must always be detected.
+A false alarm on a busy host costs only one cluster message.
 """
 
 from __future__ import annotations
@@ -11,14 +10,14 @@ _SHORTEST, _LONGEST = 0.025, 0.5
 
 
 class Pulse:
-    """`beat` is to be called every `period` seconds. A pause that begins right after one shows two periods later."""
+    """Detects process pauses of more than two periods. Call `beat` every `period` seconds."""
 
     def __init__(self, now: float) -> None:
         self.period = _LONGEST
         self._last = now
 
     def follow(self, token: float) -> None:
-        """The ring's token timeout is so long, in seconds; 0 when nobody tells it."""
+        """Adapt the check period to the token timeout, given in seconds (0 if unknown)."""
         if token:
             self.period = min(_LONGEST, max(_SHORTEST, token / 4))
 
@@ -26,7 +25,7 @@ class Pulse:
         self._last = now
 
     def missed(self, now: float) -> float:
-        """For how long this process did not run, told once; 0 for an everyday delay."""
+        """Return the length of a newly detected pause in seconds, or 0 for an ordinary scheduling delay."""
         late = now - self._last - self.period
         if late <= self.period:
             return 0.0

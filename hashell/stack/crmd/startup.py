@@ -1,4 +1,4 @@
-"""The controller's first steps, its options, and the wish to stop (docs/reference/daemons.md 3.2 and 3.6)."""
+"""Controller start-up, option loading and shutdown requests (docs/reference/daemons.md 3.2 and 3.6)."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ from hashell.stack.effects import SetTimer
 from hashell.stack.election.core import Election
 
 _NO_SUCH_SECTION = -6
-#: By these a resource or a node is left to itself, wherever they stand.
+# Attributes that can make a resource or node unmanaged, anywhere in the CIB.
 _LEFT_ALONE = "//nvpair[@name='is-managed' or @name='maintenance']"
 
 
 class Startup:
-    """Waits for what must be known before the controller may leave S_STARTING."""
+    """Keeps the controller in S_STARTING until the membership and cluster options are known."""
 
     def __init__(self, context: Context, election: Election) -> None:
         self.ctx = context
@@ -30,11 +30,11 @@ class Startup:
         self._configured = False
         self._stop_wanted = False
         self._left_behind = False
-        self.leaves = False  #: this controller was started for the stop of its node
+        self.leaves = False  # this controller was started only to shut its node down
         self._hands_off = False
 
     def look_around(self) -> None:
-        """At the start: what did an earlier run of this daemon leave behind, and which options hold?"""
+        """Query the feature set, the cluster options and any resources that a previous controller left active."""
         self.ctx.cib("cib_query", None, None, CallOption.NO_CHILDREN, self._feature_set_read)
         path = f"//node_state[@uname={literal(self.ctx.name)}]/lrm"
         self.ctx.cib("cib_query", path, None, CallOption.XPATH, self._survey)
@@ -49,9 +49,9 @@ class Startup:
             self._left_behind |= any(was_active(resource) for resource in lrm.iter("lrm_resource"))
 
     def read_options(self) -> None:
-        """Read the cluster options, now and whenever they change, and whether the cluster manages everything.
+        """Read the cluster options and check for unmanaged resources, at start-up and on configuration changes.
 
-        Where it does not, there are no leases: a service that nobody starts elsewhere, or anew, must not fall silent.
+        Fencing leases are disabled if anything is unmanaged, because a blocked service would never be recovered.
         """
         self.ctx.cib("cib_query", _LEFT_ALONE, None, CallOption.XPATH, self._managed_read)
         self.ctx.cib("cib_query", "crm_config", None, 0, self._options_read)
@@ -85,16 +85,16 @@ class Startup:
                 self.ctx.raise_input("SHUTDOWN")
 
     def inherit(self) -> None:
-        """We were started for the stop of the node: an earlier controller has left resources, whatever the CIB says."""
+        """Mark this controller as started only to stop its predecessor's resources, even if the CIB shows none."""
         self._left_behind = self.leaves = True
 
     def joined(self) -> None:
-        """A controller for a stop says so at once, or services would come back to it until its supervisor does."""
+        """Request shutdown right after joining if started only for that, before resources can move back here."""
         if self.leaves:
             self.stop()
 
     def stop(self) -> None:
-        """The supervisor wants us to end."""
+        """Begin the shutdown that the supervisor requested, and start the escalation timer."""
         if self._stop_wanted:
             return
         self._stop_wanted = True

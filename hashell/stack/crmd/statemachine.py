@@ -1,6 +1,6 @@
-"""The controller's state machine at work: its parts, and what is done on an input (docs/reference/daemons.md 3).
+"""The controller's components and the actions of its state machine (docs/reference/daemons.md 3).
 
-Inputs of the machine are events such as a lost DC; an input moves the state and has actions, by the table in `fsa.py`.
+An input is an event such as the loss of the DC. The tables in `fsa.py` give its next state and actions.
 """
 
 from __future__ import annotations
@@ -42,18 +42,18 @@ from hashell.stack.crmd.waits import list_waits
 from hashell.stack.effects import CancelTimer, Effect, Exit, SetTimer
 from hashell.stack.election.core import Age, Election, ElectionState
 
-#: Seconds to wait for a DC's offer when every node of the node list is here: nobody else can come. An election ends the
-#: round of a DC that is only slow, so each one after which no offer came in time doubles the wait.
+# Seconds to wait for a join offer when all configured nodes are present. An election aborts the join round of a DC that
+# is merely slow, so the wait doubles after each timeout.
 _ALL_HERE_WAIT = 1.0
 SHUTDOWN_REQUEST_TIMER, _SHUTDOWN_REQUEST_INTERVAL = "wish-to-stop", 2.0
 _STATE_TIMERS = {State.INT: "integration", State.FIN: "finalization", State.PEN: "dc-deadtime", State.IDLE: "recheck"}
 
 
 class StateMachine:
-    """One node's controller without its inputs.
+    """Base class of the controller: creates its components and runs the state machine actions.
 
-    `cpu()` is the CPU time of this process; `new_uuid()` names a term as DC; `epoch()` is the time of day, without it
-    that of the turn.
+    `cpu()` returns this process's CPU time, `new_uuid()` an id for a term as DC, and `epoch()` the wall-clock time (by
+    default, the time of the turn).
     """
 
     def __init__(
@@ -103,7 +103,7 @@ class StateMachine:
             self.waits,
         )
         self.exited = False
-        self._vain = 0  #: elections of ours since there was a DC
+        self._vain = 0  # DC timeouts since the last successful join
         self._new_uuid = new_uuid
         self._epoch = epoch
         self.startup = Startup(self.ctx, self.election)
@@ -124,7 +124,7 @@ class StateMachine:
         self.ctx.out = []
 
     def _finish(self) -> list[Effect]:
-        """Drain the inputs; nothing follows an exit."""
+        """Process the queued inputs and return the turn's effects, dropping any that follow an `Exit`."""
         if self.exited:
             self.ctx.inputs.clear()
             return []
@@ -158,7 +158,7 @@ class StateMachine:
                 self._actions.get(action, _nothing)(data)
 
     def _enter(self, previous: State, following: State) -> None:
-        """The entry hook (section 3.1): timers that belong to states, and what a state implies."""
+        """Switch the per-state timers and run the entry actions of the new state (section 3.1)."""
         if following is not State.ELEC and self.election.state is ElectionState.IN_PROGRESS:
             for effect in self.election.reset():
                 self.ctx.emit(effect)
@@ -197,7 +197,7 @@ class StateMachine:
         }[state]
 
     def _dc_wait(self) -> float:
-        """Seconds to wait for an offer before electing: dc-deadtime is for nodes that may still be starting."""
+        """Return the seconds to wait for a join offer: `dc-deadtime`, or less if all nodes are present."""
         longest = self.ctx.options.dc_deadtime
         return min(_ALL_HERE_WAIT * 2**self._vain, longest) if self.ctx.peers.all_here() else longest
 
@@ -206,7 +206,10 @@ class StateMachine:
             self.ctx.emit(SetTimer("dc-deadtime", self._dc_wait()))
 
     def _joined(self) -> None:
-        """A round is over: nodes that came meanwhile need another one. Who put it off is pending, and will call."""
+        """Finish a join round, and start another if nodes arrived meanwhile.
+
+        Nodes that deferred their join are pending and will announce themselves.
+        """
         active = self.ctx.peers.active()
         waiting = [p.name for p in active if p.phase is JoinPhase.NONE and p.expected != "pending"]
         names = [p.name for p in self.ctx.peers.all() if p.phase is JoinPhase.CONFIRMED]
@@ -215,7 +218,7 @@ class StateMachine:
             self.ctx.raise_input("NODE_JOIN")
 
     def _action_table(self) -> dict[str, Callable[[Any], None]]:
-        """What each action name of the state table does; names missing here need nothing done."""
+        """Return the handler for each state machine action. Actions that are not listed are no-ops."""
         return {
             "EXIT_0": lambda _: self.ctx.emit(Exit(0)),
             "EXIT_1": lambda _: self.ctx.emit(Exit(1)),
@@ -287,7 +290,7 @@ class StateMachine:
             self.lease_recovery.answered(message)
 
     def _confirm(self, message: etree._Element) -> None:
-        """Tell the DC what runs here: from now on it decides."""
+        """Confirm the join by sending the local resource history to the DC, which then manages the resources."""
         self.standing.joined()
         self.lrm.confirm()
         self.joiner.result(message)
@@ -314,12 +317,14 @@ class StateMachine:
         self.ctx.emit(SetTimer(SHUTDOWN_REQUEST_TIMER, _SHUTDOWN_REQUEST_INTERVAL))
 
     def _verify_shutdown_request(self) -> None:
-        """The DC notes a wish to stop as an attribute, and an attribute manager that was just started may drop that.
-        Nobody would move our resources away then."""
+        """Repeat the shutdown request if the CIB lacks this node's `shutdown` attribute.
+
+        A newly started attribute manager may drop the attribute, and the resources would then never move away.
+        """
 
         def found(rc: int, _output: etree._Element | None) -> None:
             if rc == 0:
-                self.lrm.state.going.clear()  # what the DC still orders now, it would order again for ever
+                self.lrm.state.going.clear()  # the DC would endlessly repeat any action that is refused from now on
             if (
                 rc == Rc.ENXIO
                 and self.ctx.state in (State.NDC, State.IDLE, State.PE)
@@ -333,7 +338,7 @@ class StateMachine:
         self.ctx.cib("cib_query", wish, None, CallOption.XPATH, found)
 
     def check_invariants(self) -> None:
-        """Raises AssertionError when the state contradicts itself."""
+        """Raise AssertionError if the controller's state is inconsistent."""
         self.election.check_invariants()
         self.te.check_invariants()
         assert not self.ctx.inputs or self.exited, "inputs left undrained"
@@ -343,4 +348,4 @@ class StateMachine:
 
 
 def _nothing(_: Any) -> None:
-    """Actions that only exist in the original's process."""
+    """Ignore a state machine action that only Pacemaker's controller needs."""

@@ -1,4 +1,4 @@
-"""Having the scheduler stop a resource, by the copy of the CIB that it is given. The cluster's own stays as it is."""
+"""Forcing a resource to stop by editing the scheduler's copy of the CIB. The live CIB is unchanged."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from lxml import etree
 
 
 def have_stopped(element: etree._Element) -> None:
-    """Whatever is configured, the role that is wanted of this resource is Stopped."""
+    """Set the resource's `target-role` to Stopped, overriding any configured value."""
     for pair in element.iterfind("meta_attributes/nvpair[@name='target-role']"):
         pair.set("value", "Stopped")
     word = f"{element.get('id')}-stopped"

@@ -1,8 +1,8 @@
-"""How a node of ours stands for DC where nodes of the original have the same feature set (pure).
+"""DC election priority in a cluster with Pacemaker nodes of the same feature set (pure).
 
-Among equals the one whose controller has used more processor time becomes the DC (docs/reference/daemons.md 3.3): that
-would always be one of ours, as Python takes more. So ours tell an age that leaves the office with the kind that has the
-majority: it moves once while a cluster changes from one kind to the other, and not with each node.
+The controller with the most CPU time wins a tie (docs/reference/daemons.md 3.3), which would always be hashell's, as
+Python uses more. hashell therefore reports a CPU time that lets the implementation with the most nodes win. During a
+rolling migration, the DC role then changes sides only once.
 """
 
 from __future__ import annotations
@@ -13,16 +13,15 @@ from hashell.model.version import compare_feature_sets
 from hashell.stack.crmd.membership.peers import OURS, THEIRS, Peer
 from hashell.stack.election.core import Age
 
-#: More seconds than any controller has computed.
+# More CPU seconds than any real controller has used.
 _SENIOR = 1_000_000_000
 
 
 def age(cpu: Age, kept: str, others: Iterable[Peer], last: str, preference: str) -> Age:
-    """What we tell as our processor time.
+    """Return the CPU time to report in a DC election.
 
-    `preference` is what the cluster option `dc-preference` says: OURS, THEIRS, or the majority.
-    `others` are the other nodes that are here, `kept` is the feature set of the cluster, and `last` the make of the
-    last DC, which keeps the office where both kinds are as many; "" for none.
+    `preference` is the `dc-preference` option: OURS, THEIRS or the majority. `others` are the other active nodes and
+    `kept` is the cluster's feature set. `last` is the implementation of the last DC ("" if none), which wins a tie.
     """
     ours, theirs = 1, 0
     for peer in others:

@@ -1,10 +1,12 @@
-"""What an earlier controller has left with the executor: the node does not go before the DC knows of it.
+"""Delaying shutdown until a Pacemaker DC knows about the resources that a crashed controller left running.
 
-The original's DC orders a node to go in the same transition in which it has it probed, and waits for no result. If the
-node obeyed, or were lost after that order, what runs there would be taken for stopped. It may have the wish of the dead
-controller still, so it is told at the join what the CIB last knew to run here: that it has stopped first. Of the rest
-it hears from the probes, and until they have ended it is not obeyed. Where the CIB knew nothing, it is not even told of
-a wish to stop before; elsewhere it is at once, or it would stop what has moved away, to bring it back.
+A Pacemaker DC orders a node's shutdown in the same transition as its probes, without waiting for their results. If the
+node obeyed, or were lost after that order, its active resources would be considered stopped. The DC may still hold the
+crashed controller's shutdown request, so the join reports the resources that the CIB last showed as active, and the DC
+stops those first. Probes reveal the rest, and shutdown orders are ignored until they finish.
+
+If the CIB has no history for a resource, the shutdown request also waits for the probes. Otherwise it is sent at once,
+or the DC would stop resources elsewhere to move them back.
 """
 
 from __future__ import annotations
@@ -26,34 +28,34 @@ from hashell.stack.effects import SetTimer
 
 INHERITANCE_TIMER = "inheritance"
 _LOOK = 1.0  #: seconds
-#: Looks after which what nobody has probed is not going to be, as it is not configured for this node any more.
+# Number of checks after which an unprobed resource is assumed to be no longer configured for this node.
 _LOOKS = 10
-#: An operation that may not have ended, and what holds as long as it has not.
+# Maps a pending operation to the operation whose effect lasts until it completes.
 _BEFORE = {"stop": "start", "demote": "promote"}
 _UNRECORDED = "//nvpair[@name='record-pending'] | //op[@record-pending]"
 _PENDING = str(int(ExecStatus.PENDING))
 
 
 class Inheritance:
-    """Has the first order to go ignored where it may be such a one, and asks for another when all is probed."""
+    """Ignores a premature shutdown order, and requests another once all resources are probed."""
 
     def __init__(self, context: Context, executor: ExecutorState) -> None:
         self.ctx = context
         self._executor = executor
-        self._looks: int | None = None  #: that are left; None before the first order
+        self._looks: int | None = None  # remaining checks; None before the first shutdown order
         self._known = False
-        self._vain = 0  #: how often a wish was kept back while nothing was being probed
+        self._vain = 0  # times the shutdown request was delayed with no probe running
         self._offers = 0
-        self._stopped: set[str] = set()  #: as the CIB had it
+        self._stopped: set[str] = set()  # resources that the CIB showed as stopped
 
     def offered(self) -> None:
-        """A DC begins anew: its answer to an earlier request counts no more."""
+        """Note a new join offer, which invalidates the DC's reply to any earlier join request."""
         self._offers += 1
 
     def take_over(self, wish: Callable[[], None], confirm: Callable[[], None]) -> None:
-        """Read what is to be told of the dead controller's resources, then tell the `wish` and `confirm` the join.
+        """Load the previous controller's history, then request shutdown (`wish`) and `confirm` the join.
 
-        Only now the CIB is that of the cluster, and the DC is about to put our history in the place of the former one.
+        This is the only time when the CIB is synchronized and the DC has not yet replaced that history.
         """
         if self.ctx.led_by != THEIRS or not self._executor.unprobed():
             confirm()
@@ -65,7 +67,7 @@ class Inheritance:
                 self._inherit(resource)
             options = lrm.iter("nvpair", "op") if lrm is not None else ()
             if any(not is_true(each.get("record-pending") or each.get("value")) for each in options):
-                # A start or a stop may be under way that nobody has recorded.
+                # An unrecorded start or stop may be in progress.
                 self._stopped.clear()
                 self._executor.going.update(self._executor.inherited)
             if offers == self._offers and self.ctx.state is State.PEN:
@@ -85,8 +87,10 @@ class Inheritance:
             self._stopped.add(id)
 
     def delays_shutdown_request(self) -> bool:
-        """Whether it is too early to tell the original's DC that this node wants to go: if the node were lost before
-        its probes have ended, that one would take it for stopped in order."""
+        """Return whether the shutdown request to a Pacemaker DC must wait for probes.
+
+        If this node were lost before they finish, that DC would consider it cleanly stopped.
+        """
         may_be_theirs = self.ctx.dc is None or self.ctx.led_by == THEIRS
         if not may_be_theirs or not self._executor.unprobed(but=self._stopped):
             return False
@@ -94,7 +98,7 @@ class Inheritance:
         return self._vain <= _LOOKS
 
     def holds_back(self) -> bool:
-        """The DC orders this node to go: whether that is too early."""
+        """Return whether the DC's shutdown order is premature and must be ignored."""
         if self._looks is None and not self._known:
             left = self._executor.registered.keys() & {*self._executor.active(), *self._executor.untouched()}
             if self._executor.unprobed() or left:
@@ -106,7 +110,7 @@ class Inheritance:
         return not self._known
 
     def look(self) -> bool:
-        """The timer has fired. True when the wish to stop is to be told anew: the last result is one look old then."""
+        """Poll the probes, and return True to repeat the shutdown request one interval after the last result."""
         if not self._looks:
             self._known = True
             return True
@@ -120,10 +124,10 @@ class Inheritance:
 
 
 def _as_running(resource: etree._Element) -> etree._Element:
-    """An `<lrm_resource>` with its last operation: the monitors have ended with their controller.
+    """Return an `<lrm_resource>` showing the resource as active, without the previous controller's monitors.
 
-    A probe that has found it comes first. The record of a stop that begins takes the place of the last operation, and
-    alone says to the scheduler that nothing runs: the node would not be fenced if it were lost then.
+    A synthetic probe result precedes the last operation. A pending stop overwrites that operation, and on its own would
+    make the scheduler consider the resource stopped, so the node would not be fenced if it were lost.
     """
     kept = shallow(resource)
     for op in resource.iterfind("lrm_rsc_op"):
@@ -138,7 +142,7 @@ def _as_running(resource: etree._Element) -> etree._Element:
 
 
 def _found(op: etree._Element, id: str) -> etree._Element:
-    """The record of a probe that expected nothing, under the id that such a one has."""
+    """Build the history entry of a probe that unexpectedly found the resource active."""
     action, transition, _, uuid = (*op.get("transition-key", "").split(":"), "", "", "", "")[:4]
     key = f"{action}:{transition}:7:{uuid}"
     probe = shallow(op)

@@ -1,7 +1,7 @@
-"""A node joins once more when a DC of Pacemaker has taken a fencing of its former life for one of the present.
+"""Rejoining when a Pacemaker DC processes a fencing result after the fenced node has already returned.
 
-That DC forgets the node's join and history, takes it for pending, and starts nothing that has to be probed there.
-It makes no offer by itself. It may hear of the fencing later than we do, so we look several times.
+That DC discards the node's join state and history, treats it as pending, and starts nothing that needs a probe there.
+It sends no new join offer. It may get the result later than this node, so the CIB is checked repeatedly.
 """
 
 from __future__ import annotations
@@ -16,12 +16,12 @@ from hashell.stack.crmd.membership.peers import OURS
 from hashell.stack.effects import SetTimer
 
 REJOIN_TIMER = "rejoin"
-#: Seconds before the first look; each pause is twice the one before, up to the last.
+# First and last polling interval in seconds. The interval doubles each time.
 _FIRST, _LAST = 0.5, 64.0
 
 
 class Rejoining:
-    """Looks whether the CIB has this node as one that has not joined."""
+    """Polls the CIB and rejoins if it shows this node as not joined."""
 
     def __init__(self, context: Context, joiner: Joiner) -> None:
         self._ctx = context
@@ -29,15 +29,15 @@ class Rejoining:
         self._pause = _FIRST
 
     def outlived_fencing(self) -> None:
-        """This node was told as fenced, and goes on."""
+        """Rejoin and start polling after an outdated report that this node was fenced, if Pacemaker peers exist."""
         if any(peer.make != OURS for peer in self._ctx.peers.active() if peer.name != self._ctx.name):
             self._pause = _FIRST
             if self._ctx.state is State.NDC:
-                self._announce()  # a promotion elsewhere waits for no probe, so there is no time to look first
+                self._announce()  # promotions elsewhere do not wait for probes, so there is no time to check first
             self._ctx.emit(SetTimer(REJOIN_TIMER, self._pause))
 
     def look(self) -> None:
-        """A pause is over."""
+        """Query this node's join state in the CIB and schedule the next check."""
         path = f"/cib/status/node_state[@id='{self._ctx.node_id}'][@join='down']"
         self._ctx.cib("cib_query", path, None, CallOption.XPATH, self._found)
         self._pause *= 2

@@ -1,4 +1,4 @@
-"""The connection to the attribute manager, whose absence is waited out."""
+"""The controller's connection to the attribute manager. Requests are queued while it is down."""
 
 from __future__ import annotations
 
@@ -13,24 +13,23 @@ from hashell.stack.wire.ipc.client import IpcError
 
 log = logging.getLogger(__name__)
 
-#: What can be asked of the manager.
+# The effects that the attribute manager performs.
 Asked = fx.AttrdUpdate | fx.AttrdClearFailures | fx.AttrdPurge | fx.AttrdRefresh
 
-#: Seconds. How long an attribute manager that is away is waited for before this is said, and at the end at all.
+# Seconds to wait for the attribute manager before logging a warning, or before giving up at shutdown.
 _WAIT = 10.0
-#: Seconds for an answer. A manager that is slow has the request and will do it; one that hangs is ended before that.
+# Reply timeout in seconds. A slow daemon will still process the request, and a hung one is killed sooner.
 _ANSWER = 300.0
 
 
 class AttributesConnection:
-    """The attribute manager; connected when first needed and again after it was lost.
+    """Attribute manager client that connects on demand and retries requests until they are accepted.
 
-    An update waits until there is a manager that takes it. What is said of this controller itself, in names that begin
-    with `#`, is said again to a manager that was started anew, because it has forgotten it.
+    The controller's own attributes (names starting with `#`) are resent after the attribute manager restarts.
     """
 
     def __init__(self, settings: NodeSettings) -> None:
-        self.patience = _WAIT  #: seconds that `close` waits for what is still to be taken
+        self.patience = _WAIT  # seconds that `close` waits for queued requests
         self._client = AttrdClient(settings, CLIENT_NAME, timeout=_ANSWER, on_lost=self._lost)
         self._worker = Worker()
         self._lasting: dict[tuple[str, str], fx.AttrdUpdate] = {}
@@ -57,7 +56,7 @@ class AttributesConnection:
                 return
             except IpcError as error:
                 if self._client.connected:
-                    raise  # refused, as it would be again
+                    raise  # rejected; a retry would be too
                 log.info("the attribute manager went away with a request: %s", error)
             except TimeoutError:
                 log.warning("the attribute manager has not answered for %d seconds: asking again", _ANSWER)
@@ -79,7 +78,7 @@ class AttributesConnection:
             await self._client.update_together(effect.values, effect.host, remote=effect.remote)
 
     async def close(self) -> None:
-        """Leave when everything has been taken, or after some seconds."""
+        """Wait up to `patience` seconds for queued requests, then disconnect."""
         self._lasting.clear()
         await self._worker.drain(self.patience)
         await self._client.close()

@@ -1,4 +1,4 @@
-"""The connection to the CIB manager, which the controller cannot do without."""
+"""The controller's connection to the CIB manager. Losing it is fatal."""
 
 from __future__ import annotations
 
@@ -20,7 +20,10 @@ log = logging.getLogger(__name__)
 
 
 class CibConnection:
-    """The CIB manager. `on_reply(call_id, rc, output)`, `on_change(notification)`, `on_left(node ids, version)`."""
+    """The controller's CIB client.
+
+    Callbacks: `on_reply(call_id, rc, output)`, `on_change(notification)`, `on_left(node ids, version)`.
+    """
 
     def __init__(
         self,
@@ -42,7 +45,7 @@ class CibConnection:
         register.set("cib_clientname", CLIENT_NAME)
         await self._ipc.request(register)
         await self._ipc.request(subscription())
-        self._ipc.send(subscription(LEFT))  # which the original refuses: then there are no standing orders
+        self._ipc.send(subscription(LEFT))  # Pacemaker refuses this, which disables failover plans
 
     def request(self, asked: AskCib) -> None:
         element = command(

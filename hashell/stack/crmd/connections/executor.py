@@ -1,4 +1,4 @@
-"""The connection to the executor, which the controller cannot do without."""
+"""The controller's connection to the local executor. Losing it is fatal."""
 
 from __future__ import annotations
 
@@ -23,8 +23,11 @@ log = logging.getLogger(__name__)
 
 
 def dated(effect: fx.ExecutorEffect, when: int) -> fx.ExecutorEffect:
-    """A start says when it was ordered, in nanoseconds of CLOCK_BOOTTIME. The executor may get to it only after this
-    node was out of the ring for a while, when somebody else has started the resource."""
+    """Add the request time, in CLOCK_BOOTTIME nanoseconds, to a start operation; return other effects unchanged.
+
+    By the time the executor runs the start, this node may have left the membership and another node may have started
+    the resource.
+    """
     if not isinstance(effect, fx.ExecuteOperation) or effect.operation.action != "start":
         return effect
     parameters = {**effect.operation.parameters, ORDERED_AT: str(when)}
@@ -37,7 +40,7 @@ async def give_order(
     on_refused: Callable[[int, int, str], None],
     on_cancelled: Callable[[int, int], None],
 ) -> None:
-    """Have an executor, this node's or that of a remote one, do what the controller wants."""
+    """Send the request for `effect` to a local or remote executor."""
     if isinstance(effect, fx.RegisterResource):
         await executor.register(effect.resource, effect.agent)
     elif isinstance(effect, fx.UnregisterResource):
@@ -57,7 +60,7 @@ async def give_order(
 
 
 class ExecutorConnection:
-    """The executor. Results go to `on_result`, refusals and cancellations to the callables given with them."""
+    """The controller's executor client, which reports results, refusals and cancellations through callbacks."""
 
     def __init__(
         self,
@@ -79,7 +82,7 @@ class ExecutorConnection:
         await self._client.connect(wait)
 
     async def registered(self) -> dict[str, AgentId]:
-        """What an earlier controller has left, by resource."""
+        """Return the agent of each resource that a previous controller left registered."""
         return await self._client.registered()
 
     def do(self, effect: fx.ExecutorEffect) -> None:

@@ -1,4 +1,4 @@
-"""The connection to the fencer, kept in the background."""
+"""The controller's connection to the fencer."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ log = logging.getLogger(__name__)
 
 
 class FencerConnection:
-    """The fencer, kept connected in the background. `on_result(token, ok, has_device)`, `on_notice(…)`.
+    """Fencer client that reconnects in the background and calls `on_result(token, ok, has_device)` and `on_notice`.
 
-    `is_wanted(token)` tells whether a request that had to wait for the fencer is still to be sent.
+    `is_wanted(token)` returns whether a request that had to wait for the connection should still be sent.
     """
 
     def __init__(
@@ -42,7 +42,7 @@ class FencerConnection:
         self._on_result = on_result
         self._on_notice = on_notice
         self._client: FencerClient | None = None
-        self._fencers = 0  #: to how many we were connected, one after the other
+        self._fencers = 0  # number of connections made so far
         self._ready = asyncio.Event()
         self._tasks = BackgroundTasks(vital=True)
         self._tasks.start(self._keep())
@@ -99,7 +99,7 @@ class FencerConnection:
 
 
 def _fencing_event(element: etree._Element) -> AlertEvent:
-    """A finished fencing in the words of the original's history, for alert agents."""
+    """Build the alert event for a completed fencing operation, worded as in Pacemaker."""
     rc, status = integer_of(element, "rc-code"), integer_of(element, "op-status")
     target, action = element.get("st_target", ""), element.get("st_device_action", "")
     reason = element.get("exit-reason") if rc or status else None

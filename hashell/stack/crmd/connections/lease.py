@@ -1,4 +1,4 @@
-"""What the ring says of leases, read after each change of its members and when it has more to say."""
+"""Reading fencing lease state from the membership daemon, whenever it or the membership changes."""
 
 from __future__ import annotations
 
@@ -16,18 +16,18 @@ from hashell.stack.wire.corosync.layout import CodecError
 
 log = logging.getLogger(__name__)
 
-#: Without it a ring gives no leases: whoever manages the cluster may know nothing of them.
+# Leases are off unless this key is set, because the resource manager may not support them.
 _WANTED = "lease.wanted"
 _ALONE, _FENCED = "lease.alone", "lease.fenced"
 _STATE, _SILENT = "runtime.lease.state", "runtime.lease.silent."
 _CHANGES = TRACK_ADD | TRACK_MODIFY | TRACK_DELETE
-#: Seconds for one reading. Without an answer nobody is silent, and everything waits for the device.
+# Read timeout in seconds. After a timeout no lease counts as expired, so recovery waits for the fence device.
 _PATIENCE = 2.0
-_PAUSE = 1.0  #: seconds before the next one after a reading that has failed
+_PAUSE = 1.0  # seconds before retrying a failed read
 
 
 class LeaseConnection:
-    """`on_read(state, silent nodes)`; the state is '' where the ring knows of no leases, as with Corosync."""
+    """Reports lease state through `on_read(state, expired nodes)`; the state is '' if unsupported, as with Corosync."""
 
     def __init__(self, settings: NodeSettings, on_read: Callable[[str, frozenset[int]], None]) -> None:
         self._on_read = on_read
@@ -35,27 +35,27 @@ class LeaseConnection:
         self._cmap: CmapClient | None = None
         self._tasks = BackgroundTasks(vital=True)
         self._lost: tuple[int, ...] = ()
-        self._wanted: bool | None = None  #: unknown until the options were read: what the ring was told before holds
+        self._wanted: bool | None = None  # None until the options are read; the previous setting applies meanwhile
         self._alone = False
-        self._told = False  #: the ring knows what is wanted
+        self._told = False  # the membership daemon has the current settings
         self._stale = self._reading = False
         self._next: asyncio.TimerHandle | None = None
-        self._failed = False  #: the last time
+        self._failed = False  # the last read failed
         self._silencing: asyncio.Task[None] | None = None
 
     def read(self, lost: Iterable[int]) -> None:
-        """The members changed: `lost` are the nodes that are not among them."""
+        """Reread the lease state after a membership change; `lost` are the nodes outside the membership."""
         self._lost = tuple(lost)
         self._again()
 
     def want(self, wanted: bool, *, alone: bool = False) -> None:
-        """Does the cluster have a use for leases, and does it go on without quorum?"""
+        """Enable or disable leases; `alone` means that the cluster keeps running without quorum."""
         if (wanted, alone) != (self._wanted, self._alone):
             self._wanted, self._alone, self._told = wanted, alone, False
             self._again()
 
     def fall_silent(self) -> None:
-        """The others take this node for fenced. It takes the node a while to end, and they do not wait for that."""
+        """Block this node's virtual IPs, because peers that consider it fenced do not wait for it to exit."""
         if self._cmap is not None and self._wanted and self._silencing is None:
             self._silencing = self._tasks.start(self._tell_fenced(self._cmap))
 
@@ -68,7 +68,10 @@ class LeaseConnection:
             log.warning("this node's addresses speak until its ring has ended: %s", error or "no answer in time")
 
     def _changed(self, change: Notify) -> None:
-        """A node that is not lost yet, as far as we know, is looked at when it is: that is a matter of milliseconds."""
+        """Reread the lease state after a cmap change.
+
+        A node not yet known as lost is skipped, because the membership change follows within milliseconds.
+        """
         name = change.name.decode()
         if not name.startswith(_SILENT) or integer(name.removeprefix(_SILENT)) in self._lost:
             self._again()
@@ -80,7 +83,7 @@ class LeaseConnection:
             self._tasks.start(self._read())
 
     async def _read(self) -> None:
-        """Read until nothing changes meanwhile: what was read before the last change counts no more."""
+        """Read and report the lease state, starting over if it changes during the read."""
         state, silent = "", frozenset[int]()
         while self._stale:
             self._stale = False
@@ -106,7 +109,7 @@ class LeaseConnection:
         self._on_read(state, silent)
 
     def _read_later(self) -> None:
-        """A busy machine may have been too slow, and nobody would tell us of the next change."""
+        """Schedule a retry after a failed read, because no change notifications arrive while disconnected."""
         if self._next:
             self._next.cancel()
         self._next = asyncio.get_running_loop().call_later(_PAUSE, self._again)

@@ -1,8 +1,7 @@
-"""Programs on a remote node reach the cluster's daemons through the node that holds its connection: this is that node.
+"""The cluster node's side of the IPC proxy, through which clients on a remote node reach the cluster daemons.
 
-Each connection of a program there is a session: here it is a connection to the same daemon of this node, the controller
-itself included. Requests are carried out one after the other, so that each answer belongs to its request. Rules:
-docs/reference/remote.md 3.
+Each client connection becomes a session with the corresponding local daemon, which may be the controller itself.
+Requests run sequentially so that replies match them. See docs/reference/remote.md 3.
 """
 
 from __future__ import annotations
@@ -22,9 +21,9 @@ from hashell.stack.wire.pacemaker.frame import CLIENT_RESPONSE
 from hashell.stack.wire.remote.messages import content_of, to_remote
 
 _SERVICES = ("cib_ro", "cib_rw", "attrd", "stonith-ng", "crmd")
-#: Seconds for a daemon that is being started anew, and for an answer: fencing by hand may take long.
+# Seconds to wait for a restarting daemon, and for a reply (manually requested fencing can take long).
 _CONNECT, _ANSWER = 5.0, 3600.0
-#: Requests of one program that may wait for those before them.
+# Maximum number of queued requests per client.
 _HELD = 500
 
 log = logging.getLogger(__name__)
@@ -33,24 +32,24 @@ Send = Callable[[etree._Element], object]
 
 
 class _Session:
-    """One connection of a program on the remote node."""
+    """The proxied IPC connection of one client on the remote node."""
 
     def __init__(self, settings: NodeSettings, service: str, ident: str, send: Send) -> None:
         self.service = service
         self.ident = ident
-        self.ended = False  #: the program has left, or was told to
+        self.ended = False  # either side has closed the session
         self.requests: asyncio.Queue[etree._Element | None] = asyncio.Queue(_HELD)
         self._send = send
         self._client = PacemakerClient(settings, service, on_event=self._event, on_lost=self.end)
 
     def end(self) -> None:
-        """The daemon here is gone, or the program asks too much: tell the program's end."""
+        """Disconnect the remote client, because the local daemon is gone or the request queue is full."""
         if not self.ended:
             self.ended = True
             self._send(to_remote("destroy", self.ident))
 
     async def run(self) -> None:
-        """Carry out what is asked until the program leaves; what it asked before that is still done."""
+        """Forward the client's requests until it has disconnected and its queue is empty."""
         try:
             await self._client.connect(_CONNECT)
             while (message := await self.requests.get()) is not None:
@@ -78,7 +77,7 @@ class _Session:
 
 
 class RemoteRelay:
-    """The sessions of one remote node, `node`. `send(request)` gives it a request."""
+    """The proxied IPC sessions of one remote node. `send(request)` transmits to that node."""
 
     def __init__(self, settings: NodeSettings, node: str, send: Send) -> None:
         self._settings = settings
@@ -88,7 +87,7 @@ class RemoteRelay:
         self._tasks = BackgroundTasks(vital=True)
 
     def heard(self, notification: etree._Element) -> None:
-        """An `lrmd_ipc_proxy` of the remote node: `new`, `request` or `destroy`; nothing for any other."""
+        """Handle a `new`, `request` or `destroy` notification (`lrmd_ipc_proxy`) from the remote node."""
         op, ident = notification.get("lrmd_ipc_op"), notification.get("lrmd_ipc_session") or ""
         if op == "new":
             self._open(ident, notification.get("lrmd_ipc_server") or "")
@@ -103,7 +102,7 @@ class RemoteRelay:
             self._forget(session)
 
     async def close(self) -> None:
-        """The connection to the remote node has ended, and with it all sessions."""
+        """Close all sessions after the connection to the remote node has ended."""
         for session in self._sessions.values():
             session.ended = True
         self._sessions.clear()
@@ -134,9 +133,9 @@ class RemoteRelay:
 
 
 def speak_for(node: str, service: str, message: etree._Element) -> None:
-    """Put into a request what the program could not know: on a remote node nobody knows how it is called.
+    """Add the remote node's name to a proxied request, because clients on that node do not know it.
 
-    In the CIB the access rules of a user of that name count, whoever runs the program there.
+    CIB requests use the ACLs of the user with the node's name, regardless of who runs the client.
     """
     if service in ("cib_ro", "cib_rw"):
         message.set("cib_user", node)
@@ -148,7 +147,7 @@ def speak_for(node: str, service: str, message: etree._Element) -> None:
 
 
 def _name_host(node: str, message: etree._Element) -> None:
-    """An attribute of the node itself is that of the remote node, and the attribute manager is told that it is one."""
+    """Redirect attribute requests for the local node to the remote node, and flag them as remote."""
     updates = (message.get("task") or "").startswith("update")
     for part in list(message.iterchildren("op")) or [message]:
         host = part.get("attr_host", message.get("attr_host"))

@@ -1,7 +1,7 @@
-"""The connections to remote nodes, any number of them; none holds up another or the controller.
+"""The controller's network connections to Pacemaker Remote nodes (docs/reference/remote.md 2).
 
-Rules: docs/reference/remote.md 2. Each has a queue of requests of its own. One that does not answer a request in time
-is given up, as nobody knows what has become of the request.
+Each has its own request queue, so none blocks another or the controller. A connection is closed if a request times out,
+because the request's outcome is then unknown.
 """
 
 from __future__ import annotations
@@ -33,13 +33,13 @@ from hashell.stack.wire.remote.stream import PORT, UNREACHED, RemoteStream, Remo
 
 log = logging.getLogger(__name__)
 
-#: Seconds in which a remote node has to answer: it answers at once, and tells results later.
+# Reply timeout in seconds. A remote node acknowledges requests at once and reports results later.
 _ANSWER = 10.0
 
 
 @dataclass(frozen=True)
 class News:
-    """Whom the connections tell what happens; the first argument is the name of the node."""
+    """Callbacks for events on remote connections. The first argument is the node name or the request's token."""
 
     connected: Callable[[str, int, float, str], None]
     refused: Callable[[str, int, str, bool], None]
@@ -55,7 +55,7 @@ class News:
 
 @dataclass(frozen=True)
 class _Shared:
-    """What all connections have in common; `numbers` counts the requests on all of them."""
+    """State shared by all remote connections; `numbers` generates their request ids."""
 
     settings: NodeSettings
     news: News
@@ -67,12 +67,12 @@ class _Shared:
         return {**os.environ, **self.settings.env}
 
     def port(self, given: int) -> int:
-        """The one that is given, else that of the settings."""
+        """Return the given port or, if it is 0, the configured default."""
         return given or integer(self.environment.get("PCMK_remote_port")) or PORT
 
 
 class _Link(ExecutorCalls):
-    """One connection, as `number` of its node."""
+    """One connection to a remote node; `number` identifies the connection attempt."""
 
     def __init__(self, shared: _Shared, node: str, number: int) -> None:
         self.node, self.number = node, number
@@ -84,7 +84,7 @@ class _Link(ExecutorCalls):
         self._registered = self._ended = False
 
     async def open(self, asked: fx.ConnectRemote) -> None:
-        """Connect and register, and tell what came of it."""
+        """Connect and register with the remote node, and report the outcome through the callbacks."""
         port = self._shared.port(asked.port)
         try:
             async with asyncio.timeout(asked.seconds):
@@ -121,7 +121,7 @@ class _Link(ExecutorCalls):
             self._news.refused(self.node, self.number, reason, hopeless)
 
     def close(self) -> None:
-        """Leave. Whoever waits for an answer gets none, and programs on the remote node are disconnected."""
+        """Close the connection, cancel pending requests and disconnect the proxied clients."""
         if not self._ended:
             self._shared.tasks.start(self.relay.close())
         self._ended = True
@@ -162,10 +162,10 @@ class _Link(ExecutorCalls):
             self._answers.pop(number, None)
 
     def poke(self) -> None:
-        """Without a place in the queue: what is asked for is whether the node answers."""
+        """Send a keepalive, bypassing the request queue."""
         self.send(command("lrmd_rsc_poke", 0, "lrmd_rsc")[0])
 
-    # -- what comes --------------------------------------------------------------------------------------------
+    # -- incoming messages -------------------------------------------------------------------------------------
 
     def _message(self, element: etree._Element) -> None:
         op = element.get("lrmd_op")
@@ -187,7 +187,7 @@ class _Link(ExecutorCalls):
 
 
 class RemoteConnections:
-    """Carries out what the controller wants of remote nodes."""
+    """Performs the controller's effects that involve remote nodes."""
 
     def __init__(self, settings: NodeSettings, news: News) -> None:
         self._shared = _Shared(settings, news)
@@ -210,7 +210,7 @@ class RemoteConnections:
         self._shared.tasks.start(self._look(effect))
 
     async def _look(self, effect: fx.LookForRemote) -> None:
-        """Come and leave without a word: only who has proved himself ends somebody else's connection."""
+        """Check the remote node's TCP port without authenticating, which would displace its current connection."""
         try:
             async with asyncio.timeout(_ANSWER):
                 _, writer = await asyncio.open_connection(effect.address, self._shared.port(effect.port))
@@ -231,7 +231,7 @@ class RemoteConnections:
             link.send(to_remote("shutdown_ack" if effect.wait else "shutdown_nack"))
 
     def do(self, effect: fx.OnRemote) -> None:
-        """An order for the executor there; the core knows whether there is a connection."""
+        """Queue a request for a remote executor. It is dropped without a connection, which the core tracks itself."""
         if link := self._links.get(effect.node):
             news = self._shared.news
             link.worker.put(lambda: give_order(link, effect.order, news.order_refused, news.order_cancelled))

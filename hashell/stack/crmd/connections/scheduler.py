@@ -1,4 +1,4 @@
-"""The connection to the scheduler; one that cannot be reached answers with no transition."""
+"""The controller's connection to the scheduler."""
 
 from __future__ import annotations
 
@@ -17,8 +17,11 @@ log = logging.getLogger(__name__)
 
 
 class SchedulerConnection:
-    """The scheduler. `on_reply(reference, graph, input file)`; one that goes away, or that cannot be reached in
-    `patience` seconds, answers with no graph. `unhurried`: its questions let all others go first."""
+    """Scheduler client that reports results through `on_reply(reference, graph, input file)`.
+
+    The graph is None if the scheduler disconnects or is unreachable for `patience` seconds. With `unhurried`, requests
+    run at low priority.
+    """
 
     def __init__(
         self,
@@ -49,7 +52,7 @@ class SchedulerConnection:
         self._worker.put(lambda: self._invoke(reference, message))
 
     async def _invoke(self, reference: str, message: etree._Element) -> None:
-        # Before the first step that can fail: a question without an answer would keep the DC waiting for ever.
+        # Register before anything can fail, because an unanswered request would block the DC forever.
         self._awaited.append(reference)
         try:
             if self._ipc is None or not self._ipc.connected:

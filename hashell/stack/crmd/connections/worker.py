@@ -1,4 +1,4 @@
-"""Requests to another daemon, one after the other."""
+"""A queue that sends requests to another daemon sequentially."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from hashell.stack.wire.lrmd.client import LrmdError
 log = logging.getLogger(__name__)
 
 CLIENT_NAME = "crmd"
-#: Seconds until a daemon that is away is tried again.
+# Seconds between reconnection attempts.
 RECONNECT = 1.0
-#: How a request to another daemon may fail.
+# Exceptions that a request to another daemon may raise.
 FAILURES = (IpcError, LrmdError, TimeoutError, OSError)
 
 
 class Worker:
-    """Runs jobs one after the other; a job's failure is its own business."""
+    """Runs queued jobs sequentially. A failed request is logged and does not affect later jobs."""
 
     def __init__(self) -> None:
         self._queue: asyncio.Queue[Callable[[], Awaitable[None]]] = asyncio.Queue()
@@ -43,12 +43,12 @@ class Worker:
                 self._queue.task_done()
 
     async def drain(self, seconds: float) -> None:
-        """Let what is queued or under way be done, for at most `seconds`, then stop."""
+        """Wait up to `seconds` for the queued jobs to finish, then stop."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(seconds):
                 await self._queue.join()
         self.stop()
 
     def stop(self) -> None:
-        """Do nothing more; what is under way is given up."""
+        """Stop the worker, cancelling the running job."""
         self._task.cancel()

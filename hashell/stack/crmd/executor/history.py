@@ -1,6 +1,6 @@
-"""What this node's controller remembers of its resources: registrations, histories, operations under way.
+"""The controller's in-memory record of a node's resources: registrations, history and running operations.
 
-Pure bookkeeping; the history it keeps is what a node uploads when it joins (docs/reference/daemons.md 3.4 step 6).
+Pure. The node uploads this history when it joins (docs/reference/daemons.md 3.4 step 6).
 """
 
 from __future__ import annotations
@@ -18,21 +18,21 @@ from hashell.model.operation.unfinished import AT_JOIN, TASKS, mark
 from hashell.model.query.agents import read_agent
 from hashell.ra.agent import AgentId
 
-#: What the controller does itself: connections to remote nodes.
+# The agent of remote node connections, which the controller implements itself.
 CONNECTION = AgentId("ocf", "pacemaker", "remote")
-#: Only after these does a resource run with the parameters that the agent was called with.
+# Actions whose parameters become those of the running resource.
 _TAKE_PARAMETERS = frozenset({"start", "migrate_from", "reload", "reload-agent", "monitor"})
-#: Parameter of what runs in a machine that is a resource itself: the id of that.
+# Parameter that names the container or virtual machine resource in which a resource runs.
 CONTAINER = "CRM_meta_container"
 
 
 def agent_of(resource: etree._Element) -> AgentId:
-    """The agent that a `<primitive>` names."""
+    """Return the agent of a `<primitive>`."""
     return AgentId(*read_agent(resource))
 
 
 def _as_stop(last: Operation) -> Operation:
-    """A stop that has succeeded. With the key of a probe, which had expected to find nothing, it would have failed."""
+    """Convert an operation to a successful stop, resetting its expected result in case it was a probe."""
     key = TransitionKey.parse(last.transition_key)
     expecting = str(key._replace(target_rc=0)) if key else last.transition_key
     result = replace(last.result, rc=0, status=ExecStatus.DONE)
@@ -41,21 +41,21 @@ def _as_stop(last: Operation) -> Operation:
 
 @dataclass(slots=True)
 class Resource:
-    """One resource as the executor knows it, with the results that matter."""
+    """A resource registered with the executor, and its relevant operation results."""
 
     id: str
     agent: AgentId
     last: Operation | None = None
-    before: Operation | None = None  #: what was last when it moved to another node: the CIB keeps both
+    before: Operation | None = None  # last operation before it migrated away; the CIB keeps both
     failed: Operation | None = None
     recurring: dict[str, Operation] = field(default_factory=dict)
-    parameters: Mapping[str, str] | None = None  #: with which it runs; None when nobody has seen it here
+    parameters: Mapping[str, str] | None = None  # those it runs with; None if never seen here
     traits: AgentTraits = field(default_factory=AgentTraits)
-    container: str = ""  #: when both are removed from the configuration, nobody else knows what it belongs to
-    written: dict[str, etree._Element] = field(default_factory=dict)  #: on a remote node: its records, by their ids
+    container: str = ""  # the only record of its container once both are unconfigured
+    written: dict[str, etree._Element] = field(default_factory=dict)  # remote nodes only: history entries by id
 
     def element(self) -> etree._Element:
-        """An `<lrm_resource>` without operations."""
+        """Build an `<lrm_resource>` without operations."""
         element = etree.Element("lrm_resource", {"id": self.id, "class": self.agent.klass})
         if self.agent.provider:
             element.set("provider", self.agent.provider)
@@ -65,7 +65,7 @@ class Resource:
         return element
 
     def remember(self, op: Operation) -> None:
-        """Keep a result for the history; a stop ends the recurring ones, a newer success leaves the failure."""
+        """Add a result to the history. A stop clears recurring operations; a later success keeps the last failure."""
         if op.result.status == ExecStatus.CANCELLED:
             self.recurring.pop(op.key, None)
             return
@@ -83,10 +83,10 @@ class Resource:
             self.recurring.clear()
 
     def history(self, node: str) -> etree._Element:
-        """An `<lrm_resource>` with everything known, marked as an upload so that nothing is counted twice.
+        """Build an `<lrm_resource>` with the full history, marked as a join upload so that failures count once.
 
-        When it has moved away, its start is told as well: the scheduler would take a failure from before that for one
-        of now, and have a remote node fenced whose connection has moved.
+        For a resource that migrated away, its start is included. Otherwise the scheduler would treat an older failure
+        as current, and fence a remote node whose connection has moved.
         """
         element = self.element()
         origin = AT_JOIN
@@ -105,12 +105,12 @@ class Resource:
 
     @property
     def started(self) -> bool:
-        """Whether the last thing that was done with it is a start that succeeded."""
+        """Whether the last operation was a successful start."""
         return self.last is not None and self.last.action == "start" and not self.last.failed
 
     @property
     def active(self) -> bool:
-        """False when the last result says the resource is stopped or was never started here."""
+        """Whether the resource may be running here, according to its last result."""
         if self.last is None:
             return False
         if self.last.action == "stop" and not self.last.failed:
@@ -125,17 +125,17 @@ class ExecutorState:
 
     def __init__(self) -> None:
         self.resources: dict[str, Resource] = {}
-        self.registered: dict[str, AgentId] = {}  #: what the executor knew before us: it has outlived a controller
-        self.inherited: dict[str, etree._Element] = {}  #: the `<lrm_resource>` of those that it had running
-        self.going: set[str] = set()  #: those of them that it may have been stopping, until the DC knows that we go
+        self.registered: dict[str, AgentId] = {}  # registered by a previous controller
+        self.inherited: dict[str, etree._Element] = {}  # `<lrm_resource>` of those that were running
+        self.going: set[str] = set()  # inherited ones that may be stopping, until the DC knows of our shutdown
         self.running: dict[int, Operation] = {}
 
     def resource(self, rsc_id: str, agent: AgentId, *, begins: bool) -> tuple[Resource, bool]:
-        """The entry of a resource and whether it is new. `agent` is that of the present configuration.
+        """Return a resource's entry, created if needed, and whether it is new.
 
-        That may be another one by now than the agent with which the resource runs, which alone can look after it and
-        stop it. So only what begins to run is given to the new one, and only when no other start has been made: whoever
-        orders a second one does not know of the first, and reads in its record which agent has to stop it.
+        `agent` is the configured agent, but only the agent that started a resource can monitor and stop it. A changed
+        agent therefore takes effect only at a start, and only if the resource is not already started or starting. A DC
+        that orders a second start is unaware of the first, and learns from the history which agent must stop it.
         """
         known = self.resources.get(rsc_id)
         if known is None and not begins:
@@ -146,7 +146,7 @@ class ExecutorState:
         return self.resources[rsc_id], True
 
     def find(self, done: Operation) -> int | None:
-        """The token of the running operation that a result belongs to."""
+        """Return the token of the running operation that a result belongs to, or None."""
         for token, op in self.running.items():
             if (op.key, op.transition_key) == (done.key, done.transition_key):
                 return token
@@ -167,26 +167,26 @@ class ExecutorState:
         return rsc_id in self.resources and self.resources[rsc_id].last is not None
 
     def unprobed(self, but: Collection[str] = ()) -> bool:
-        """Whether an earlier controller has left resources, other than these, of which the DC knows nothing yet."""
+        """Return whether a previous controller left resources, except those in `but`, whose state is unknown."""
         return any(not (self._has_result(id) or id in self.inherited or id in but) for id in self.registered)
 
     def untouched(self) -> list[str]:
-        """What an earlier controller had running, and this one has not dealt with."""
+        """Return the resources that a previous controller left running and that have no result since."""
         return [id for id in self.inherited if not self._has_result(id)]
 
     def active(self) -> list[str]:
         return [r.id for r in self.resources.values() if r.active]
 
     def starting(self, rsc_id: str) -> Operation | None:
-        """Its start, while that is under way."""
+        """Return the resource's start operation if one is in progress."""
         return next((op for _, op in self.operations_of(rsc_id) if op.action == "start"), None)
 
     def begun(self) -> list[str]:
-        """What is active, or will be in a moment."""
+        """Return the resources that are active or starting."""
         return [r.id for r in self.resources.values() if r.active or self.starting(r.id)]
 
     def history(self, node_id: str, node: str, without: Collection[str] = ()) -> etree._Element:
-        """The `<lrm>` element of a join confirmation. Those in `without` are told as stopped."""
+        """Build the `<lrm>` element of a join confirmation, reporting the resources in `without` as stopped."""
         lrm = etree.Element("lrm", id=node_id)
         resources = etree.SubElement(lrm, "lrm_resources")
         for rsc_id in sorted(self.resources):
@@ -196,7 +196,7 @@ class ExecutorState:
                 if op.action in TASKS and not op.removed:
                     going = going or op.action
                 elif op.action == "start":
-                    resource.last = replace(op, result=PENDING)  # whoever decides next must not start it elsewhere
+                    resource.last = replace(op, result=PENDING)  # the next DC must not start it elsewhere
             if rsc_id in without and resource.last:
                 resource = Resource(rsc_id, resource.agent, _as_stop(resource.last))
             if resource.last or resource.failed or resource.recurring:

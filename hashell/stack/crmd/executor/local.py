@@ -1,7 +1,7 @@
-"""Operations on this node: what the controller does with its own executor beyond what a DC orders.
+"""Resource operations on the local node, including those that the DC did not request.
 
-A node starts services by standing order, puts some down by itself, and tells its history when it joins. See
-docs/reference/daemons.md 3.4, 3.7 and 3.8.
+A node starts resources from a failover plan, stops resources whose lease expired, and uploads its history when it
+joins. See docs/reference/daemons.md 3.4, 3.7 and 3.8.
 """
 
 from __future__ import annotations
@@ -25,25 +25,25 @@ from hashell.stack.crmd.executor.join_results import JoinResults
 from hashell.stack.crmd.executor.operations import NOT_YET, Asker, NodeExecutor, requested
 from hashell.stack.crmd.executor.start_guard import StartGuard
 
-#: Of what no transition has ordered.
+# Transition key of operations that belong to no transition.
 _OWN_KEY = str(TransitionKey(0, -1, 0, NO_UUID))
 
 
 class LocalExecutor(NodeExecutor):
-    """The resources of this node. `connect(effect)` does what concerns a connection to a remote node."""
+    """Runs operations on the local node. Those on remote connection resources go to `connect(effect)`."""
 
     def __init__(self, context: Context, connect: Callable[[ExecutorEffect], None]) -> None:
         super().__init__(context, context.name, str(context.node_id))
         self.join_results = JoinResults()
-        self.told_stopped: frozenset[str] = frozenset()  #: resources of which the DC will hear only that they are
+        self.told_stopped: frozenset[str] = frozenset()  # reported as stopped; only their stops are recorded
         self.start_guard = StartGuard(context, self.state, lambda op, asker: self._refuse(op, asker, NOT_YET))
         self._connect = connect
-        self._told_pending: set[str] = set()  #: keys of the starts that were under way when this node joined last
-        self._taken_over: dict[int, str] = {}  #: running starts that the DC has ordered since, and its keys
+        self._told_pending: set[str] = set()  # transition keys of the starts in progress at the last join
+        self._taken_over: dict[int, str] = {}  # the DC's keys for running starts that it ordered afterwards
         self._behind_stop: dict[str, list[tuple[Operation, Asker]]] = {}  #: monitors, by resource
 
     def confirm(self) -> None:
-        """The node tells its history to a DC."""
+        """Reset the per-join state as this node sends its history to the DC."""
         self.join_results.begin()
         self.start_guard.joined()
         starts = ((token, op) for token, op in self.state.running.items() if op.action == "start")
@@ -61,7 +61,7 @@ class LocalExecutor(NodeExecutor):
             super().order(effect, agent)
 
     def begin_by_standing_order(self, request: etree._Element) -> bool:
-        """Start a resource before a DC asks for it; False when something else is being done with it, or it runs."""
+        """Start a resource from a failover plan; return False if it is already active or busy."""
         target = next(request.iterchildren("primitive"))
         op = requested(request, target)
         known = self.state.resources.get(op.resource)
@@ -71,18 +71,21 @@ class LocalExecutor(NodeExecutor):
         return True
 
     def _execute(self, target: etree._Element, op: Operation, asker: Asker) -> None:
-        """A DC that has heard this node's history during a stop takes the resource for running, and orders its monitor.
-        That would fail. It is refused when the stop has ended, since the DC would only order it again before."""
+        """Execute an operation, except for an outdated start or a recurring monitor of a stopping resource.
+
+        A DC that received the history during a stop considers the resource running and orders its monitor, which would
+        fail. The refusal waits for the stop to finish, because until then the DC would only repeat the order.
+        """
         if op.interval_ms and any(other.action == "stop" for _, other in self.state.operations_of(op.resource)):
             self._behind_stop.setdefault(op.resource, []).append((op, asker))
         elif not (op.action == "start" and self.start_guard.take(op, asker)):
             super()._execute(target, op, asker)
 
     def _take_over(self, op: Operation) -> bool:
-        """The DC orders a start that is under way here, was done by standing order, or has just ended for a
-        transition that an election broke off: from now on that is the DC's.
+        """Answer the DC's start request with an identical earlier start, and return whether there was one.
 
-        It gets the result of the one start. A second one would take as long again, with all that waits for it.
+        That start may be in progress, come from a failover plan, or belong to a transition that an election
+        interrupted. Repeating it would delay all dependent actions.
         """
         resource = self.state.resources.get(op.resource)
         if resource is None:
@@ -92,7 +95,7 @@ class LocalExecutor(NodeExecutor):
             self.ctx.log("info", f"{op.key} is under way already: the DC gets its result")
             self._taken_over[under_way[-1][0]] = op.transition_key
             return True
-        # Once it is monitored, the DC may know better than its last start whether it runs.
+        # Once it is monitored, the DC may have newer information than the last start.
         fresh = not under_way and not resource.recurring
 
         def is_done(begun: Operation) -> bool:
@@ -115,9 +118,9 @@ class LocalExecutor(NodeExecutor):
     def put_down(
         self, resource: Resource, known: Operation | None = None, timeout_ms: int = DEFAULT_TIMEOUT_MS
     ) -> None:
-        """Stop a resource without being asked to; the result is recorded as ever.
+        """Stop a resource without a request from the DC, and record the result as usual.
 
-        The agent is given what an operation had that is `known`, else what the last one had; but not its timeout.
+        The agent gets the parameters of `known`, or else of the last operation, except for the timeout.
         """
         given = known or resource.last or Operation(resource.id, "start")
         parameters = {**given.parameters, "CRM_meta_name": "stop", "CRM_meta_timeout": str(timeout_ms)}
@@ -128,36 +131,39 @@ class LocalExecutor(NodeExecutor):
         self.order(ExecuteOperation(token, op), resource.agent)
 
     def stop_watching(self, id: str) -> None:
-        """It will be put down. That it is mute is no failure: its `on-fail` would hit what runs elsewhere by now."""
+        """Cancel the monitors of a resource about to be stopped, and discard any failure caused by lease expiry.
+
+        Its `on-fail` action would affect the instance that now runs elsewhere.
+        """
         resource = self.state.resources[id]
         self._cancel_recurring(resource)
         if resource.failed is not None and resource.failed.result.reason == SILENCED:
             resource.failed = None
 
     def puts_down(self, id: str) -> bool:
-        """Whether a stop that nobody has asked for is under way, or its result is still to be recorded."""
+        """Return whether a locally initiated stop of the resource is running or not yet recorded."""
         unrecorded = (done for results in self._awaited.values() for done, _ in results)
         operations = (*self.state.running.values(), *unrecorded)
         return any((op.resource, op.action, op.transition_key) == (id, "stop", _OWN_KEY) for op in operations)
 
     def call_failed(self, resource: Resource, reason: str, call_id: int = 0) -> None:
-        """Have the cluster recover a resource that does not do here what it is for, whatever its agent says."""
+        """Record an asynchronous failure, so that the cluster recovers the resource whatever its agent reports."""
         now = int(self.ctx.epoch)
         result = OperationResult(1, ExecStatus.DONE, reason, run_time=now, change_time=now)
-        # With other parameters than it has the scheduler would take the failure for one of an earlier configuration.
+        # With different parameters, the scheduler would attribute the failure to an earlier configuration.
         given = resource.last.parameters if resource.last is not None else {}
         op = Operation(resource.id, "asyncmon", 0, _OWN_KEY, result, given, call_id=call_id)
         resource.remember(op)
         self._write(resource, op, "controld_update_resource_history")
 
     def forget_failures(self, id: str) -> None:
-        """What made a resource fail here is over: the cluster may try again."""
+        """Clear a resource's history and fail counts on this node, so that the cluster can retry it."""
         self.state.forget(id)
         self.ctx.emit(AttrdClearFailures(self.node, id, "", 0, remote=False))
         self.ctx.cib("cib_delete", self._resource_path(id), None, CallOption.XPATH)
 
     def write_again(self) -> None:
-        """A history was replaced in the CIB, perhaps ours."""
+        """Rewrite the results that the DC may have overwritten when it replaced this node's history."""
         for resource, op, origin in self.join_results.all():
             if self.state.resources.get(resource.id) is resource:
                 self._write(resource, op, origin)
@@ -171,7 +177,7 @@ class LocalExecutor(NodeExecutor):
     def _finish(self, token: int, done: Operation) -> None:
         resource = self.state.resources.get(done.resource)
         if resource is not None and by_standing_order(done) and not done.removed:
-            resource.remember(done)  # at once, for a DC may be asking what runs here
+            resource.remember(done)  # immediately, because a join may need the history
         done.transition_key = self._taken_over.pop(token, done.transition_key)
         super()._finish(token, done)
         for op, asker in self._behind_stop.pop(done.resource, ()) if done.action == "stop" else ():
@@ -184,6 +190,6 @@ def _of_two_controllers(one: Operation, other: Operation) -> bool:
 
 
 def _same_start(begun: Operation, ordered: Operation) -> bool:
-    """Whether the start that is ordered is the one that was begun."""
+    """Return whether `begun` is a start with the same parameters as the requested one."""
     digests = [operation_digest(op.parameters, recurring=False) for op in (begun, ordered)]
     return begun.action == "start" and digests[0] == digests[1]

@@ -1,7 +1,7 @@
-"""Operations on one node: requests to its executor, their results to the CIB or back to the asker.
+"""Running resource operations on one node, and reporting results to the CIB or the requester.
 
-Rules: docs/reference/daemons.md 3.7 (requests, refusals, pending records), 3.8 (records) and 3.10 (cleanup).
-A result is recorded only when the agent's metadata has arrived, because the record lists reloadable parameters.
+See docs/reference/daemons.md 3.7 (requests, refusals, pending entries), 3.8 (history) and 3.10 (cleanup). A result is
+recorded only after the agent's metadata has arrived, because the entry lists the reloadable parameters.
 """
 
 from __future__ import annotations
@@ -36,9 +36,9 @@ from hashell.stack.crmd.fsa import State
 from hashell.stack.effects import FetchMetadata, TellAlerts
 from hashell.stack.wire.pacemaker.envelope import Envelope, payload
 
-#: The origin of an answer that is not recorded.
+# Origin of a result that is sent directly instead of being recorded.
 DIRECT = "controld_ack_event_directly"
-#: The reason of a refusal that concerns only this start, and only for a while: the DC goes on with all else.
+# Exit reason for temporarily refusing one start. The DC recognizes it and continues with other actions.
 NOT_YET = "what it belongs to is being put down"
 _CONNECTION_TRAITS = AgentTraits(reload="reload-agent", fixed=("port", "server"))
 _WORKING_STATES = frozenset({State.NDC, State.PE, State.TE})
@@ -46,17 +46,16 @@ _WORKING_STATES = frozenset({State.NDC, State.PE, State.TE})
 
 @dataclass(frozen=True, slots=True)
 class Asker:
-    """Who is told the result of an operation that is not recorded."""
+    """The node and subsystem that requested an operation, and that receive its result if it is not recorded."""
 
     host: str
     system: str
 
 
 class NodeExecutor:
-    """The resources of a node as seen by the controller that has them started and stopped: its own, or for a remote
-    node that of the cluster node which holds the connection.
+    """Runs and records resource operations on the local node or on a remote node connected to it.
 
-    `node` and `node_id` are its name and its id in the CIB. Subclasses say how its executor is reached.
+    `node` and `node_id` identify that node in the CIB. Subclasses define how its executor is reached.
     """
 
     def __init__(self, context: Context, node: str, node_id: str) -> None:
@@ -65,10 +64,10 @@ class NodeExecutor:
         self.state = ExecutorState()
         self._askers: dict[int, Asker] = {}
         self._cancels: dict[int, tuple[Operation, Asker]] = {}
-        self._second_looks: dict[int, etree._Element] = {}  #: probes by an earlier agent, and what is configured now
+        self._second_looks: dict[int, etree._Element] = {}  # configured primitive for probes using an old agent
         self._awaited: dict[AgentId, list[tuple[Operation, Asker | None]]] = {}
         self._traits: dict[AgentId, AgentTraits] = {CONNECTION: _CONNECTION_TRAITS}
-        self._reloads: dict[AgentId, list[tuple[etree._Element, Operation, Asker]]] = {}  #: that wait for metadata
+        self._reloads: dict[AgentId, list[tuple[etree._Element, Operation, Asker]]] = {}  # awaiting metadata
 
     def invoke(self, message: etree._Element) -> None:
         """Carry out a request of the transition engine or of a client (`rsc_op` payload)."""
@@ -92,7 +91,7 @@ class NodeExecutor:
             self.ctx.log("error", f"ignored {task} from {asker.host}: no operation in it")
 
     def refuse_deletion(self, message: etree._Element) -> None:
-        """Answer a cleanup that is not carried out, as its user may not delete the history."""
+        """Reply to a cleanup request with a permission error."""
         request = payload(message)
         target = next(request.iterchildren("primitive"), None) if request is not None else None
         if request is not None and target is not None:
@@ -111,7 +110,7 @@ class NodeExecutor:
             self._begin(target, op, asker)
 
     def _reload(self, target: etree._Element, op: Operation, asker: Asker) -> None:
-        """Agents of OCF 1.0 call it `reload`, which only their metadata tell."""
+        """Run `reload-agent`, or `reload` if the metadata shows an OCF 1.0 agent."""
         agent = agent_of(target)
         if agent in self._traits or is_fence_agent(agent.klass):
             op.action = self.traits_of(agent).reload or op.action
@@ -121,11 +120,11 @@ class NodeExecutor:
         self.ctx.emit(FetchMetadata(agent))
 
     def _take_over(self, op: Operation) -> bool:
-        """Whether a start need not be begun, as it was before it was ordered."""
+        """Return whether an earlier start satisfies this start request."""
         return False
 
     def order(self, effect: ExecutorEffect, agent: AgentId) -> None:
-        """Have the executor do something with a resource of that agent."""
+        """Send a request to the executor responsible for resources of `agent`."""
         self.ctx.emit(effect)
 
     def _begin(self, target: etree._Element, op: Operation, asker: Asker | None) -> None:
@@ -134,7 +133,7 @@ class NodeExecutor:
             op.parameters = _as_it_runs(resource.parameters, op.parameters)
         if op.interval_ms == 0 and op.action not in ("monitor", "notify"):
             self._cancel_recurring(resource)
-        # No transition waits for what a node begins by standing order: the record is all that a DC has of it.
+        # No transition tracks a start from a failover plan, so the DC only sees its pending entry.
         wanted = by_standing_order(op) or is_true(op.parameters.get("CRM_meta_record_pending", "true"))
         if op.action not in NOT_RECORDED and wanted:
             now = int(self.ctx.epoch)
@@ -152,10 +151,10 @@ class NodeExecutor:
         if op.action == "monitor" and not op.interval_ms and resource.agent != agent_of(target):
             self._second_looks[token] = target
         self.order(ExecuteOperation(token, op), resource.agent)
-        self._look_up(resource, op)  # the executor answers one thing after the other, and this can wait
+        self._look_up(resource, op)  # last, because the executor handles requests sequentially
 
     def _look_up(self, resource: Resource, op: Operation) -> None:
-        """Have the agent's metadata read, which records need: before each start, else when it was never read."""
+        """Fetch the agent's metadata for history entries: at every start, and otherwise if not yet known."""
         agent = resource.agent
         wanted = op.action == "start" or not self.knows(agent)
         if wanted and not is_fence_agent(agent.klass) and agent != CONNECTION:
@@ -169,18 +168,20 @@ class NodeExecutor:
         op.result = OperationResult(1, ExecStatus.INVALID, reason)
         self.ack(op, asker)
         if too_late and not self.state.unprobed():
-            # Whoever starts something here has not heard that we are leaving, or it was lost on the way to the CIB.
+            # The DC missed our shutdown request, or it never reached the CIB.
             self.ctx.send(self.ctx.request("req_shutdown", "crmd", "crmd", origin="do_shutdown_req"))
 
     def _of_another_dc(self, asker: Asker) -> bool:
-        """The order of a transition whose DC is not ours: of one that was out and does not know it yet."""
+        """Return whether a transition action comes from a node other than our DC, such as a deposed one."""
         known = self.ctx.dc is not None and asker.host.lower() != self.ctx.dc.lower()
         return asker.system == "tengine" and known
 
     def _too_late(self, op: Operation) -> bool:
-        """What an earlier controller was stopping is told as running: nothing is built on it, or looks after it.
+        """Return whether an operation must be refused because this node is shutting down.
 
-        Other monitors are ordered also of a node that is known to leave, and again for ever when they are refused.
+        That applies to starts. While a resource that the previous controller was stopping is reported as running, it
+        also applies to that resource's monitors and to promotions. The DC would endlessly repeat other refused
+        monitors.
         """
         going = self.state.going.intersection(self.state.untouched())
         builds = op.resource in going if op.interval_ms else bool(going) and op.action == "promote"
@@ -213,7 +214,7 @@ class NodeExecutor:
         self.order(CancelOperation(token, op.resource, task, interval), known.agent if known else agent)
 
     def cancelled(self, token: int, rc: int) -> None:
-        """The executor's answer to a CancelOperation: drop the record and confirm to the asker."""
+        """Complete a CancelOperation: delete the history entry and acknowledge the request."""
         wanted = self._cancels.pop(token, None)
         if wanted is None:
             return
@@ -233,7 +234,7 @@ class NodeExecutor:
         self.ack(op, asker)
 
     def refused(self, token: int, rc: int, reason: str) -> None:
-        """The executor would not run an operation: that is its result."""
+        """Record the executor's refusal to run an operation as that operation's result."""
         op = self.state.running.get(token)
         self._second_looks.pop(token, None)
         if op is None:
@@ -243,7 +244,7 @@ class NodeExecutor:
         self._finish(token, op)
 
     def result(self, done: Operation) -> None:
-        """A completed operation as the executor reports it."""
+        """Process an operation result from the executor."""
         token = self.state.find(done)
         if token is None:
             level = "debug" if done.result.status == ExecStatus.CANCELLED else "info"
@@ -267,7 +268,7 @@ class NodeExecutor:
         self._finish(token, done)
 
     def _look_again(self, token: int, target: etree._Element) -> None:
-        """The earlier agent runs nothing any more. It does not see the present one's service, which may run already."""
+        """Repeat a probe with the newly configured agent, whose service the old agent could not detect."""
         op, asker = self.state.running.pop(token), self._askers.pop(token, None)
         self.state.forget(op.resource)
         self._begin(target, op, asker)
@@ -316,16 +317,16 @@ class NodeExecutor:
             self.ack(done, asker)
 
     def knows(self, agent: AgentId) -> bool:
-        """Whether the agent's metadata were read, or are being read for another result."""
+        """Return whether the agent's metadata is cached or being fetched."""
         return agent in self._traits or agent in self._awaited
 
     def traits_of(self, agent: AgentId) -> AgentTraits:
         return self._traits.get(agent, AgentTraits())
 
     def metadata(self, agent: AgentId, text: etree._Element | None) -> None:
-        """An agent's metadata came (None: it has none); results that waited for it are recorded now."""
+        """Store an agent's metadata (None if it has none), and process the results and reloads waiting for it."""
         traits = AgentTraits.of(text)
-        if traits != self._traits.get(agent):  # each start asks, and there may be thousands of resources
+        if traits != self._traits.get(agent):  # fetched at every start, of possibly thousands of resources
             self._traits[agent] = traits
             for resource in self.state.resources.values():
                 if resource.agent == agent:
@@ -342,7 +343,7 @@ class NodeExecutor:
         self.ctx.cib("cib_modify", "status", update, CallOption.CAN_CREATE)
 
     def ack(self, op: Operation, asker: Asker) -> None:
-        """Tell the asker directly (section 3.7)."""
+        """Send a result directly to the requester, bypassing the CIB (section 3.7)."""
         origin = DIRECT
         resource = etree.Element("lrm_resource", id=op.resource)
         key_id = "" if op.action == "notify" else f"{op.resource}_last_0"
@@ -381,7 +382,7 @@ class NodeExecutor:
             self.refresh_marker()
 
     def refresh_marker(self) -> None:
-        """Note the time of the cleanup in the configuration, which makes the DC compute anew."""
+        """Update `last-lrm-refresh`, which makes the DC compute a new transition."""
         pair = etree.Element("nvpair", id="cib-bootstrap-options-last-lrm-refresh", name="last-lrm-refresh")
         pair.set("value", str(int(self.ctx.epoch)))
         crm_config = etree.Element("crm_config")
@@ -393,7 +394,7 @@ class NodeExecutor:
         key = TransitionKey.parse(op.transition_key)
         op.action, op.interval_ms = "asyncmon", 0
         if resource.last is not None:
-            # With other parameters the scheduler would take it for the failure of an earlier configuration.
+            # With different parameters, the scheduler would attribute the failure to an earlier configuration.
             op.parameters = resource.last.parameters
         op.transition_key = str(TransitionKey(key.action if key else 0, -1, 0, key.uuid if key else NO_UUID))
         now, op.call_id = int(self.ctx.epoch), 0
@@ -403,7 +404,7 @@ class NodeExecutor:
         self.ack(op, asker)
 
     def reprobe(self, message: etree._Element) -> None:
-        """Forget every result of this node and tell the asker (`probe_again`)."""
+        """Clear the node's operation history and acknowledge the `probe_again` request."""
         for resource in self.state.resources.values():
             resource.last = resource.failed = None
             resource.recurring.clear()
@@ -418,7 +419,7 @@ class NodeExecutor:
             self.ctx.deliver(answer, host)
 
     def clear_failures(self, message: etree._Element) -> None:
-        """The graph's `clear_failcount` for a resource of this node."""
+        """Execute a `clear_failcount` action: remove the resource's fail count and last failure entry."""
         request = payload(message)
         target = next(request.iterchildren("primitive"), None) if request is not None else None
         if request is None or target is None:
@@ -445,7 +446,7 @@ class NodeExecutor:
 
 
 def _alert_event(done: Operation, node: str) -> AlertEvent:
-    """What alert agents are told of a completed operation (section 6.6)."""
+    """Build the alert event for a completed operation (section 6.6)."""
     result = done.result
     told = {
         "node": node,
@@ -462,7 +463,7 @@ def _alert_event(done: Operation, node: str) -> AlertEvent:
 
 
 def requested(request: etree._Element, target: etree._Element) -> Operation:
-    """The operation that a `rsc_op` asks for, on the resource `target` in it."""
+    """Parse a `rsc_op` request into an operation on its resource `target`."""
     parameters = parameters_of(request)
     return Operation(
         _history_id(target),
@@ -476,7 +477,7 @@ def requested(request: etree._Element, target: etree._Element) -> Operation:
 
 
 def parameters_of(request: etree._Element) -> dict[str, str]:
-    """The parameters of a `rsc_op`: the attributes and `<param>` children of its `<attributes>`."""
+    """Return the parameters of a `rsc_op`: the attributes and `<param>` children of its `<attributes>`."""
     attributes = request.find("attributes")
     if attributes is None:
         return {}
@@ -486,9 +487,9 @@ def parameters_of(request: etree._Element) -> dict[str, str]:
 
 
 def _as_it_runs(running: Mapping[str, str], asked: Mapping[str, str]) -> dict[str, str]:
-    """What an agent needs to demote or stop a resource: the parameters with which that runs.
+    """Return the parameters for a stop or demote: those of the running resource, with the request's meta-attributes.
 
-    The request has those of the present configuration, which may be others by now, or none when it was deleted.
+    The configured parameters may have changed or been deleted since the start.
     """
     of_cluster = ("CRM_meta_", "crm_feature_set")
     return {
@@ -498,5 +499,5 @@ def _as_it_runs(running: Mapping[str, str], asked: Mapping[str, str]) -> dict[st
 
 
 def _history_id(target: etree._Element) -> str:
-    """The id under which a resource's history is kept on a node."""
+    """Return the id under which a resource's history is stored."""
     return target.get("id", "")

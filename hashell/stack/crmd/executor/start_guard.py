@@ -18,7 +18,7 @@ from hashell.stack.effects import SetTimer
 
 REFUSAL_TIMER = "refusal"
 _PAUSE = 1.0  #: seconds
-#: Seconds after the last stop within which an order may come that does not know of it.
+# Seconds after the last stop during which an outdated start request may still arrive.
 _ON_ITS_WAY = 10.0
 
 
@@ -27,9 +27,9 @@ class _End:
     """A resource chain that has stopped, possibly without the DC's knowledge."""
 
     stopped: set[str]
-    call: int  #: our request that has told the CIB, or a later one
+    call: int  # id of the CIB request that recorded the stop, or of a later one
     at: float
-    doubted: tuple[int, str] | None = None  #: the first transition to order a start too early since the CIB knows
+    doubted: tuple[int, str] | None = None  # first transition to request a premature start after the CIB update
 
 
 class StartGuard:
@@ -37,11 +37,11 @@ class StartGuard:
 
     def __init__(self, context: Context, executor: ExecutorState, refuse: Callable[[Operation, Asker], None]) -> None:
         self.ctx = context
-        self.chains: Mapping[str, str] = {}  #: for each resource the address of its chain
-        self.grounds: Mapping[str, Collection[str]] = {}  #: for each resource what is started before it on its node
+        self.chains: Mapping[str, str] = {}  # the virtual IP of each resource's chain
+        self.grounds: Mapping[str, Collection[str]] = {}  # each resource's prerequisites on the same node
         self._executor = executor
         self._refuse = refuse
-        self._going: dict[str, set[str]] = {}  #: by the address of each chain, what is or was put down of it
+        self._going: dict[str, set[str]] = {}  # stopping or stopped resources, by their chain's virtual IP
         self._ended: dict[str, _End] = {}
         self._held: list[tuple[Operation, Asker]] = []
 
@@ -78,9 +78,10 @@ class StartGuard:
             self._refuse(start, asker)
 
     def _may_be_old(self, address: str, start: Operation) -> bool:
-        """Whether it comes before the start of something that it waits for, and that we have stopped.
+        """Return whether a start may be outdated, because lease recovery has stopped one of its prerequisites.
 
-        The constraints may be others by now. A transition that follows a refusal knows all that our CIB knew then.
+        The constraints may have changed since, so the transition after a refusal is trusted: its input includes the
+        stop.
         """
         end, key = self._ended.get(address), TransitionKey.parse(start.transition_key)
         if end is None or key is None:

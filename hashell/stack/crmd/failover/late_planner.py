@@ -1,8 +1,8 @@
-"""Orders that the DC makes after a loss for which none held, while its transition still waits for something slow.
+"""Failover plans computed after a node loss that no plan covered, while a slow transition is still running.
 
-No new transition may begin before the old one has ended, and a database may take minutes to start. What the lost node
-ran alone has nothing to do with that. So the same is asked as beforehand, and whoever hears the answer acts on it. They
-need no version of the CIB: they come from the one that decides, as the actions of a transition do.
+A new transition must wait for the old one, and a database may take minutes to start. Resources that ran only on the
+lost node need not wait for that, so the DC computes a plan now and nodes run it on receipt. Like transition actions,
+such a plan comes from the current DC and needs no CIB version check.
 """
 
 from __future__ import annotations
@@ -24,9 +24,9 @@ from hashell.stack.crmd.transition.graph import GraphError, unpack
 from hashell.stack.effects import SetTimer
 
 BELATED_TIMER = "belated"
-#: Seconds in which most transitions end by themselves; the question for the next one would have to wait for ours.
+# Seconds to let the transition finish first, as most do. Our scheduler run would delay the next transition.
 _PATIENCE = 0.05
-#: Seconds until a scheduler that had something else to do is asked again.
+# Seconds before retrying a busy scheduler.
 _AGAIN = 0.5
 _ASKER = "belated"
 
@@ -36,12 +36,12 @@ class _Question:
     reference: str
     lost: int
     basis: Basis
-    running: frozenset[str]  #: what the lost node ran alone
+    running: frozenset[str]  # resources that ran only on the lost node
     barred: set[tuple[str, str]]
 
 
 class LatePlanner:
-    """Makes them while this node is DC."""
+    """Computes a failover plan on the DC when a node is lost during a transition."""
 
     def __init__(self, context: Context, te: TransitionEngine, standing: FailoverRunner) -> None:
         self.ctx = context
@@ -50,20 +50,20 @@ class LatePlanner:
         self._asked: _Question | None = None
 
     def look(self) -> None:
-        """More is known of a loss, or the configuration has changed: what was asked before does not count."""
+        """Discard any pending plan request and schedule a new one, after a membership or configuration update."""
         self._asked = None
         if self._lost() is not None:
             self.ctx.emit(SetTimer(BELATED_TIMER, _PATIENCE))
 
     def _lost(self) -> int | None:
-        """The silent node whose services wait for nothing but the end of the transition."""
+        """Return the id of a lost node whose recovery waits only for the current transition, or None."""
         waits = self.ctx.state is State.TE and not self.te.graph.complete
         lost = self.standing.unserved
         may = self.ctx.have_quorum and not self.ctx.held and lost in self.ctx.counted_silent
         return lost if waits and may else None
 
     def due(self) -> None:
-        """The transition has not ended by itself."""
+        """Start planning if the transition is still running when the timer expires."""
         if self._lost() is not None:
             self.ctx.cib("cib_query", None, None, 0, self._read)
 
@@ -83,7 +83,7 @@ class LatePlanner:
             self.ctx.emit(InvokeScheduler(reference, question, unhurried=True))
 
     def answered(self, reference: str, element: etree._Element | None) -> bool:
-        """The scheduler's answer; False when it is none to a question of ours."""
+        """Broadcast a plan from the scheduler's reply; return False if the reply is not for this planner."""
         asked = self._asked
         if asked is None or reference != asked.reference:
             return reference.startswith(f"pe_calc-{_ASKER}-")
@@ -100,6 +100,6 @@ class LatePlanner:
         if orders := orders_of(graph, asked.running - busy, asked.barred):
             losses = {asked.lost: Plan(orders)}
             sent = StandingOrders(asked.basis, losses, belated=True, ring_id=self.ctx.ring_id).element()
-            self.standing.count_on(StandingOrders.read(sent))  # the next question may come before they are back
+            self.standing.count_on(StandingOrders.read(sent))  # the scheduler may run before the broadcast returns
             self.ctx.send(self.ctx.request(TASK, "dc", "crmd", payload=sent, origin="standing"))
         return True

@@ -1,17 +1,15 @@
-"""What a node puts down after it was out of the ring: the services that were taken from it while it was silent.
+"""Stopping a returning node's lease-covered resources, which may have failed over while it was excluded.
 
-Its lease is over, so nobody hears it at a floating address until that is started anew. By then the others may have
-started the services that the lease covers. If the node joined with them, the cluster would find them running twice and
-restart them, or would take the mute ones for healthy. So it stops them first, in reverse order, and joins afterwards.
-The others go on meanwhile, as with a node that is still starting. If it is their DC, it decides for them without being
-a member itself.
-Everything else that runs here has waited for a device, and goes on; but an address of it is mute, too, and
-counts as failed, so that the cluster starts it anew.
+After the lease expires, each virtual IP stays blocked until it is restarted. If the node rejoined with the covered
+resources, the cluster would find them active twice and restart them, or consider the blocked ones healthy. It therefore
+stops them in reverse start order before joining. Meanwhile the others treat it as a node that is still starting. If it
+is the DC, it schedules for them without having joined itself.
 
-A node may be a member already when it hears that it is mute. Then it refuses some starts meanwhile
-(`executor/start_guard.py`).
+Other resources needed device fencing to fail over, so they keep running. Their virtual IPs are blocked too, and are
+marked as failed so that the cluster restarts them.
 
-A controller that was started anew meanwhile remembers nothing. It joins, and finds out when the DC has it probe.
+A node that learns of the expiry after joining refuses some starts meanwhile (`executor/start_guard.py`). A restarted
+controller has no history: it joins, and finds the resources when the DC probes them.
 """
 
 from __future__ import annotations
@@ -39,15 +37,15 @@ from hashell.stack.crmd.join.client import Joiner
 from hashell.stack.effects import SetTimer
 
 TIMER = "lease_recovery"
-#: Seconds within which the ring knows whether this node was left out, once it is back.
+# Seconds within which the membership daemon knows whether a returning node was excluded.
 _DOUBT = 0.5
-#: What the ring says of this node's lease, where there are leases at all.
+# States of this node's lease, if leases are enabled.
 HELD, MUTED = "held", "muted"
 _SILENT = "silent since the node was left out of the ring"
 
 
 class LeaseRecovery:
-    """Stops the services that the lease covers, one after the other, and keeps the join back until that is done."""
+    """Stops lease-covered resources one at a time, and delays the join until they have stopped."""
 
     def __init__(
         self, context: Context, lrm: LocalExecutor, joiner: Joiner, confirm: Callable[[etree._Element], None]
@@ -59,30 +57,30 @@ class LeaseRecovery:
         self._mute = False
         self._doubt = False
         self._reading = False
-        self._early = False  #: the CIB was read before the DC's answer, and may have been the one of before the absence
-        self._waiting: list[str] = []  #: the first of them is being stopped
-        self._answer: etree._Element | None = None  #: the DC's, which waits for our confirmation
-        self.put_off = False  #: does the DC go on without us, as if nothing of that ran here any more?
-        self._taken: frozenset[str] = frozenset()  #: what may have been taken from us during the last absence
-        self._timeouts: dict[str, int] = {}  #: of the stops of that, in ms
-        self._clearing = False  #: that is known, and the node is still mute
-        self._met: set[str] = set()  #: resources of which we know what became of them here
-        self._found: dict[str, Operation] = {}  #: by resource the probe that waits until it is stopped
+        self._early = False  # the CIB was read before the DC's join reply and may be stale
+        self._waiting: list[str] = []  # resources to stop; the first is being stopped
+        self._answer: etree._Element | None = None  # the DC's join reply, not yet confirmed
+        self.put_off = False  # the join is deferred, and the DC treats those resources as stopped
+        self._taken: frozenset[str] = frozenset()  # resources that may have failed over during the last absence
+        self._timeouts: dict[str, int] = {}  # their stop timeouts, in ms
+        self._clearing = False  # `_taken` is known, and traffic is still blocked
+        self._met: set[str] = set()  # resources whose local state is known
+        self._found: dict[str, Operation] = {}  # probe results withheld until the resource has stopped
 
     def returned(self) -> None:
-        """Most others have come at once: it was this node that was away. The ring will say whether it was left out."""
+        """Delay the join until the lease state is known, after this node rejoined a majority of the cluster."""
         self._mute = False
         if self.ctx.leases and self.lrm.state.begun():
             self._doubt = True
             self.ctx.emit(SetTimer(TIMER, _DOUBT))
 
     def no_doubt(self) -> None:
-        """The ring has said nothing: nobody has counted on our silence."""
+        """Resume the join, because no lease expiry was reported in time."""
         self._doubt = False
         self._go_on()
 
     def told(self, mute: bool) -> None:
-        """What the ring says once the node is among the others. What is started later is not mute: once is enough."""
+        """Start recovery when this node's traffic is first reported as blocked. Later starts are not affected."""
         before, self._mute = self._mute, mute
         if not mute:
             self._clearing = self._early = False
@@ -96,21 +94,24 @@ class LeaseRecovery:
             self.ctx.cib("cib_query", None, None, 0, self._chosen)
 
     def answered(self, answer: etree._Element) -> None:
-        """The DC takes us in: confirm when nothing is left to be stopped. A newer answer replaces an earlier one."""
+        """Store the DC's latest join reply, and confirm it once no resources remain to be stopped."""
         self._answer = answer
         self._go_on()
 
     def advance(self) -> None:
-        """An operation of this node may have ended. What the DC has ordered since the stop does not count: that is
-        not mute, and who waits for its end is kept out for ever."""
+        """Continue with the next resource if the current stop has finished.
+
+        Operations that the DC requested since are not blocked, and waiting for them would prevent the join forever.
+        """
         if self._waiting and not self.lrm.puts_down(self._waiting[0]):
             self._waiting.pop(0)
             self._next()
 
     def result(self, done: Operation) -> None:
-        """Pass the result of an operation on; that of a probe that has found something mute is another.
+        """Forward an operation result, intercepting probes that find a resource left from before the lease expired.
 
-        The node is not mute any more once the probe of its address has ended, and that of the service may come later.
+        Such a resource is stopped first or reported as failed. Its probe may finish after that of its virtual IP, when
+        the node is no longer blocked.
         """
         if (self._clearing or done.resource in self._taken) and done.resource not in self._met:
             self._met.add(done.resource)
@@ -139,7 +140,7 @@ class LeaseRecovery:
         mute = [id for id in reversed(taken) if id in begun]
         for id in mute:
             self.lrm.stop_watching(id)
-        # Something may still be stopping since an earlier absence, and comes first: it is not stopped twice.
+        # A stop from an earlier recovery may still be running. It stays first, so that it is not repeated.
         self._waiting = list(dict.fromkeys([*self._waiting[:1], *mute, *self._waiting]))
         for resource in self.lrm.state.resources.values():
             if resource.id in active and resource.id not in taken and _is_address(resource.agent, resource.parameters):
@@ -151,7 +152,7 @@ class LeaseRecovery:
         self._next()
 
     def _chosen_again(self, _rc: int, cib: etree._Element | None) -> None:
-        """What the lease has come to cover while this node was away."""
+        """Also stop the resources that became lease-covered during this node's absence, per the synchronized CIB."""
         self._reading = False
         if self._clearing:
             more = [id for id in reversed(self._read(cib)) if id not in self._taken]
@@ -164,9 +165,9 @@ class LeaseRecovery:
         self._next()
 
     def _read(self, cib: etree._Element | None) -> list[str]:
-        """What may have been taken from us, in the order of its starts; notes what is needed to put that down.
+        """Return the resources that may have failed over, in start order, and record their chains and stop timeouts.
 
-        The use of leases may have ended while we were away: what the others run by now counts as well.
+        Resources now active on other nodes are included, because leases may have been disabled in the meantime.
         """
         if cib is None:
             return []
@@ -186,14 +187,14 @@ class LeaseRecovery:
         self._go_on()
 
     def _put_down(self, resource: Resource, known: Operation | None) -> None:
-        """A stop that runs out of time has the node fenced, so it gets as much as a DC would give it."""
+        """Stop a resource with its configured timeout, because a stop that times out causes fencing."""
         self.lrm.put_down(resource, known, self._timeouts.get(resource.id, DEFAULT_TIMEOUT_MS))
 
     def _is_down(self, id: str) -> bool:
-        """Whether it was stopped, or at least tried: the cluster deals with what cannot be stopped."""
+        """Return whether a stop was already attempted. The cluster handles failed stops."""
         resource, starting = self.lrm.state.resources.get(id), self.lrm.state.starting(id)
         if resource is None or (resource.last is None and not starting):
-            self._met.discard(id)  # somebody has cleaned up its history, so it is probed: that will find it
+            self._met.discard(id)  # its history was cleaned up, so a probe will find it
             return True
         return not starting and resource.last is not None and resource.last.action == "stop"
 
@@ -207,7 +208,7 @@ class LeaseRecovery:
             return
         if self._waiting:
             if answer is not None and self.joiner.put_off(answer, self._waiting):
-                # The others would take a failed monitor, or the end of a start, for a second one that runs.
+                # The DC would take a failed monitor or a completed start for a second active instance.
                 self.lrm.told_stopped = frozenset(self._waiting)
                 self._answer, self.put_off = None, True
             return
@@ -220,6 +221,6 @@ class LeaseRecovery:
 
 
 def _is_address(agent: AgentId, parameters: Mapping[str, str] | None) -> bool:
-    """Is it one whose addresses a lease silences?"""
+    """Return whether the resource is a virtual IP that an expired lease blocks."""
     elsewhere = parameters is not None and parameters.get(NAMESPACE)
     return not elsewhere and trait_of(Agent(agent.klass, agent.provider, agent.type)) is Trait.ADDRESS

@@ -1,12 +1,11 @@
-"""The DC's part: as soon as it has nothing to do it has the loss of each node computed, and tells all what to do then.
+"""Computing and broadcasting a failover plan for the loss of each node while the DC is idle.
 
-The nodes whose services are reached through floating addresses come first, and each answer is told at once: the next
-loss may come right after a change. The same is done while a transition only waits for something slow: else a lost
-node's services would wait for that, too. Nothing is asked in a cluster without leases, or where everything waits for
-fencing.
+Nodes with lease-covered resources come first, and each plan is sent at once, because a loss may closely follow a
+change. Planning also runs while a transition waits for a slow action, which would otherwise delay failover. It is
+skipped if leases are off or all resources require fencing.
 
-A CIB that changes all day must not keep the scheduler busy. A share of its time is for this, and can be saved up for
-the hour in which somebody changes one thing after the other.
+Planning is limited to a share of the scheduler's time, so that a constantly changing CIB cannot keep it busy. Unused
+time accumulates to cover bursts of changes.
 """
 
 from __future__ import annotations
@@ -36,50 +35,49 @@ from hashell.stack.effects import CancelTimer, SetTimer
 
 QUIET_TIMER = "quiet"
 TASK = "standing_orders"
-#: Seconds without a change before anything is computed. A transition may be followed by the next one at once, and its
-#: question would have to wait for ours.
+# Seconds without a change before planning starts. Planning would delay a transition that follows immediately.
 _QUIET = 0.1
-#: The same within a transition: as long as that lasts there is more to do.
+# The same delay during a transition, when more changes are expected.
 _LULL = 1.0
-#: The share of its time that a scheduler may spend on this, and how many seconds of that can be saved up.
+# Share of the scheduler's time available for planning, and the most seconds that can accumulate.
 _SHARE = 0.01
 _SAVED = 5.0
-#: Seconds after which an answer comes too late: a real question may have to wait for one of ours.
+# Maximum seconds per plan, because a real transition may have to wait for it.
 _LONGEST = 2.0
-#: Seconds until a scheduler that had something else to do is asked again.
+# Seconds before retrying a busy scheduler.
 _AGAIN = 10.0
-#: Seconds until a cluster that was too large is looked at again.
+# Seconds before rechecking a cluster that was too large for planning.
 _LATER = 3600.0
-#: Who asks, in the references of our questions.
+# Sender name in the references of our scheduler requests.
 _ASKER = "standing"
 
 
 @dataclass(slots=True)
 class _Round:
-    """The questions of one version of the CIB."""
+    """Progress of failover planning for one CIB version."""
 
     cib: etree._Element
     basis: Basis
-    running: dict[int, frozenset[str]]  #: what each node runs alone
+    running: dict[int, frozenset[str]]  # by node, the resources that run only there
     left: list[int]  #: nodes whose loss is still to be computed
     asked_at: float = 0.0
     reference: str = ""
-    until: int = 0  #: when the first answer expires
+    until: int = 0  # when the earliest plan expires
 
 
 class FailoverPlanner:
-    """Makes standing orders while this node is DC."""
+    """Precomputes failover plans while this node is DC."""
 
     def __init__(self, context: Context, te: TransitionEngine) -> None:
         self.ctx = context
         self.te = te
         self._round: _Round | None = None
         self._rested = 0.0  #: when the next round may begin
-        self._paid = 0.0  #: when all that was computed will have been no more than the share
-        self._last: tuple[Basis, int] | None = None  #: of the last whole round, and until when it holds
+        self._paid = 0.0  # when the time spent will be back within the budget
+        self._last: tuple[Basis, int] | None = None  # basis and expiry of the last complete round
 
     def settle(self) -> None:
-        """The DC has nothing to do but to wait, or the CIB or the leases have changed while it had not."""
+        """Schedule a new planning round, after the DC began waiting or the CIB or leases changed."""
         self._round = None
         if self._waits:
             due = max(self._rested, self._paid - _SAVED / _SHARE)
@@ -92,18 +90,18 @@ class FailoverPlanner:
 
     @property
     def _is_useful(self) -> bool:
-        """Is there time for it, and somebody who would carry out orders? While the CIB is read others may be lost."""
+        """Whether the DC is free to plan and has peers that can run plans. This can change during a CIB query."""
         peers = self.ctx.peers
         several = len(peers.active()) > 1 and peers.all_take_orders()
         return several and self.ctx.leases and self._waits
 
     def stop(self) -> None:
-        """There is something to decide."""
+        """Cancel planning, because the DC has other work."""
         self._round = None
         self.ctx.emit(CancelTimer(QUIET_TIMER))
 
     def quiet(self) -> None:
-        """Nothing has changed for a moment."""
+        """Start a planning round after the quiet period."""
         if self._is_useful:
             self.ctx.cib("cib_query", None, None, 0, self._read)
 
@@ -128,7 +126,7 @@ class FailoverPlanner:
         self._ask_next()
 
     def _ask_next(self) -> None:
-        """Ask for the loss of the next node that runs something."""
+        """Request a plan for the loss of the next node that runs resources."""
         current = self._round
         if current is None:
             return
@@ -146,7 +144,7 @@ class FailoverPlanner:
         self._round, self._last = None, (current.basis, current.until)
 
     def answered(self, reference: str, element: etree._Element | None) -> bool:
-        """The scheduler's answer; False when it is none to a question of ours."""
+        """Broadcast a plan from the scheduler's reply; return False if the reply is not for this planner."""
         current = self._round
         if current is None or reference != current.reference:
             return reference.startswith(f"pe_calc-{_ASKER}-")
@@ -172,7 +170,7 @@ class FailoverPlanner:
         return True
 
     def _tell(self, basis: Basis, lost: int, plan: Plan) -> None:
-        """All nodes hear the same, at the same place in the order of the ring."""
+        """Broadcast a failover plan, which all nodes receive at the same point in the total message order."""
         peer = self.ctx.peers.by_id(str(lost))
         name = peer.name if peer else f"node {lost}"
         starts = f"{len(plan.orders)} starts, for version {basis.version} of the CIB"

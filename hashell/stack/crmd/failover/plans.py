@@ -1,4 +1,4 @@
-"""Standing orders as data: taken from a transition graph, sent as a message, read from it. Pure."""
+"""Failover plan data: extraction from a transition graph, and XML encoding. Pure."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ from hashell.model.values import integer, integer_of
 from hashell.stack.crmd.membership.peers import PeerTable
 from hashell.stack.crmd.transition.graph import Action, Transition
 
-#: Seconds within which all news of one loss come; what comes later belongs to something else.
+# Seconds within which all notifications of one node loss arrive. Later ones belong to another event.
 TOGETHER = 1.0
 
 
 @dataclass(frozen=True, slots=True)
 class Order:
-    """One start: the node that does it, the orders (by id) that it waits for, and the action of the graph."""
+    """One start in a failover plan: its node, the ids of the starts it waits for, and its graph action."""
 
     id: int
     node: str
     after: frozenset[int]
     action: etree._Element
-    version: str = ""  #: of the CIB for which it was made
+    version: str = ""  # the CIB version it was computed for
 
     @property
     def resource(self) -> str:
@@ -35,10 +35,10 @@ class Order:
 
     @property
     def request(self) -> etree._Element:
-        """The request to the node's executor, under a transition key that is no transition's.
+        """The executor request for this start, with a transition key that no real transition uses.
 
-        Nor is it that of an order for an earlier loss, whose record may still be there. The scheduler orders records by
-        the number of their transition, so that of the action tells them apart.
+        The key must also differ from those of earlier plans, whose history entries may remain. It does so in the action
+        number, because the scheduler sorts entries by transition number.
         """
         request = etree.fromstring(etree.tostring(self.action))
         number = zlib.crc32(f"{self.version} {self.id}".encode()) >> 1
@@ -48,8 +48,10 @@ class Order:
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """What to do when one node is lost. After `until`, epoch seconds, a rule or a failure may count differently; 0 =
-    never."""
+    """The starts to run when one node is lost.
+
+    The plan expires at `until` (epoch seconds, 0 for never), when a rule or failure timeout may change the result.
+    """
 
     orders: tuple[Order, ...]
     until: int = 0
@@ -57,7 +59,7 @@ class Plan:
 
 @dataclass(frozen=True, slots=True)
 class Basis:
-    """For what orders are made: a version of the CIB, the members of the ring, and those whose controller is there."""
+    """The state that a failover plan is valid for: CIB version, cluster members and active controllers."""
 
     version: str
     ring: frozenset[int]
@@ -65,28 +67,28 @@ class Basis:
 
     @classmethod
     def of(cls, peers: PeerTable, version: str) -> Basis:
-        """With the nodes as they are now."""
+        """Return the basis for a CIB version and the current membership."""
         ring = frozenset(peer.node_id for peer in peers.all() if peer.member)
         return cls(version, ring, frozenset(peer.node_id for peer in peers.active()))
 
 
 @dataclass(frozen=True, slots=True)
 class StandingOrders:
-    """The orders for the loss of nodes, by their ids."""
+    """A set of failover plans, keyed by the id of the lost node."""
 
     basis: Basis
     losses: Mapping[int, Plan]
     belated: bool = False  #: made after the loss, and to be carried out at once
-    ring_id: str = ""  #: of belated ones: a frozen DC is heard in a later ring, which may have the same members
+    ring_id: str = ""  # for late plans: a frozen DC's message may arrive in a later ring with the same members
 
     def added_to(self, former: StandingOrders | None) -> StandingOrders:
-        """These, with what was told before on the same basis: each node has a message of its own."""
+        """Return these plans merged with earlier ones of the same basis. Each plan arrives in its own message."""
         if former is None or former.basis != self.basis:
             return self
         return StandingOrders(self.basis, {**former.losses, **self.losses})
 
     def element(self) -> etree._Element:
-        """What is sent."""
+        """Encode the plans as a `<standing_orders>` element."""
         root = etree.Element("standing_orders", version=self.basis.version)
         if self.belated:
             root.set("belated", "1")
@@ -102,14 +104,14 @@ class StandingOrders:
 
     @classmethod
     def read(cls, root: etree._Element) -> StandingOrders:
-        """What was received."""
+        """Decode a `<standing_orders>` element."""
         basis = Basis(root.get("version", ""), _numbers(root, "ring"), _numbers(root, "controllers"))
         losses = {integer_of(loss, "node"): _plan(loss, basis.version) for loss in root.iterchildren("loss")}
         return cls(basis, losses, root.get("belated") == "1", root.get("ring-id", ""))
 
 
 def is_over(until: int, epoch: float) -> bool:
-    """True when the time of day may have changed an answer that held until then (0: for ever)."""
+    """Return whether a plan valid until `until` (0 for no limit) has expired at wall-clock time `epoch`."""
     return bool(until) and epoch >= until
 
 
@@ -132,7 +134,7 @@ def _numbers(element: etree._Element, name: str) -> frozenset[int]:
 
 @dataclass(frozen=True, slots=True)
 class _Reach:
-    """What an action waits for, if that is nothing but orders of one node ('' = not even that)."""
+    """The planned starts that an action waits for, all on one node ('' if there are none)."""
 
     node: str = ""
     after: frozenset[int] = frozenset()
@@ -141,10 +143,10 @@ class _Reach:
 def orders_of(
     graph: Transition, resources: Collection[str], barred: Collection[tuple[str, str]] = ()
 ) -> tuple[Order, ...]:
-    """The starts of these resources that their nodes can do without anybody else, in an order in which they may begin.
+    """Return the starts of `resources` that depend on no other node, in dependency order.
 
-    All that such a start waits for, pseudo actions aside, is another one on the same node. `barred` are nodes, each
-    with a resource that is not to start there.
+    Apart from pseudo-actions, such a start waits only for other starts on its node. `barred` lists the (node, resource)
+    pairs to exclude.
     """
     missing = {place: len(synapse.inputs) for place, synapse in enumerate(graph.synapses)}
     waiting: dict[int, list[int]] = {}
@@ -172,7 +174,7 @@ def orders_of(
 
 
 def _together(inputs: list[_Reach]) -> _Reach | None:
-    """What several inputs mean together; None when they are of several nodes."""
+    """Merge the prerequisites of several inputs; return None if they span more than one node."""
     nodes = {reach.node for reach in inputs if reach.node}
     if len(nodes) > 1:
         return None

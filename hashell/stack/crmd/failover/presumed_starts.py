@@ -1,8 +1,8 @@
-"""The starts that other nodes may have begun by order, for as long as the CIB may know nothing of them.
+"""Starts that nodes may have begun from a failover plan, but that the CIB may not show yet.
 
-Each node hears of a loss and of the silence at its own moment, and acts by what it knows. So whoever decides goes by
-the least that they all agree on, the version of the CIB: an order for that version may have been carried out, whether
-or not its conditions hold here. Where it was not, the scheduler orders it, or stops what never ran.
+Nodes learn of a loss and of the lease expiry at different times and act independently. They agree only on the CIB
+version, so the DC presumes that a plan for that version has run, even if its conditions are not met locally. If it has
+not run, the scheduler orders the start or a redundant stop.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from hashell.stack.crmd.failover.plans import TOGETHER, Order
 from hashell.stack.crmd.failover.scheduler_input import holders, mark_started
 from hashell.stack.crmd.transition.graph import Action, Transition
 
-#: Seconds for which a start is expected by a new DC, to whom its node tells of it unless it joins late.
+# Seconds for which a new DC presumes a start. The node reports it by then, unless it joins late.
 _JOINING = 5.0
 
 
@@ -27,35 +27,35 @@ class _Start:
     lost: int
     at: float
     lasts: bool  #: we have been DC since
-    due: bool = False  #: the lost node was silent
-    marked: bool = False  #: in the last question
-    guessed: bool = False  #: there, without a record in the CIB
-    follow: list[Action] | None = None  #: the actions of the last transition that do away with the doubt
+    due: bool = False  # the lost node's lease expired
+    marked: bool = False  # shown as started in the last scheduler input
+    guessed: bool = False  # marked although the CIB has no entry for it
+    follow: list[Action] | None = None  # actions of the last transition that resolve the uncertainty
 
     @property
     def is_settled(self) -> bool:
-        """Its node has heard from the DC what to do with it, or the CIB had all that there is to know."""
+        """Whether the DC has since sent an action for this resource, or the CIB already recorded the start."""
         return self.follow is not None and (not self.follow or any(action.executed for action in self.follow))
 
     def is_answered_by(self, action: Action) -> bool:
-        """Whether its node hears by this what to do; where the question had no mark, whether this takes its place."""
+        """Return whether `action` resolves this start: a change on its node or, if it was not marked, any start."""
         return action.is_change and (action.node == self.order.node if self.marked else action.task == "start")
 
 
 class PresumedStarts:
-    """Kept by every node, since any may be the next DC."""
+    """Tracks presumed failover starts on every node, because any node may become the next DC."""
 
     def __init__(self, context: Context) -> None:
         self.ctx = context
         self._starts: dict[str, _Start] = {}  #: by resource
 
     def add(self, lost: int, orders: Iterable[Order], *, due: bool = False) -> None:
-        """These are for the loss of that node. `due`: somebody knows that it is silent."""
+        """Presume the starts planned for the loss of node `lost`; `due` means that its lease has expired."""
         for order in orders:
             self._starts[order.resource] = _Start(order, lost, self.ctx.now, self.ctx.is_dc, due)
 
     def look(self) -> None:
-        """Something was told of the members. A node that is back was never silent, or has been so for a while."""
+        """Note expired leases, and drop the starts for nodes that returned before their lease expired."""
         members = {peer.node_id for peer in self.ctx.peers.all() if peer.member}
         for resource, start in list(self._starts.items()):
             start.due |= start.lost in self.ctx.silent
@@ -63,16 +63,16 @@ class PresumedStarts:
                 del self._starts[resource]
 
     def joined(self) -> None:
-        """This node joins a DC. Where that is another one, the starts are for it to see to."""
+        """Let the presumed starts expire if this node joins another DC, which then becomes responsible for them."""
         for start in self._starts.values():
             start.lasts &= self.ctx.is_dc
 
     def told_by(self, node: str) -> None:
-        """That node has joined us: its history has all that it has begun, and it begins no more by itself."""
+        """Drop the presumed starts of a node that has joined, because its history is now complete."""
         self._starts = {id: start for id, start in self._starts.items() if start.order.node.lower() != node.lower()}
 
     def _open(self) -> list[_Start]:
-        """Those of the nodes that are here."""
+        """Prune resolved and expired starts, and return the remaining ones on active nodes."""
         for resource, start in list(self._starts.items()):
             if start.is_settled or (not start.lasts and self.ctx.now - start.at > _JOINING):
                 del self._starts[resource]
@@ -80,12 +80,15 @@ class PresumedStarts:
         return [start for start in self._starts.values() if start.order.node.lower() in here]
 
     def barred(self) -> set[tuple[str, str]]:
-        """Nodes, each with a resource that may be starting on another one."""
+        """Return the (node, resource) pairs for which the resource may be starting on a different node."""
         names = self.ctx.peers.active_names()
         return {(name, start.order.resource) for start in self._open() for name in names if name != start.order.node}
 
     def mark(self, cib: etree._Element) -> None:
-        """Write them into the next question. Not while the lost node may still speak: they would not wait for it."""
+        """Add the presumed starts to the scheduler input as pending operations.
+
+        They are omitted while the lost node may still hold its lease, because the scheduler would not delay them.
+        """
         starts = self._open()
         for start in self._starts.values():
             start.marked = False
@@ -93,16 +96,17 @@ class PresumedStarts:
         for start in starts:
             heir, lost = self.ctx.peers.get(start.order.node), self.ctx.peers.by_id(str(start.lost))
             nodes = where[start.order.resource]
-            if heir is None or nodes - {start.lost, heir.node_id}:  # a DC has started it: that would be twice
+            if heir is None or nodes - {start.lost, heir.node_id}:  # a DC has already started it elsewhere
                 del self._starts[start.order.resource]
             elif start.due or (start.lost not in nodes and not (lost and lost.member)):
                 start.guessed = mark_started(cib, heir.node_id, heir.name, start.order.request)
                 start.marked = True
 
     def put_off(self, transition: Transition) -> float:
-        """Seconds for which a transition that has one of them elsewhere waits for news of the silence; mostly 0.
+        """Return the seconds to await a lease expiry before running a transition that contradicts a presumed start.
 
-        What the ring has not told us by then it has told nobody in time: the daemons differ by a hold of the token.
+        The result is usually 0. An expiry not reported here by then reached no node in time, because the membership
+        daemons differ by at most one token hold.
         """
         unmarked = {start.order.resource: start for start in self._open() if not start.marked}
         against = (
@@ -114,10 +118,11 @@ class PresumedStarts:
         return max((0.0, *(start.at + TOGETHER - self.ctx.now for start in against)))
 
     def decided(self, transition: Transition) -> set[str]:
-        """This was made from the last question. It may be broken off before it comes to them.
+        """Record the actions of a new transition that resolve presumed starts; return the nodes that must rejoin.
 
-        Returns the nodes that have to be asked what they do: the transition rests on a guess and has nothing for them,
-        as in maintenance. The service might run nowhere for as long as the guess is kept, and twice without it.
+        An abort may still prevent those actions. A node must rejoin if the transition presumes a start there but has no
+        action for it, as in maintenance mode. Otherwise the resource might run nowhere while the presumption is kept,
+        or twice once it is dropped.
         """
         follow: dict[str, list[Action]] = {resource: [] for resource in self._starts}
         for action in transition.actions.values() if follow else ():

@@ -1,8 +1,8 @@
-"""What a node does when the ring tells the loss of another one: its own part of the standing orders, or nothing.
+"""Running this node's part of a failover plan when another node is lost.
 
-Several tell the loss: the ring its new members and that the lost one is silent, the group of the controllers that one
-is missing, and the CIB manager at which version it saw the node leave. The last of them decides. Orders for anything
-else than what they say together are not carried out.
+The membership daemon reports the new members and the lease expiry, the process group the missing controller, and the
+CIB manager the version at which the node left. The last report to arrive triggers the plan, which runs only if it
+matches them all.
 """
 
 from __future__ import annotations
@@ -26,17 +26,17 @@ _BARRED = frozenset({State.STA, State.REC, State.REL, State.STO, State.TER, Stat
 
 @dataclass(slots=True)
 class _Loss:
-    """A node that left the ring, at a version of the CIB."""
+    """The loss of a node, with the CIB version at which it left the membership."""
 
     node_id: int
     version: str
-    at: float  #: of the first news
-    expected: bool = False  #: its orders are among the expected starts
+    at: float  # time of the first notification
+    expected: bool = False  # its planned starts were added to the presumed starts
     acted: bool = False
 
 
 class FailoverRunner:
-    """The orders that this node has heard, and those that it carries out."""
+    """Stores the failover plans received from the DC, and runs this node's starts."""
 
     def __init__(self, context: Context, lrm: LocalExecutor, job_limit: int) -> None:
         self.ctx = context
@@ -44,18 +44,18 @@ class FailoverRunner:
         self._limit = job_limit  #: how many starts at once
         self._known: StandingOrders | None = None
         self._loss: _Loss | None = None
-        self._passed_on = False  #: since those were heard, the DC has ordered something here
+        self._passed_on = False  # the DC has requested an action here since the plans arrived
         self.expected = PresumedStarts(context)
-        #: The node that was lost last, until orders or a transition count on its silence.
+        # The last lost node, until a plan or transition acts on its lease expiry.
         self.unserved: int | None = None
         self._ring_changed = 0.0
-        self._leases_told = False  #: since then
+        self._leases_told = False  # the lease state was reported since the membership changed
         self._waiting: list[Order] = []
-        self._begun: dict[str, int] = {}  #: the order of each resource that is being started
+        self._begun: dict[str, int] = {}  # plan step id of each resource being started
         self._done: set[int] = set()
 
     def told(self, message: etree._Element) -> None:
-        """Our DC has new orders for us."""
+        """Store failover plans from the DC, or run them at once if they were computed after the loss."""
         element = payload(message)
         if element is None or not self.ctx.dc or message.get("src", "").lower() != self.ctx.dc.lower():
             return
@@ -71,7 +71,7 @@ class FailoverRunner:
                 self._carry_out(node_id, plan)
 
     def count_on(self, belated: StandingOrders) -> None:
-        """Take these for begun, whatever was planned before: each node that becomes DC has to."""
+        """Presume that a late plan's starts have begun, and discard earlier plans. Every potential DC must do so."""
         self._known = self._loss = self.unserved = None
         for node_id, plan in belated.losses.items():
             self.expected.add(node_id, plan.orders, due=True)
@@ -79,7 +79,7 @@ class FailoverRunner:
     # -- the loss --------------------------------------------------------------------------------------------
 
     def left_at(self, node_ids: list[int], version: str) -> None:
-        """The CIB manager saw these nodes leave the ring when it had this version. It may have hung since."""
+        """Record the CIB version at which these nodes left. The report may be late if the CIB manager hung."""
         self._waiting, self._loss, self.unserved = [], None, None
         if len(node_ids) == 1:
             peer = self.ctx.peers.by_id(str(node_ids[0]))
@@ -92,17 +92,17 @@ class FailoverRunner:
         self.look()
 
     def ring_changed(self) -> None:
-        """The ring has new members; it will say which of the lost ones are silent."""
+        """Note a membership change, which a lease state report will follow."""
         self._ring_changed, self._leases_told = self.ctx.now, False
         self.look()
 
     def leases_told(self) -> None:
-        """It has said what it knows."""
+        """Note that the lease state for the current membership has arrived."""
         self._leases_told = True
         self.look()
 
     def look(self) -> None:
-        """Something was told of the members: see whether it is the loss for which there are orders."""
+        """Run the plan for the last node loss if all its conditions are now met."""
         loss, plan = self._loss, self._plan()
         if loss is not None and plan is not None and not loss.expected:
             loss.expected = True
@@ -110,38 +110,38 @@ class FailoverRunner:
         self.expected.look()
         if loss is None or plan is None or not self._is_open(loss) or not self._fits(loss, plan):
             return
-        if loss.node_id in self.ctx.silent:  # else the ring may say so in a moment
+        if loss.node_id in self.ctx.silent:  # otherwise the expiry may be reported shortly
             loss.acted, self.unserved = True, None
             self._carry_out(loss.node_id, plan)
 
     def _plan(self) -> Plan | None:
-        """What was ordered for the last loss, at the version at which it came."""
+        """Return the plan that matches the last lost node and its CIB version, or None."""
         loss, known = self._loss, self._known
         if loss is None or known is None or known.basis.version != loss.version:
             return None
         return known.losses.get(loss.node_id)
 
     def _is_open(self, loss: _Loss) -> bool:
-        """May this node still begin by itself?"""
+        """Return whether this node may still act on the loss without the DC."""
         return not (loss.acted or self._passed_on) and self.ctx.now - loss.at <= TOGETHER
 
     def _fits(self, loss: _Loss, plan: Plan) -> bool:
-        """Is this what the orders were made for, and has everybody told it?"""
+        """Return whether the plan is unexpired, the node has quorum, and both membership views match the plan."""
         if self._known is None or is_over(plan.until, self.ctx.epoch) or not self.ctx.have_quorum:
             return False
         basis, peers, gone = self._known.basis, self.ctx.peers.all(), {loss.node_id}
         ring = {peer.node_id for peer in peers if peer.member}
-        # Orders come in the group of the controllers: when it has told the loss, all have heard the same ones.
+        # Plans travel through the process group, so once it reports the loss, all nodes have the same ones.
         controllers = {peer.node_id for peer in peers if peer.online}
         return ring == basis.ring - gone and controllers == basis.controllers - gone
 
     @property
     def undecided(self) -> bool:
-        """There may be orders for a loss, but not everybody has told it: that is a matter of milliseconds."""
+        """Whether a plan may still run once the lease state arrives, which takes milliseconds."""
         loss = self._loss
         return loss is not None and self._plan() is not None and self._is_open(loss) and not self._leases_told
 
-    # -- carrying out ----------------------------------------------------------------------------------------
+    # -- execution -------------------------------------------------------------------------------------------
 
     def _carry_out(self, node_id: int, plan: Plan) -> None:
         own = [order for order in plan.orders if order.node.lower() == self.ctx.name.lower()]
@@ -159,7 +159,7 @@ class FailoverRunner:
         self._begin_next()
 
     def _begin_next(self) -> None:
-        """Begin what waits for nothing any more, and no more at once than this node may do."""
+        """Begin the planned starts whose prerequisites have completed, up to the node's job limit."""
         for order in list(self._waiting):
             if order.after <= self._done and len(self._begun) < self._limit:
                 self._waiting.remove(order)
@@ -167,7 +167,7 @@ class FailoverRunner:
                     self._begun[order.resource] = order.id
 
     def finished(self, done: Operation) -> None:
-        """An operation has ended; a start that failed is for the DC, with all that should have followed."""
+        """Continue the plan after a successful start. After a failed one, leave the rest to the DC."""
         order = self._begun.pop(done.resource, None) if done.action == "start" else None
         if order is None:
             return
@@ -178,20 +178,20 @@ class FailoverRunner:
             self._begin_next()
 
     def reconfigured(self) -> None:
-        """What has not begun may not be wanted any more."""
+        """Drop the starts that have not begun, because the configuration changed."""
         self._waiting = []
 
     def end(self) -> None:
-        """The DC decides here: what has not begun is done when it says so, also if the loss is heard of only later."""
+        """Hand control back to the DC: begin no more planned starts, even if the loss is reported later."""
         self._waiting, self._passed_on = [], True
 
     def joined(self) -> None:
-        """The DC will be told now what runs here."""
+        """End the plan, because this node is about to send its history to the DC."""
         self.end()
         self.expected.joined()
 
     def decided(self, transition: Transition) -> set[str]:
-        """We are DC, and this transition begins. Returns the nodes that have to tell anew what they do."""
+        """Note a new transition on the DC, and return the nodes that must rejoin to report their starts."""
         if self.unserved in self.ctx.counted_silent:
             self.unserved = None
         return self.expected.decided(transition)

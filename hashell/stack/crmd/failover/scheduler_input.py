@@ -1,4 +1,4 @@
-"""The CIB as it will be when a node is lost, and what may be ordered then. Pure."""
+"""Scheduler inputs that simulate a node loss, and the resources eligible for a failover plan. Pure."""
 
 from __future__ import annotations
 
@@ -26,18 +26,18 @@ from hashell.stack.crmd.transition.graph import Action
 #: Values of the meta attribute `requires` with which a resource need not wait for the fencing of a lost node.
 _NEEDS_NO_FENCING = ("quorum", "nothing")
 _GOING = ("stop", "demote", "migrate_to")
-#: Histories of resources on nodes. Twice 1,000 take 0.05 s of the controller and 0.2 s of the scheduler for each node
-#: that may be lost, and neither hears anything else meanwhile. Larger clusters have no orders.
+# Clusters with more resource histories get no plans. At 2 x 1,000, each node's plan blocks the controller for 0.05 s
+# and the scheduler for 0.2 s.
 MOST = 2000
 
 
 def histories(cib: etree._Element) -> int:
-    """What a question costs."""
+    """Count the resource histories in the CIB, as a measure of scheduling cost."""
     return len(cib.findall("status/node_state/lrm/lrm_resources/lrm_resource"))
 
 
 def after_loss(cib: etree._Element, lost: int, dc: int) -> etree._Element:
-    """What the controller of node `dc` will ask the scheduler when the node `lost` is gone and not fenced yet."""
+    """Return the scheduler input that node `dc` would use after node `lost` failed and before it is fenced."""
     question = copy_tree(cib)
     question.set("dc-uuid", str(dc))
     question.set("have-quorum", "true")
@@ -52,10 +52,10 @@ def after_loss(cib: etree._Element, lost: int, dc: int) -> etree._Element:
 
 
 def worth_asking(question: etree._Element) -> bool:
-    """True when there is a resource that would not wait for the fencing.
+    """Return whether a failover plan is useful: some resource needs no fencing, and placement ignores utilization.
 
-    Where resources are placed by load, each that runs somewhere changes the place of others: the DC would move again
-    what had been started.
+    With utilization, each running resource affects the placement of others, so the DC would move the started ones
+    again.
     """
     configuration = question.find("configuration")
     if configuration is None:
@@ -66,15 +66,14 @@ def worth_asking(question: etree._Element) -> bool:
 
 
 def depends_on_dc(cib: etree._Element) -> bool:
-    """True when a rule asks which node is DC: after the loss of the DC nobody knows that beforehand."""
+    """Return whether a rule uses `#is_dc`, whose value after the loss of the DC is unpredictable."""
     return any(True for _ in cib.iterfind("configuration//expression[@attribute='#is_dc']"))
 
 
 def holders(cib: etree._Element, names: Iterable[str]) -> dict[str, set[int]]:
-    """For each of these resources the ids of the nodes whose history leaves open that it runs there.
+    """Map each named resource to the ids of the nodes on which it may be active.
 
-    None for fence devices and connections to Pacemaker Remote nodes, which are known by their agents: they are for the
-    DC.
+    The set is empty for fence devices and Pacemaker Remote connections, which are left to the DC.
     """
     where: dict[str, set[int]] = {name: set() for name in names}
     for state in cib.iterfind("status/node_state"):
@@ -87,7 +86,7 @@ def holders(cib: etree._Element, names: Iterable[str]) -> dict[str, set[int]]:
 
 
 def alone(cib: etree._Element) -> dict[int, frozenset[str]]:
-    """By node id the resources that run there and on no other node: nobody else can be starting or stopping them."""
+    """Map each node id to the resources active only there, which no other node can be starting or stopping."""
     found: dict[int, set[str]] = {}
     for name, nodes in holders(cib, _plain(cib)).items():
         if len(nodes) == 1:
@@ -96,9 +95,9 @@ def alone(cib: etree._Element) -> dict[int, frozenset[str]]:
 
 
 def unsteady(cib: etree._Element, pending: Iterable[Action]) -> set[tuple[str, str]]:
-    """Nodes with the resources that must not be started there now, as something that they are tied to is going down.
+    """Return the (node, resource) pairs that must not start because a related resource is stopping there.
 
-    The scheduler takes that for running until it is down.
+    The scheduler considers that resource running until its stop completes.
     """
     going = {(action.node, base_name(action.resource_id)) for action in pending if action.task in _GOING}
     going |= {(one.node, base_name(one.resource)) for one in unfinished(cib)}
@@ -108,7 +107,7 @@ def unsteady(cib: etree._Element, pending: Iterable[Action]) -> set[tuple[str, s
 
 
 def _plain(cib: etree._Element) -> Iterator[str]:
-    """The resources that are there once, and are no nodes of their own."""
+    """Yield the ids of the primitives that are neither cloned, bundled nor guest nodes."""
     for path in ("primitive", "group/primitive"):
         for primitive in cib.iterfind(f"configuration/resources/{path}"):
             if primitive.find("meta_attributes/nvpair[@name='remote-node']") is None:
@@ -116,7 +115,7 @@ def _plain(cib: etree._Element) -> Iterator[str]:
 
 
 def mark_started(cib: etree._Element, node_id: int, name: str, request: etree._Element) -> bool:
-    """Write down that this node is starting a resource; False where its history there tells of that."""
+    """Add a pending start to a node's history in `cib`; return False if it is there or the node has no state."""
     target = next(request.iterchildren("primitive"))
     op = requested(request, target)
     resource = Resource(op.resource, agent_of(target))
@@ -132,7 +131,7 @@ def mark_started(cib: etree._Element, node_id: int, name: str, request: etree._E
         else:
             resources.append(known)
     last = f"{op.resource}_last_0"
-    # A start that has failed stays in the history when others follow; only its key tells whose it was.
+    # A failed start stays in the history after later ones, and only its transition key identifies it.
     told = (entry for entry in known if entry.get("id") == last or entry.get("transition-key") == op.transition_key)
     starts = [entry for entry in told if entry.get("operation") == "start"]
     begins = any(entry.get("op-status") == str(int(ExecStatus.PENDING)) for entry in starts)

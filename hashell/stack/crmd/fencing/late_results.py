@@ -1,7 +1,7 @@
-"""News of a fencing that may be about a former life of the node (docs/reference/daemons.md 5.4). Pure.
+"""Recognition of fencing results that arrive after the target rejoined (docs/reference/daemons.md 5.4). Pure.
 
-The fencers know whether anything has come since the request, by the order of their group. Whether that has had services
-only a controller knows: they go to nodes whose controller has joined.
+The fencers know from their message order whether the node returned after the request. Only a controller knows whether
+it may have received resources since, because that requires a join.
 """
 
 from __future__ import annotations
@@ -15,29 +15,32 @@ from hashell.stack.crmd.membership.peers import Peer
 from hashell.stack.crmd.membership.remote_nodes import RemoteNode
 from hashell.stack.wire.stonithd.messages import ASKED_SINCE, BACK_SINCE, CAME_SINCE
 
-#: Seconds by which the fencer may have read the request later than we read of the node.
+# Seconds by which the fencer may see the request later than the controller sees the node.
 _SKEW = 2.0
-#: Seconds that the fencer may have cut off its time.
+# Maximum rounding error of the fencer's timestamp, in seconds.
 _ROUNDED = 1.0
 
 
 class FencingTiming(NamedTuple):
-    """What our fencer adds to a notification; nothing, mostly."""
+    """Optional details in a fencing notification about whether the target joined before or after the request."""
 
-    came_since: bool = False  #: it is about us, who came after the request
-    back_since: float | None = None  #: it is about another node, which may have been back since this time
-    asked_since: bool = False  #: it is about us, who were here before the request
+    came_since: bool = False  # this node is the target and joined after the request
+    back_since: float | None = None  # another node is the target and may have been back since this time
+    asked_since: bool = False  # this node is the target and joined before the request
 
     @classmethod
     def of(cls, told: etree._Element, fencers: int) -> FencingTiming:
-        """fencers: how many we have known. One that is younger than we are does not know since when we are here."""
+        """Read the timing details of a fencing notification.
+
+        `fencers` counts this controller's fencer connections. A restarted fencer does not know when the node joined.
+        """
         since = integer_of(told, BACK_SINCE) if BACK_SINCE in told.attrib else None
         return cls(CAME_SINCE in told.attrib and fencers <= 1, since, ASKED_SINCE in told.attrib)
 
     def is_outdated(self, node: Peer | RemoteNode | None, began: float) -> bool:
-        """Whether the node may have been given services since. began: when this controller began to see that.
+        """Return whether the node may have received resources since the request; `began` is the controller's start.
 
-        Of a remote node the fencer always says that it may be back, also when it fails right after it was connected.
+        The fencer always reports that a remote node may be back, even one that failed right after connecting.
         """
         if self.back_since is None:
             return False

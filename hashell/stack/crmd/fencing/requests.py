@@ -1,7 +1,7 @@
-"""Fencing: asking for it, what it means for the states of nodes in the CIB, and for ourselves when we are the one.
+"""Requesting fencing, recording its result in the CIB, and reacting when this node is the target.
 
-Rules: docs/reference/daemons.md 5.4. News of fencing may come late: a node that was rebooted can be back before
-its fencing is reported, and must then not be taken for the one that was fenced.
+See docs/reference/daemons.md 5.4. A rebooted node can rejoin before its fencing is reported, and must then not be
+recorded as down.
 """
 
 from __future__ import annotations
@@ -30,22 +30,22 @@ from hashell.stack.effects import Exit, SetTimer
 
 RECORD_TIMER = "fencing-record"
 _ORIGIN = "send_stonith_update"
-#: How often a state that the CIB did not take is written again, and after how many seconds.
+# Attempts to write a fenced node's state to the CIB, and the seconds between them.
 _TRIES = 10
 _AGAIN = 1.0
 
 
 class Fencing:
-    """Asks for the fencing that a transition wants. `active()` names the resources that run here."""
+    """Executes the fencing actions of transitions. `active()` returns the resources running on this node."""
 
     def __init__(self, context: Context, te: TransitionEngine, active: Callable[[], list[str]]) -> None:
         self.ctx = context
         self.te = te
         self.began = 0.0
         self.failures: dict[str, int] = {}  #: failed attempts in a row, by node
-        #: Fenced nodes whose state the CIB has not taken, and what writes it again.
+        # Retry callbacks for fenced nodes whose state could not be written.
         self.unwritten: dict[str, Callable[[], None]] = {}
-        #: Nodes that were fenced while there was no DC to write that down, and when that was asked for.
+        # Nodes fenced while there was no DC to record it, with the time of the request.
         self._unrecorded: dict[str, float] = {}
         self._active = active
         self._asked: dict[int, Action] = {}
@@ -53,13 +53,14 @@ class Fencing:
         self.resting: Collection[str] = ()
 
     def request(self, action: Action) -> None:
-        """Have the node of an action fenced.
+        """Request fencing of the action's target node.
 
-        What an earlier transition asked for and waits for its answer is not asked for again, unless the node was back
-        since: the device would reboot a node that has just come up.
-        A guest node needs no device: its container is stopped, or was fenced with its host. What has another node's
-        address is no machine: the device would hit that other one. And nothing runs where nobody was connected since
-        the node was new, or fenced.
+        A pending request from an earlier transition is reused unless the node has rejoined since, because a second
+        request would reboot a node that has just come up.
+
+        No device is used for a guest node, whose container is stopped or was fenced with its host; for a remote node
+        with another node's address, because that other node would be hit; or for a remote node that was never connected
+        since it was added or fenced, because it runs nothing.
         """
         remote = self.ctx.remote(action.node)
         if remote is not None and remote.unused:
@@ -87,12 +88,12 @@ class Fencing:
         self.ctx.emit(RequestFencing(token, action.node, kind, timeout, max(0, integer(delay))))
 
     def is_wanted(self, token: int) -> bool:
-        """Whether a request that could not be sent at once is still to be sent: the node may be back."""
+        """Return whether a delayed fencing request should still be sent, as the node may have rejoined."""
         action = self._asked.get(token)
         return action is not None and not self._is_back(action.node, action.asked_at)
 
     def _under_way(self, action: Action) -> int:
-        """The token of an unanswered request that covers this one too, 0 if there is none."""
+        """Return the token of a pending request that also covers this action, or 0."""
         peer = self.ctx.peers.get(action.node)
         for token, asked in self._asked.items():
             same = asked.node.lower() == action.node.lower() and asked.fencing == action.fencing != "on"
@@ -101,20 +102,20 @@ class Fencing:
         return 0
 
     def stop(self) -> None:
-        """We are DC no longer: answers count no more."""
+        """Discard pending fencing requests when this node stops being DC."""
         self._asked.clear()
 
     def peer_came(self, peer: Peer) -> None:
-        """A node is there again: its earlier fencing counts no more.
+        """Forget a node's earlier fencing when it rejoins.
 
-        Each controller keeps this in mind: it may be the DC when the node is lost the next time.
+        Every controller does so, because any may be the DC when the node is lost again.
         """
         self.te.node_came(peer.name)
         self.failures.pop(peer.name, None)
         self._unrecorded = {name: at for name, at in self._unrecorded.items() if name.lower() != peer.name.lower()}
 
     def result(self, token: int, ok: bool, has_device: bool) -> None:
-        """The answer to our own request."""
+        """Handle the result of a fencing request made by this controller."""
         action = self._answered(token, ok, has_device)
         if action is None:
             return
@@ -133,7 +134,7 @@ class Fencing:
             self.te.restart("Fencing of an earlier transition")
 
     def _answered(self, token: int, ok: bool, has_device: bool) -> Action | None:
-        """The fencer's answer. Returns the action when it succeeded, for the CIB update; None otherwise."""
+        """Account for a fencing result, and return the action if it succeeded and must be recorded."""
         action = self._asked.pop(token, None)
         if action is None or action.confirmed or not self.te.active:
             return None
@@ -151,20 +152,20 @@ class Fencing:
         self.te.graph.setback = True
         self.te.confirm(action)
         wish = Completion.WAIT if hopeless else Completion.RESTART
-        # What does not wait for the device goes on: the services of a silent node are just being started elsewhere.
+        # If the lease has expired, actions that need no fencing continue: the node's resources are failing over.
         self.te.graph.abort(0 if self.ctx.is_silent(action.node) else INFINITY, wish, "Stonith failed")
         self.te.advance()
         return None
 
     def _note_unfencing(self, action: Action) -> None:
-        """The scheduler starts nothing on a node before this says when it was unfenced, and with which devices."""
+        """Record an unfencing's time and device digests, without which the scheduler starts nothing on the node."""
         if action.fencing == "on":
             digests = [(kind, action.attributes.get(f"CRM_meta_digests_{kind}")) for kind in ("all", "secure")]
             values = (("#node-unfenced", str(int(self.ctx.epoch))), *((f"#digests-{k}", text) for k, text in digests))
             self.ctx.emit(AttrdUpdate(action.node, values))
 
     def _fenced_by_others(self, target: str) -> list[Action]:
-        """`target` was fenced at another's request: our own unanswered ones, whose answers count no longer."""
+        """Remove and return our pending actions for `target`, which another client has had fenced."""
         self.failures.pop(target, None)
         found = {
             token: action
@@ -179,7 +180,7 @@ class Fencing:
         return any(action.node.lower() == node.lower() and self.te.owns(action) for action in self._asked.values())
 
     def _confirm(self, action: Action) -> None:
-        """The result of a fencing action is in the CIB."""
+        """Confirm a fencing action whose result was recorded, and advance the transition."""
         if not action.confirmed:
             if action.removes_node and action.node in self.resting:
                 self.te.graph.abort(0, Completion.RESTART, "Node in maintenance was fenced")
@@ -187,9 +188,9 @@ class Fencing:
             self.te.advance()
 
     def notice(self, target: str, action: str, origin: str, late: FencingTiming) -> None:
-        """`target` was fenced at the request of `origin`."""
-        # A member may have come by itself at any time since the request. A remote node that was connected to again
-        # before the answer does not get here (`FencingTiming.is_outdated`), so only the way of the news counts for it.
+        """Handle a notification that `target` was fenced at the request of `origin`."""
+        # A cluster node may have rejoined at any time since the request. A remote node that reconnected before the
+        # result is filtered out earlier (`FencingTiming.is_outdated`), so only the notification delay matters for it.
         since = self.ctx.now - (NEWS if self.ctx.remote(target) else self.ctx.options.stonith_timeout)
         if target.lower() == self.ctx.name.lower():
             younger = self.began >= since and not late.asked_since
@@ -200,7 +201,7 @@ class Fencing:
             self.te.fenced(target)
             self._expect_down(target)
         if self.ctx.is_dc:
-            # Whoever confirms a node by hand does so because our own request hangs: it is not waited for any longer.
+            # A manual confirmation usually means that our own request hangs, so stop waiting for it.
             asked = self._fenced_by_others(target)
             self._record(target, asked[0].asked_at if asked else since)
             for request in asked:
@@ -213,13 +214,13 @@ class Fencing:
                 self._record(target, since)
 
     def take_over(self) -> None:
-        """We are DC now: write down what happened while there was none."""
+        """On becoming DC, record the fencing that completed while there was no DC."""
         for target, since in self._unrecorded.items():
             self._record(target, since)
         self._unrecorded.clear()
 
     def write_again(self) -> None:
-        """Some time has passed since the CIB did not take a fenced node's state; who is there by now has another."""
+        """Retry writing the states of fenced nodes, except those that have rejoined."""
         for name, write in list(self.unwritten.items()):
             peer = self.ctx.peers.get(name)
             if peer is not None and peer.active:
@@ -228,12 +229,14 @@ class Fencing:
                 write()
 
     def _fenced_ourselves(self, action: str, origin: str, *, younger: bool, came_since: bool = False) -> None:
-        """Who has services ends, unless all others take him for back; to end then would have him fenced without end.
+        """Exit on a report that this node was fenced, unless it refers to the time before the node restarted.
 
-        A controller of Pacemaker's never does. But as DC it keeps starts back for a pending node, so a member joins
-        anew (`compat/rejoining.py`): one that ended would leave its services running, and they would be started
+        A node with active resources continues only if all peers know that it is back; exiting then would cause a
+        fencing loop. Pacemaker controllers never know that. But a Pacemaker DC delays starts for a pending node, so a
+        joined node rejoins (`compat/rejoining.py`): exiting would leave its resources running while they start
         elsewhere.
-        younger: this one may have begun after the request.
+
+        `younger` means that this controller may have started after the request.
         """
         others = (peer for peer in self.ctx.peers.active() if peer.name != self.ctx.name)
         panics = self.ctx.options.fence_reaction == "panic"
@@ -247,14 +250,14 @@ class Fencing:
         self.ctx.emit(Exit(101 if panics else 100))
 
     def _is_back(self, target: str, since: float) -> bool:
-        """True when the node is there and came after the fencing was asked for."""
+        """Return whether the node is present and joined after the fencing request at `since`."""
         peer, remote = self.ctx.peers.get(target), self.ctx.remote(target)
         if remote is not None:
             return remote.here and remote.came >= since
         return peer is not None and peer.active and peer.came >= since
 
     def _lost_again(self, target: str, since: float) -> bool:
-        """True when the node came after the fencing was asked for, and is gone: it may run anything again."""
+        """Return whether the node rejoined after the fencing request and left again, so it may be running resources."""
         peer = self.ctx.peers.get(target)
         return peer is not None and not peer.active and peer.came >= since > 0
 
@@ -264,10 +267,10 @@ class Fencing:
             peer.expected = "down"
 
     def _record(self, target: str, since: float, node_id: str = "") -> None:
-        """Write a fenced node down: it is down, and all it ran and said is void.
+        """Record a fenced node as down in the CIB, and erase its history and transient attributes.
 
-        Without a state the scheduler takes it for a node that was never seen, and has it fenced again and again. So
-        one that nobody here has met, but the transition (`node_id`) or the CIB names, gets a state too.
+        The scheduler would repeatedly fence a node without a state. So a node unknown to this controller also gets one,
+        if the transition (`node_id`) or the CIB names it.
         """
         peer = self.ctx.peers.get(target)
         if self._is_back(target, since):
@@ -285,7 +288,7 @@ class Fencing:
             self.ctx.cib("cib_query", path, None, CallOption.XPATH, lambda rc, node: self._identified(target, rc, node))
 
     def _identified(self, target: str, rc: int, node: etree._Element | None) -> None:
-        """The CIB's entry of a node that no controller has met, or the resource that connects to it, or none."""
+        """Record the fencing of an unseen node, using the id of its `<node>` or connection resource in the CIB."""
         if rc or node is None:
             self.ctx.log("warning", f"node {target} was fenced, but this cluster has none of that name")
         else:
@@ -298,7 +301,7 @@ class Fencing:
             self._write_remote(target)
 
     def _write_remote(self, node: str) -> None:
-        """Of a remote node the scheduler looks at the time only (section 5.4). What it had must not come back."""
+        """Record a remote node's fencing time, which the scheduler reads (section 5.4), and purge its attributes."""
         self.ctx.emit(AttrdPurge(node))
         self.ctx.remotes.fenced(node)
         gone = {"id": node, "in_ccm": "false"}
@@ -315,7 +318,7 @@ class Fencing:
         self._store(state)
 
     def _store(self, state: etree._Element, tries: int = _TRIES) -> None:
-        """Have a state written; nothing is scheduled without it, or the node would be fenced anew."""
+        """Write a fenced node's state, with retries. Scheduling waits for it, or the node would be fenced again."""
         kept = copy_tree(state)
 
         def stored(rc: int, _output: etree._Element | None) -> None:

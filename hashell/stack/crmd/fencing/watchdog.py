@@ -1,6 +1,6 @@
-"""A node tells the cluster that no watchdog resets it although the others count on that.
+"""Reporting that this node has no watchdog although the cluster relies on watchdog fencing.
 
-Nothing goes wrong then while it is there. When it is lost its services wait, and it is too late to load a driver.
+The problem would otherwise show only when the node is lost and its resources cannot fail over.
 """
 
 from __future__ import annotations
@@ -11,12 +11,12 @@ from hashell.stack.crmd.effects import AttrdUpdate
 
 
 class Unguarded:
-    """An attribute of the node says it, after two looks: watchdogs are armed only once a node is among the others."""
+    """Sets a node attribute when two consecutive checks find no watchdog, which is armed only after joining."""
 
     def __init__(self, context: Context) -> None:
         self.ctx = context
-        self._missed = False  #: at the last look
-        self._told: bool | None = None  #: None: a controller before this one may have
+        self._missed = False  # at the last check
+        self._told: bool | None = None  # last published value; None if a previous controller may have set one
 
     def looked(self, *, guarded: bool) -> None:
         counted_on = bool(self.ctx.options.watchdog_timeout)

@@ -21,19 +21,19 @@ ANNOUNCE_TIMER = "join-announce"
 
 
 class Joiner:
-    """A node's own side of joining."""
+    """Performs this node's side of the join protocol."""
 
     def __init__(self, context: Context, executor: ExecutorState) -> None:
         self.ctx = context
         self.executor = executor
         self._joined = False
-        self.offers = 0  #: how many were accepted
+        self.offers = 0  # number of join offers accepted
 
     def begin(self) -> None:
-        """Announce ourselves, at once and once more in a second.
+        """Announce this node to the DC, now and again after a second.
 
-        The ring delivers our coming before whatever we send, so a DC of our kind can answer the first; the original
-        waits for a second because its daemons may have seen the message alone.
+        The membership change is delivered before our messages, so a hashell DC can answer the first announcement.
+        Pacemaker waits a second, because its daemons may see the message before the change.
         """
         self.announce()
         self.ctx.emit(SetTimer(ANNOUNCE_TIMER, 1.0))
@@ -42,7 +42,7 @@ class Joiner:
         self.ctx.send(self.ctx.request("join_announce", "crmd", "dc", origin="join_query_callback"))
 
     def offered(self, message: etree._Element) -> None:
-        """A DC offers: adopt it and ask in with what our CIB is."""
+        """Accept a DC's join offer, and reply with a join request that carries the local CIB version."""
         dc, feature_set = message.get("src", ""), message.get("crm_feature_set")
         if not compatible(feature_set, self.ctx.feature_set):
             self.ctx.log("critical", f"cannot join: DC {dc} has feature set {feature_set}, we {self.ctx.feature_set}")
@@ -57,7 +57,7 @@ class Joiner:
         self.ctx.keep(feature_set)
         leader = self.ctx.peers.get(dc)
         self.ctx.led_by = leader.make if leader is not None else ""
-        self.ctx.emit(CancelTimer(ANNOUNCE_TIMER))  # it knows of us; to hear it again would have it begin anew
+        self.ctx.emit(CancelTimer(ANNOUNCE_TIMER))  # another announcement would restart the join
         join_id = message.get("join_id", "")
         self.offers += 1
         number = self.offers
@@ -81,9 +81,9 @@ class Joiner:
         self.ctx.send(message, to=dc)
 
     def put_off(self, answer: etree._Element, stopping: Collection[str]) -> bool:
-        """Have the DC go on without us until we announce ourselves anew; False when it cannot.
+        """Ask the DC to continue without this node until it announces itself again; return False if unsupported.
 
-        It is told nothing of what is being stopped here: that counts as running nowhere, or where it was taken to.
+        The resources in `stopping` are reported as stopped.
         """
         ourselves = self.ctx.peers.get(self.ctx.name)
         if answer.get(PUTS_OFF) != "1" or self.ctx.dc != answer.get("src") or ourselves is None:
@@ -92,7 +92,7 @@ class Joiner:
         return True
 
     def result(self, message: etree._Element) -> None:
-        """The DC's answer: confirm with our history, or stay out of the cluster."""
+        """Handle the DC's join reply: confirm with the resource history if accepted, otherwise exit."""
         dc = message.get("src", "")
         if message.get("join_ack_nack") != "true":
             self.ctx.log("critical", f"DC {dc} refused us")
@@ -105,7 +105,7 @@ class Joiner:
             self.ctx.remotes.learn(remotes, self.ctx.now)
         self.ctx.emit(AttrdUpdate(self.ctx.name, ((FEATURE_SET_ATTRIBUTE, self.ctx.feature_set),)))
         if not self._joined and any(other.make == THEIRS for other in self.ctx.peers.active()):
-            # The original deletes the attributes of a node whose controller dies, and our manager still has them.
+            # Pacemaker deletes a node's attributes when its controller dies, but our attribute manager still has them.
             self.ctx.emit(AttrdRefresh(self.ctx.name))
         self._joined = True
         peer = self.ctx.peers.get(self.ctx.name)

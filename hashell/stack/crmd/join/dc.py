@@ -27,14 +27,14 @@ from hashell.stack.wire.pacemaker.envelope import payload
 
 _OLD_DATA = -205
 _SCHEMA_LIMIT = (4, 0)
-#: By this change of the CIB the DC replaces the history of a node that has confirmed.
+# The CIB operation with which the DC replaces a joining node's history.
 HISTORY_REPLACED = "cib_commit_transact"
 AGAIN_TIMER = "join-again"
-#: By this attribute of a join request a node says which form of standing orders it knows.
+# Join request attribute: the failover plan format that the node supports.
 TAKES_ORDERS = "standing-orders"
-#: By this attribute a DC says that it goes on without a node that is not ready, and a node that it is not.
+# Attribute with which a DC offers, and a node requests, a deferred join.
 PUTS_OFF = "put-off"
-#: Seconds from a round that the CIB did not take to the next: it may refuse that one too, at once.
+# Seconds before repeating a round after a CIB error, which may recur immediately.
 _AGAIN = 1.0
 
 
@@ -46,21 +46,21 @@ class DcJoin:
         self.join_id = 0
         self.best: tuple[int, int, int] | None = None
         self.best_node = ""
-        self.bad_sources: list[str] = []  #: nodes whose CIB could not be had, until they are started anew
+        self.bad_sources: list[str] = []  # nodes whose CIB could not be synchronized, until they restart
         self.syncing = False
         self.finalize_due = False
-        self._spreads = ""  #: another node that was asked to spread its CIB, also before the round was interrupted
+        self._spreads = ""  # peer asked to distribute its CIB; survives an interruption of the round
         self._storing = 0
         self._failed_round = 0
         self._sync_call = 0
         self._status_call = 0
-        self._unmarked: dict[str, etree._Element] = {}  #: by id, the states in the CIB of joiners that mark nothing
+        self._unmarked: dict[str, etree._Element] = {}  # CIB states of joiners that do not mark running stops, by id
         self._early: list[etree._Element] = []  #: their confirmations, until those states are read
-        self._former: list[etree._Element] = []  #: the states in our CIB, before another one has taken its place
+        self._former: list[etree._Element] = []  # node states in the local CIB before it was replaced
         self._busy = busy
 
     def offer_all(self) -> None:
-        """A new round: offers to every active node, the local one included."""
+        """Start a new join round with an offer to every active node, including this one."""
         self.join_id += 1
         self._spreads = ""
         self._forget_best()
@@ -71,7 +71,7 @@ class DcJoin:
         self.ctx.log("info", f"join {self.join_id}: {self.ctx.peers.count(JoinPhase.WELCOMED)} offers")
 
     def offer_one(self, message: etree._Element | None) -> None:
-        """Offer to the sender of `message` and to ourselves; without one, to every node not yet in the round."""
+        """Send join offers to this node and the sender of `message` or, without one, to all nodes not in the round."""
         self.syncing = self.finalize_due = False
         if message is None:
             for peer in self.ctx.peers.active():
@@ -88,12 +88,12 @@ class DcJoin:
             self._offer(ourselves)
 
     def stop(self) -> None:
-        """We are DC no longer."""
+        """Abandon the join round when this node stops being DC."""
         self.syncing = self.finalize_due = False
         self._former = []
 
     def _forget_best(self) -> None:
-        """At the start of a round and once a CIB was spread; not between, or a better CIB of the round is lost."""
+        """Forget which node has the newest CIB. Call only at the start of a round or after the synchronization."""
         self.best, self.best_node = None, ""
         self.syncing = False
         self.finalize_due = False
@@ -111,7 +111,7 @@ class DcJoin:
         return self.ctx.request(task, "dc", "crmd", to=to, origin="create_dc_message", extra=extra)
 
     def request(self, message: etree._Element) -> None:
-        """A node wants in: take it into the round, or refuse it."""
+        """Accept or reject a join request, and track which node has the newest CIB."""
         peer = self.ctx.peers.get(message.get("src", ""))
         if peer is None or message.get("join_id") != str(self.join_id) or peer.phase is not JoinPhase.WELCOMED:
             self.ctx.log("info", f"ignored join request of {message.get('src')} for round {message.get('join_id')}")
@@ -146,7 +146,7 @@ class DcJoin:
         return ""
 
     def finalize(self) -> None:
-        """Everybody has answered: synchronise the CIB from the best node, then acknowledge."""
+        """Synchronize the CIB from the node with the newest version, then acknowledge the join requests."""
         if self._busy():
             self.finalize_due = True
             return
@@ -184,7 +184,7 @@ class DcJoin:
             return
         spread_by, self._spreads = self._spreads, ""
         if spread_by and self.ctx.peers.count(JoinPhase.CONFIRMED):
-            # Only those who join in this round tell it what they have done, and the others' histories are gone.
+            # Only the nodes joining in this round upload their histories, and those of the others were overwritten.
             self.ctx.log("notice", f"join {self.join_id}: {spread_by} need not know what runs elsewhere: joining anew")
             self.ctx.raise_input("ELECTION_DC")
             return
@@ -206,13 +206,14 @@ class DcJoin:
             self.confirm(message)
 
     def _learn_nodes(self, states: list[etree._Element]) -> None:
-        """Look into the common CIB for states of nodes that are not here.
+        """Derive the expected state of absent nodes from the synchronized CIB.
 
-        A state that looks alive although this controller never met the node is that of a lost node. One that wanted
-        to shut down but left resources behind has not got that far: it is not expected down but must be fenced. One
-        that went in order before this controller had heard of its wish is.
-        One that was removed and is back under another id has left a state that would be taken for its own.
-        Nodes without a state stay without: that they were never seen is what startup fencing goes by.
+        A node that is recorded as a member but unknown to this controller is lost. One that requested shutdown but left
+        resources active must be fenced. One that stopped cleanly is expected down, even if this controller missed its
+        request.
+
+        The old state of a node that returned with a new id is deleted. Nodes without a state get none, because startup
+        fencing relies on that.
         """
         for state in states:
             name, node_id = state.get("uname", ""), state.get("id", "")
@@ -228,7 +229,10 @@ class DcJoin:
             peer.expected = "member" if _left_some(state) else "down"
 
     def _doubt_goodbyes(self, states: list[etree._Element]) -> None:
-        """The CIB of a node that has just started may have won. It does not know what was left behind; ours did."""
+        """Keep absent nodes unclean if the replaced CIB showed active resources there.
+
+        The winning CIB may come from a newly started node that has no record of them.
+        """
         told = {state.get("id") for state in states if state.get("expected")}
         former, self._former = self._former, []
         for state in former:
@@ -250,7 +254,7 @@ class DcJoin:
         self.ctx.send(message, to=peer.name)
 
     def confirm(self, message: etree._Element) -> None:
-        """A node confirmed: replace its history by the one it sent."""
+        """Handle a join confirmation by replacing the node's history in the CIB with the one it sent."""
         peer = self.ctx.peers.get(message.get("src", ""))
         state = payload(message)
         if peer is None or peer.phase is not JoinPhase.FINALIZED or message.get("join_id") != str(self.join_id):
@@ -285,23 +289,23 @@ class DcJoin:
         if rc:
             self.ctx.log("error", f"history of {peer.name} could not be stored: CIB error {rc}")
             if peer.phase is JoinPhase.CONFIRMED:
-                peer.phase = JoinPhase.FINALIZED  # nothing may be decided without its history
+                peer.phase = JoinPhase.FINALIZED  # scheduling must wait for its history
             self._failed()
             return
         self.check()
 
     def _failed(self) -> None:
-        """The CIB did not take something of this round: begin another soon."""
+        """Schedule a new join round after a CIB error."""
         self._failed_round = self.join_id
         self.ctx.emit(SetTimer(AGAIN_TIMER, _AGAIN))
 
     def again(self) -> None:
-        """The pause after a failed round is over."""
+        """Restart a failed join round once the retry delay has passed."""
         if self.ctx.is_dc and self.ctx.state in (State.INT, State.FIN) and self._failed_round == self.join_id:
             self.ctx.raise_input("ELECTION_DC")
 
     def check(self) -> None:
-        """See whether the running phase of the round is over."""
+        """Advance the join round if its current phase is complete."""
         if not self.ctx.is_dc:
             return
         count = self.ctx.peers.count
@@ -314,10 +318,10 @@ class DcJoin:
                 self.ctx.raise_input("FINALIZED")
 
     def peer_lost(self, peer: Peer) -> None:
-        """A node left during the round: wait for it no longer."""
+        """Stop waiting for a node that left, and restart the round if it had the newest CIB."""
         peer.phase = JoinPhase.NONE
         if peer.name in self.bad_sources:
-            self.bad_sources.remove(peer.name)  # its CIB manager may only have been busy; the next one says it anew
+            self.bad_sources.remove(peer.name)  # its CIB manager may only have been busy, so allow another attempt
         if peer.name == self.best_node:
             self.ctx.answered(self._sync_call)
             self._forget_best()
@@ -348,7 +352,7 @@ def _version(generation: etree._Element) -> tuple[int, int, int]:
 
 
 def _schema_known(name: str | None) -> bool:
-    """True for schemas up to the highest of this release."""
+    """Return whether this release supports the named CIB schema."""
     if name in (None, "none"):
         return True
     head, _, version = (name or "").partition("-")

@@ -1,11 +1,11 @@
-"""Nothing is decided while the attributes of a member are missing from the CIB. Pure.
+"""Delaying the scheduler while a member's attributes are missing from the CIB. Pure.
 
-The CIB of a node that was cut off may have counted more changes, and takes the place of the others at its join. It has
-no attributes of them, until the attribute managers have written all anew; that takes seconds when their writer is being
-restarted. Without its promotion score a primary would be demoted, and without `pingd` a service stopped.
+An isolated node's CIB may have the higher version and replace the others when it joins. It lacks their attributes until
+the attribute managers rewrite them, which takes seconds if the writer is restarting. Meanwhile a missing promotion
+score would demote a primary, and a missing `pingd` would stop a service.
 
-A DC that had the better CIB knows what was lost. Any other goes by `#feature-set`, which each of our nodes has, and
-which is written last. See docs/reference/daemons.md 3.9.
+A DC that had the complete CIB knows which attributes were lost. Any other DC checks `#feature-set`, which every hashell
+node has and which is written last. See docs/reference/daemons.md 3.9.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ from hashell.model.coverage.nodes import is_member
 from hashell.stack.crmd.membership.peers import JoinPhase, Peer
 from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE
 
-#: Seconds from one look to the next, and after which the cluster goes on without them: a lost node may be waiting.
+# Polling interval and maximum wait in seconds. The wait is limited because it may delay a failover.
 _AGAIN, _MOST = 0.1, 5.0
 _PAIRS = "transient_attributes/instance_attributes/nvpair"
 _LAST = f"{_PAIRS}[@name='{FEATURE_SET_ATTRIBUTE}']"
 
 
 class UnwrittenAttributes:
-    """States are `<node_state>` elements. Times are seconds of the monotonic clock."""
+    """Tracks the attributes lost in a CIB replacement. States are `<node_state>` elements; times are monotonic."""
 
     def __init__(self) -> None:
         self._before: set[tuple[str, str]] = set()
@@ -33,11 +33,11 @@ class UnwrittenAttributes:
         self._since: float | None = None
 
     def to_be_replaced(self, states: Iterable[etree._Element], source: str) -> None:
-        """These are about to give way to the CIB of that node, which knows its own attributes best."""
+        """Remember the attributes before the CIB of `source` replaces them, except that node's own."""
         self._before |= _named(state for state in states if state.get("uname") != source)
 
     def replaced(self, states: Iterable[etree._Element]) -> None:
-        """This is what all have now."""
+        """Determine which attributes the CIB replacement removed."""
         self._since = None
         if self._before:
             self._lost |= self._before - _named(states)
@@ -49,7 +49,7 @@ class UnwrittenAttributes:
         return (self._since or 0.0) + _MOST
 
     def wait(self, cib: etree._Element, peers: Iterable[Peer], now: float) -> float:
-        """Seconds after which to read the CIB again, 0 = a transition may be made from this one."""
+        """Return the seconds to wait before rereading the CIB, or 0 if scheduling may proceed."""
         states = cib.findall("status/node_state")
         if self._lost:
             members = {state.get("id") for state in filter(is_member, states)}
@@ -69,7 +69,10 @@ def _named(states: Iterable[etree._Element]) -> set[tuple[str, str]]:
 
 
 def _lacks_last(states: list[etree._Element], peers: Iterable[Peer]) -> bool:
-    """Whether one of ours has it not, though others have. One without a history is only to be probed yet."""
+    """Return whether a joined hashell node lacks `#feature-set` while other nodes have it.
+
+    Nodes without history are ignored, because they only get probes at first.
+    """
     joined = {str(peer.node_id) for peer in peers if peer.phase is JoinPhase.CONFIRMED and peer.takes_orders}
     bare = [state for state in states if state.find(_LAST) is None]
     known = (state for state in bare if state.find("lrm/lrm_resources/lrm_resource") is not None)

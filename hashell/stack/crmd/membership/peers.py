@@ -1,7 +1,7 @@
-"""What the controller knows of each node: membership, process, expected state and join phase.
+"""The controller's peer cache: each node's membership, controller presence, expected state and join phase.
 
-Membership comes from the quorum service, presence of the peer's controller from CPG (docs/reference/daemons.md 1.5 and
-3.5). Join phases are local knowledge and never travel.
+Membership comes from the quorum service, and controller presence from CPG (docs/reference/daemons.md 1.5 and 3.5). Join
+phases are local and never transmitted.
 """
 
 from __future__ import annotations
@@ -14,18 +14,18 @@ from lxml import etree
 
 from hashell.model.release import OUR_MARK
 
-#: By this attribute of their messages our controllers know each other.
+# Message attribute that identifies the sender's implementation, and its values.
 MAKE, OURS, THEIRS = "make", OUR_MARK, "pacemaker"
-#: By this one they tell a process from the one before it, whose id it may have after a boot.
+# Message attribute that distinguishes a process from its predecessor, whose PID it may reuse after a reboot.
 MARK = "mark"
-#: The messages that have it.
+# The messages that carry `MARK`.
 MARKED = frozenset({"hello", "join_announce", "join_offer", "join_request", "join_confirm"})
-#: What only controllers say, and say of themselves.
+# Messages that always originate from the controller itself, never from a client.
 _OF_THEMSELVES = MARKED | {"noop"}
 
 
 class JoinPhase(IntEnum):
-    """How far a node has come in the current join."""
+    """A node's progress in the current join round."""
 
     NACK = -1
     NONE = 0
@@ -37,9 +37,9 @@ class JoinPhase(IntEnum):
 
 @dataclass(slots=True)
 class Peer:
-    """One node. `expected` is `member`, `pending`, `down`, `banned` or ''.
+    """A cluster node in the peer cache. `expected` is `member`, `pending`, `down`, `banned` or ''.
 
-    Times of `when_*` are epoch seconds for the CIB, the others seconds of the monotonic clock; 0 while not.
+    `when_*` are epoch seconds for the CIB, and other times are monotonic seconds. 0 means unset.
     """
 
     name: str
@@ -48,17 +48,17 @@ class Peer:
     online: bool = False
     when_member: int = 0
     when_online: int = 0
-    came: float = 0.0  #: when the controller came last as a new process, also if it has left since
-    mark: str = ""  #: as that process has told it
-    vanished: float = 0.0  #: when the controller left although the node stayed in the ring, 0 = it did not
-    fell: bool = False  #: we saw a ring with quorum go on without the node, and no controller of it since
+    came: float = 0.0  # when its controller last appeared as a new process, even if it has left since
+    mark: str = ""  # the identifier that this process sent
+    vanished: float = 0.0  # when its controller left while the node stayed a member, or 0
+    fell: bool = False  # a quorate partition continued without it, and its controller has not returned
     expected: str = ""
-    leaving: bool = False  #: its controller has said that the node wants to stop
+    leaving: bool = False  # it has requested shutdown
     phase: JoinPhase = JoinPhase.NONE
-    takes_orders: bool = False  #: it has told its DC that it knows standing orders, and early takeovers as well
-    make: str = ""  #: OURS, THEIRS or '' = not heard yet
-    feature_set: str = ""  #: as it says itself
-    was_down: bool = False  #: it was down before it came to us as DC, and has not joined since
+    takes_orders: bool = False  # it announced support for failover plans and lease-based takeover
+    make: str = ""  # OURS, THEIRS, or '' if not yet known
+    feature_set: str = ""  # as announced by the node
+    was_down: bool = False  # it was down before appearing to this DC, and has not joined since
 
     @property
     def active(self) -> bool:
@@ -66,21 +66,21 @@ class Peer:
 
     @property
     def glimpsed(self) -> bool:
-        """Never here, or gone again before its controller was heard: nobody can say what it runs."""
+        """Whether the node was never seen or left before its controller was heard, so its resources are unknown."""
         return not self.member and not self.online and not self.expected
 
 
 class PeerTable:
-    """All nodes of the node list and all ever seen, by name; names compare without regard to case."""
+    """All configured or previously seen nodes, by case-insensitive name."""
 
     def __init__(self) -> None:
         self._peers: dict[str, Peer] = {}
         self._listed: dict[int, str] = {}
 
     def listed(self, nodes: Sequence[tuple[int, str]]) -> None:
-        """Take the node list over: whoever is in it is known, even if it never came.
+        """Update the table from the configured node list, including nodes that have never joined.
 
-        One that it gives no name ('') tells it when it comes; until then it is missed all the same.
+        A node without a name ('') announces it on joining, and counts as missing until then.
         """
         self._listed = dict(nodes)
         for peer in self.all():
@@ -89,7 +89,7 @@ class PeerTable:
         self.recall()
 
     def recall(self) -> None:
-        """Know all nodes of the list again: one that was forgotten while it stands there belongs to the cluster."""
+        """Restore the entries of configured nodes that were removed from the table."""
         for node_id, name in self._listed.items():
             if name and self.by_id(str(node_id)) is None and self.get(name) is None:
                 self.ensure(name, node_id)
@@ -100,9 +100,9 @@ class PeerTable:
         return bool(self._listed) and all(node_id in active for node_id in self._listed)
 
     def ensure(self, name: str, node_id: int) -> Peer:
-        """The entry of a node, created when new; one whose name was changed, or is learned only now, keeps its entry.
+        """Return a node's entry, creating it if needed.
 
-        It is there as before, and what it says counts: a DC that takes it for absent would elect itself beside its own.
+        A node whose name is new or changed keeps its entry and state. Treating it as absent could lead to two DCs.
         """
         peer = self._peers.get(name.lower())
         if peer is None:
@@ -120,7 +120,7 @@ class PeerTable:
         return next((p for p in self._peers.values() if str(p.node_id) == node_id), None)
 
     def all(self) -> list[Peer]:
-        """Every known node in the order of node ids."""
+        """Return all known nodes, sorted by node id."""
         return sorted(self._peers.values(), key=lambda p: (p.node_id, p.name))
 
     def active(self) -> list[Peer]:
@@ -130,31 +130,31 @@ class PeerTable:
         return [p.name for p in self.active()]
 
     def all_take_orders(self) -> bool:
-        """True when every controller that could become DC has said so; whoever has not joined yet is not known."""
+        """Return whether all active controllers announced support for failover plans when they joined."""
         return all(peer.takes_orders for peer in self.active())
 
     def forget(self, name: str) -> None:
         self._peers.pop(name.lower(), None)
 
     def restarting(self, now: float, grace: float) -> float:
-        """Seconds still to wait for controllers that vanished on nodes of the ring less than `grace` seconds ago."""
+        """Return the remaining seconds of the `grace` period for crashed controllers on member nodes to restart."""
         ends = [p.vanished + grace for p in self._peers.values() if p.vanished and p.expected != "down"]
         return max(0.0, max(ends, default=0.0) - now)
 
     def leave_out(self) -> None:
-        """The ring has quorum: what its absent nodes ran may be taken over."""
+        """Mark absent nodes as excluded from a quorate partition, which may take over their resources."""
         for peer in self.all():
             peer.fell |= not peer.member
 
     def returning(self) -> list[int]:
-        """The ids of nodes that were lost, and are in the ring again without a controller."""
+        """Return the ids of lost nodes that are members again but have no controller yet."""
         return [p.node_id for p in self.all() if p.fell and p.member and not p.online and p.expected != "down"]
 
     def count(self, phase: JoinPhase) -> int:
         return sum(1 for p in self._peers.values() if p.phase is phase)
 
     def set_members(self, members: Sequence[tuple[int, str]], epoch: float) -> list[Peer]:
-        """Take the view of the quorum service over; returns the nodes whose membership changed."""
+        """Apply the quorum service's member list, and return the nodes whose membership changed."""
         present = {node_id for node_id, _ in members}
         for node_id, name in members:
             self.ensure(name, node_id)
@@ -172,10 +172,9 @@ class PeerTable:
     def set_online(
         self, members: Sequence[tuple[int, str]], now: float, epoch: float, resumed: Collection[int] = ()
     ) -> list[Peer]:
-        """Take the members of the controllers' group over; returns the nodes whose controller came or went.
+        """Apply the process group's member list, and return the nodes whose controller joined or left.
 
-        The nodes `resumed` are back as the processes that left a moment ago: a fencing that was asked for before that
-        still ends all that runs there.
+        The `resumed` controllers did not restart, so an earlier fencing request still applies to all their resources.
         """
         present = {node_id for node_id, _ in members}
         for node_id, name in members:
@@ -201,7 +200,7 @@ class PeerTable:
 
 
 def hear(peer: Peer, message: etree._Element, now: float) -> None:
-    """Learn from a message of a controller what it is."""
+    """Update a peer's implementation, feature set and process identity from one of its messages."""
     if message.get("crm_task") in _OF_THEMSELVES:
         peer.make, peer.feature_set = message.get(MAKE) or THEIRS, message.get("version", "")
     if message.get("crm_task") in MARKED and (mark := message.get(MARK)):
@@ -211,7 +210,7 @@ def hear(peer: Peer, message: etree._Element, now: float) -> None:
 
 
 def set_phase(peer: Peer, phase: JoinPhase) -> bool:
-    """Move a node's join phase; only back to nack or none, or one step on. False when the step was refused."""
+    """Advance a node's join phase by one step or reset it to NACK or NONE; return False for any other change."""
     if phase in (JoinPhase.NACK, JoinPhase.NONE) or phase == peer.phase + 1:
         peer.phase = phase
         return True

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-#: Seconds from the return of the quorum: two of those questions.
+# Seconds to wait after quorum returns: two ARP retries.
 _PATIENCE = 2.0
 
 
@@ -26,7 +26,7 @@ class QuorumGrace:
         if quorate and not self._quorate:
             self._missed, self._until = self._last, now + _PATIENCE
         elif self._quorate and not quorate and now < self._until:
-            self._last |= self._missed  # a majority that did not last has decided nothing about them
+            self._last |= self._missed  # a short-lived quorum has not dealt with them
         self._missed -= here
         self._quorate, self._last = quorate, here if quorate else self._last
 

@@ -1,8 +1,7 @@
-"""What each controller knows of the remote nodes: which are there, and who holds the connection.
+"""Each controller's cache of remote nodes: which are online, and which cluster node hosts the connection.
 
-Remote nodes, guest nodes and the nodes of bundles are no members of the ring. Whoever holds the connection to one tells
-all controllers when it comes and goes, the DC tells those that join, and reads in the CIB which there are at all. See
-docs/reference/remote.md 5.7.
+Remote, guest and bundle nodes are not cluster members. The connection host broadcasts their arrival and departure. The
+DC passes the cache to joining nodes, and reads from the CIB which remote nodes exist. See docs/reference/remote.md 5.7.
 """
 
 from __future__ import annotations
@@ -18,15 +17,14 @@ from hashell.model.operation.history import was_active
 from hashell.model.values import integer, is_true
 from hashell.model.xmltext import literal
 
-#: What a controller tells all others of a remote node.
+# Task of the message that broadcasts a remote node's state.
 TASK = "remote_state"
 MEMBER, LOST = "member", "lost"
-#: By this attribute our controllers tell to which address and port a node is connected, or was until the connection was
-#: closed in order. Others do not look at it.
+# Message attribute: the address and port of the current or gracefully closed connection. Pacemaker ignores it.
 PLACE = "connection_place"
-#: By this one, that a connection was refused because another node is at that place.
+# Message attribute: the connection was refused because another node has the same address and port.
 DOUBLE = "connection_double"
-#: Seconds within which fencing is told everywhere: who is connected for a shorter time came after his fencing.
+# Seconds within which a fencing result reaches all nodes. A younger connection was made after the fencing.
 NEWS = 2.0
 
 
@@ -37,15 +35,15 @@ class RemoteNode:
     name: str
     here: bool = False
     host: str = ""  #: the node that holds the connection, or held it last
-    place: str = ""  #: what was told as `PLACE` last
-    double: bool = False  #: its connection was refused, for another node is at its address: it is no machine
-    unused: bool = False  #: nobody was connected since we saw it being configured, or fenced, or leaving in order
-    came: float = 0.0  #: when it came last, seconds of the monotonic clock
-    orphaned: float | None = None  #: when its host was lost, of the same clock
+    place: str = ""  # the last reported `PLACE`
+    double: bool = False  # refused because its address belongs to another node
+    unused: bool = False  # never connected since it was added, fenced or gracefully shut down
+    came: float = 0.0  # monotonic time of its last arrival
+    orphaned: float | None = None  # monotonic time at which its connection host was lost
 
 
 class RemoteNodes:
-    """All remote nodes that were heard of, by name; names compare without regard to case."""
+    """All known remote nodes, by case-insensitive name."""
 
     def __init__(self) -> None:
         self._nodes: dict[str, RemoteNode] = {}
@@ -61,11 +59,11 @@ class RemoteNodes:
         return self._nodes.get(name.lower())
 
     def at(self, place: str) -> str:
-        """The name of the node that is connected at this place, '' for none."""
+        """Return the name of the node connected at this address and port, or ''."""
         return next((node.name for node in self._nodes.values() if node.here and node.place == place), "")
 
     def heard(self, name: str, now: float, *, here: bool, host: str = "", place: str = "") -> bool:
-        """A node has come, gone, or changed its host. True when it was not here and is now."""
+        """Record a remote node's state and connection host, and return whether it just came online."""
         node = self._nodes.setdefault(name.lower(), RemoteNode(name))
         came, node.here, node.place = here and not node.here, here, place
         if came:
@@ -77,9 +75,9 @@ class RemoteNodes:
         return came
 
     def told(self, attributes: Mapping[str, str], now: float) -> bool:
-        """A message about a node, as `heard`."""
+        """Apply a `remote_state` message, and return whether the node just came online."""
         name, host, state = (attributes.get(key) or "" for key in ("id", "connection_host", "in_ccm"))
-        here = is_true(state) or integer(state) > 0  # the time since when, in later versions
+        here = is_true(state) or integer(state) > 0  # a timestamp in newer versions
         if not name:
             return False
         came = self.heard(name, now, here=here, host=host, place=attributes.get(PLACE) or "")
@@ -89,7 +87,7 @@ class RemoteNodes:
         return came
 
     def fenced(self, name: str) -> None:
-        """Nothing runs there until somebody is connected again."""
+        """Mark a fenced node as running no resources until it is connected again."""
         if (node := self.get(name)) is not None:
             node.unused = True
 
@@ -97,19 +95,19 @@ class RemoteNodes:
         self._nodes.pop(name.lower(), None)
 
     def host_lost(self, host: str, now: float) -> None:
-        """A cluster node is gone, and with it the connections that it held."""
+        """Mark the remote nodes whose connections were hosted by a lost cluster node."""
         for node in self._nodes.values():
             if node.here and node.host.lower() == host.lower():
                 node.orphaned = now
 
     def begin(self) -> None:
-        """We are the DC from now on. What was configured before may have been used while we were away."""
+        """On becoming DC, assume that any configured remote node may have been used while this node was away."""
         self._looked = False
         for node in self._nodes.values():
             node.unused = False
 
     def read(self, cib: etree._Element) -> None:
-        """Know the nodes that the CIB names, and no others."""
+        """Synchronize the set of remote nodes with the CIB."""
         names, known, looked = names_in(nodes_matching(cib, NAMING)), self._nodes, self._looked
         self._nodes = {name.lower(): known.get(name.lower()) or RemoteNode(name, unused=looked) for name in names}
         self._looked = True
@@ -118,7 +116,7 @@ class RemoteNodes:
                 node.unused = False
 
     def element(self) -> etree._Element:
-        """The nodes as a DC tells them to a controller that joins."""
+        """Build the `<nodes>` list that the DC sends to a joining controller."""
         nodes = etree.Element("nodes")
         for node in self._nodes.values():
             entry = etree.SubElement(nodes, "node", id=node.name, node_state=MEMBER if node.here else LOST)
@@ -129,7 +127,10 @@ class RemoteNodes:
         return nodes
 
     def learn(self, nodes: etree._Element, now: float) -> None:
-        """What the DC has told. It may not know yet that a host was lost, or be ourselves: news are what differs."""
+        """Apply the DC's list of remote nodes.
+
+        Unchanged entries are skipped, because the DC may be this node or may not know yet that a host was lost.
+        """
         for entry in nodes.iterchildren("node"):
             name, here = entry.get("id") or "", entry.get("node_state") == MEMBER
             host, known = entry.get("connection_host") or "", self.get(name)
@@ -138,6 +139,6 @@ class RemoteNodes:
 
 
 def _runs_something(cib: etree._Element, node: str) -> bool:
-    """By its history: whoever has left in order may have left a service that nobody manages."""
+    """Return whether the node's history shows an active resource, such as an unmanaged one left at shutdown."""
     found = nodes_matching(cib, f"//node_state[@uname={literal(node)}]/lrm/lrm_resources/lrm_resource")
     return any(map(was_active, found))

@@ -1,5 +1,5 @@
-"""The remote nodes whose connection this controller holds (docs/reference/remote.md 5).
+"""The remote nodes whose connections this controller hosts (docs/reference/remote.md 5).
 
-A connection is a resource, `ocf:pacemaker:remote`, for which the controller itself answers: `connection.py`. What runs
-on the remote node is ordered through it: `executor.py`. `core.py` joins the two and tells the cluster of the node.
+`connection.py` implements the `ocf:pacemaker:remote` resource, and `executor.py` runs operations on the remote node.
+`core.py` combines them and reports the node's state to the cluster.
 """

@@ -1,7 +1,7 @@
-"""One connection to a remote node as the resource that it is: what is done with it, one thing after the other.
+"""The `ocf:pacemaker:remote` resource: starting, monitoring, migrating and stopping one connection.
 
-Rules: docs/reference/remote.md 5.1 (actions) and 5.4 (another node takes the connection over). A connection that ends
-unasked ends everything that waits for it at once, for nobody else would say that it is over.
+See docs/reference/remote.md 5.1 (actions) and 5.4 (migration). An unexpected disconnect fails all pending operations at
+once, because their results would never arrive.
 """
 
 from __future__ import annotations
@@ -28,14 +28,14 @@ from hashell.stack.crmd.effects import (
 from hashell.stack.crmd.executor.history import CONTAINER
 from hashell.stack.effects import CancelTimer, SetTimer
 
-#: Prefix of the timers of connections. The node's name follows, and what is to be done.
+# Prefix of connection timer names, followed by the node name and the purpose.
 TIMER = "remote:"
 _AGAIN, _LEFT, _LOOK = "again", "left", "look"
-#: Seconds that one attempt to connect may take, until the next one, and that must remain for another.
+# Seconds: timeout of a connection attempt, delay before the next, and minimum time left to make another.
 _ATTEMPT, _PAUSE, _WORTH_IT = 10.0, 1.0, 3.0
-#: Seconds until it is looked again whether a node is there that could not be reached: at first, and at most.
+# Initial and maximum seconds between port checks of an unreachable node.
 _LOOKS = 2.0, 30.0
-#: Seconds after which a remote node has told that another cluster node has connected.
+# Seconds within which a remote node reports that another cluster node has connected.
 _TAKEN_OVER = 5.0
 _INACTIVE = "Remote connection inactive"
 _LOST = "Lost connection to remote executor"
@@ -43,7 +43,7 @@ _SILENT = "Remote executor did not respond"
 
 
 class Phase(Enum):
-    """What there is of a connection; MOVED is one that another cluster node has taken over."""
+    """The state of a connection; MOVED means that another cluster node has taken it over."""
 
     DOWN = auto()
     CONNECTING = auto()
@@ -52,97 +52,97 @@ class Phase(Enum):
 
 
 class Trace(Enum):
-    """What the CIB knows of the connection to a node."""
+    """How a remote connection appears in the CIB."""
 
     NONE = auto()
-    HISTORY = auto()  #: it is not configured any more, but was not cleaned up after
+    HISTORY = auto()  # no longer configured, but its history remains
     CONFIGURED = auto()
 
 
 class Home(Protocol):
-    """Whoever has the connection."""
+    """The callbacks through which a connection reports to its hosting controller."""
 
     def done(self, op: Operation, rc: int, status: int, reason: str, began: float) -> None:
-        """An operation on the connection has ended, or a recurring one has another result than before."""
+        """Report the result of an operation on the connection, or a changed result of a recurring one."""
 
     def came(self, connection: Connection, uptime: float, start_state: str, *, moved: bool) -> None:
-        """It is up; `ready()` is to be called when the cluster knows. `moved`: what runs there is known."""
+        """Announce the connected node, then call `ready()`. `moved` means that its resource history is still valid."""
 
     def went(self, connection: Connection, place: str) -> None:
-        """It was ended by order, and nobody else has it. `place`: where it was up until then, '' for nowhere."""
+        """Report that the connection was stopped, not migrated. `place` is its last address and port, or ''."""
 
     def look_for_services(self, name: str, found: Callable[[bool], None]) -> None:
-        """Find out whether anything is known to run on the node, though nobody is connected."""
+        """Call `found` with whether the disconnected node is known to have active resources."""
 
     def try_again(self) -> None:
-        """Have the cluster decide anew, though all is as it was ordered."""
+        """Request a new transition although no action failed."""
 
     def dismiss(self, connection: Connection) -> None:
-        """Have all services leave the node, and the connection closed then."""
+        """Move all resources off the node, then close the connection."""
 
     def no_machine(self, connection: Connection) -> None:
-        """There is no machine of its own behind it."""
+        """Report that the connection's name or address belongs to another node."""
 
     def look_for(self, name: str, found: Callable[[Trace], None]) -> None:
-        """Find out what there is of another node, which seems to be where this one is looked for."""
+        """Look up in the CIB another remote node that appears to have the same address and port."""
 
     def follows(self, connection: Connection, name: str) -> None:
-        """It cannot be made before the other node, which is not configured any more, is gone."""
+        """Retry the connection once the deleted node `name`, which has the same address, is gone."""
 
     def failed(self, connection: Connection, reason: str) -> None:
-        """It has ended unasked, and nothing that was ordered has failed by that."""
+        """Report an unexpected disconnect that no operation result has reported."""
 
     def answers_again(self, connection: Connection) -> None:
-        """It was away, and can be reached now."""
+        """Report that an unreachable node is reachable again."""
 
     def let_go(self, connection: Connection) -> bool:
-        """Whether it may end unasked, as the cluster is to touch nothing there."""
+        """Return whether a disconnect is acceptable because the node is in maintenance mode."""
 
     def put_down(self, connection: Connection) -> None:
-        """It has ended so: have it stopped, which is no failure."""
+        """Stop the connection resource after a disconnect in maintenance mode, without recording a failure."""
 
     def dropped(self, connection: Connection) -> None:
-        """Nothing that was asked for over it will be answered."""
+        """Fail the requests that were pending on the closed connection."""
 
 
 @dataclass(slots=True)
 class _Monitor:
     asked: ExecuteOperation
     began: float
-    awaited: bool = True  #: the node was poked and has not answered
+    awaited: bool = True  # a keepalive is unanswered
 
 
 class Connection:
-    """See the module."""
+    """The state machine of one remote connection resource, which runs its operations sequentially."""
 
     def __init__(self, context: Context, name: str, home: Home) -> None:
         self.ctx = context
         self.name = name
         self.phase = Phase.DOWN
-        self.since = 0.0  #: when it came up, here or where it was taken over from
-        self.is_guest = False  #: its machine is a resource itself
+        self.since = 0.0  # when it connected, here or on the node it migrated from
+        self.is_guest = False  # the node is a virtual machine or container resource
         self._home = home
         self._address, self._port = "", 0
-        self._wanted = "", 0  #: address and port by the last order
-        self._number = 0  #: of the last attempt to connect: news of an earlier one mean nothing
+        self._wanted = "", 0  # address and port in the last start request
+        self._number = 0  # of the last connection attempt; events of earlier ones are ignored
         self._queue: deque[ExecuteOperation] = deque()
         self._current: ExecuteOperation | None = None
         self._began = 0.0
         self._monitors: dict[int, _Monitor] = {}
         self._may_move = False  #: another cluster node is about to connect
-        self.leaves = False  #: the node itself wants to stop
-        self._pause = 0.0  #: until it is looked again whether the node is there; 0 while nobody has found it absent
-        self._former = False  #: it leads to the machine that had the node's name before, until its services have left
+        self.leaves = False  # the remote node requested shutdown
+        self._pause = 0.0  # seconds until the next port check; 0 until a check has failed
+        self._former = False  # uses the node's previous address until the resources there have stopped
 
-    # -- what is ordered -------------------------------------------------------------------------------------
+    # -- requests --------------------------------------------------------------------------------------------
 
     def execute(self, asked: ExecuteOperation) -> None:
-        """Do it when all that was asked for before is done."""
+        """Queue an operation to run after all earlier ones."""
         self._queue.append(asked)
         self._advance()
 
     def cancel(self, asked: CancelOperation) -> None:
-        """End a recurring monitor, also one whose turn has not come."""
+        """Cancel a recurring monitor, whether active or still queued."""
 
         def meant(other: ExecuteOperation) -> bool:
             return (other.operation.action, other.operation.interval_ms) == (asked.action, asked.interval_ms)
@@ -153,11 +153,11 @@ class Connection:
         self._advance()
 
     def forget_monitors(self) -> None:
-        """The history of the resource was cleaned up. The connection stays, and the next probe finds it."""
+        """Cancel all monitors after a cleanup. The connection stays up, and the next probe finds it."""
         for token in list(self._monitors):
             self._end_monitor(token)
         if self.phase is Phase.DOWN:
-            self._number += 1  # nobody waits for the node any more
+            self._number += 1  # stop polling the node's port
         self._advance()
 
     def _end_monitor(self, token: int) -> None:
@@ -188,12 +188,12 @@ class Connection:
             self._monitors[asked.token] = monitor = _Monitor(asked, self.ctx.now)
             self._poke(monitor)
         elif op.action == "monitor" and op.interval_ms and op.target_rc != OcfCode.NOT_RUNNING:
-            # It was ordered while the connection was up. That it is not running would pass for an orderly end.
+            # Requested while the connection was up. "Not running" would look like a graceful stop.
             self._end(OcfCode.UNKNOWN_ERROR, ExecStatus.ERROR, _LOST)
         elif op.action == "monitor":
             self._end(OcfCode.NOT_RUNNING, reason=_INACTIVE)
         elif op.action == "stop" and self.phase is Phase.UP and self._may_move:
-            # Whoever connects there is told to us by the node itself, and that may still be on its way.
+            # The remote node's notification of the new connection may still be in transit.
             self.ctx.emit(SetTimer(self._timer(_LEFT), min(op.timeout_ms / 2000, _TAKEN_OVER)))
         elif op.action == "stop":
             self._leave()
@@ -204,28 +204,28 @@ class Connection:
             self._end(OcfCode.UNIMPLEMENTED, ExecStatus.NOT_SUPPORTED)
 
     def _end(self, rc: int, status: int = ExecStatus.DONE, reason: str = "") -> None:
-        """What is being done has ended."""
+        """Complete the current operation with the given result."""
         asked, self._current = self._current, None
         if asked is not None:
             self._home.done(asked.operation, rc, status, reason, self._began)
 
     def _rest(self) -> float:
-        """Seconds that are left for what is being done."""
+        """Return the seconds until the current operation times out."""
         assert self._current is not None
         return self._began + self._current.operation.timeout_ms / 1000 - self.ctx.now
 
-    # -- beginning and end -----------------------------------------------------------------------------------
+    # -- connecting and disconnecting ------------------------------------------------------------------------
 
     @property
     def place(self) -> str:
-        """Where the node is looked for; port 0 is the usual one."""
+        """The node's address and port as text; port 0 means the default."""
         return f"{self._address} port {self._port}"
 
     def _choose_machine(self, op: Operation) -> None:
-        """Connect to where the node was last, when it has another address now and its services did not leave before.
+        """Connect to the node, using its previous address if that changed while resources were active there.
 
-        Nobody would look after them there any more, and they would be started a second time at the new address. The
-        machine of a guest is a resource itself, and has ended.
+        They would otherwise keep running unmanaged and be started again at the new address. This does not apply to a
+        guest node, whose container or virtual machine has been stopped.
         """
         known = self.ctx.remote(self.name)
         last, self._former = known.place if known is not None else "", False
@@ -250,7 +250,7 @@ class Connection:
         self._home.look_for_services(self.name, go)
 
     def _connect(self) -> None:
-        """Connect, unless what follows from that would harm another node."""
+        """Connect, unless the name or address belongs to another node."""
         self._number += 1
         self.phase = Phase.CONNECTING
         if self.ctx.peers.get(self.name) is not None:
@@ -269,7 +269,7 @@ class Connection:
         self._end(OcfCode.INVALID_PARAM, ExecStatus.ERROR, reason)
 
     def _meet(self, number: int, other: str, trace: Trace) -> None:
-        """There is, or was, another node at the same place."""
+        """Fail the start if node `other` still occupies the same address and port; otherwise connect."""
         if number != self._number or self.phase is not Phase.CONNECTING or self._current is None:
             return
         if trace is Trace.NONE or self.ctx.remotes.at(self.place) != other:
@@ -285,7 +285,7 @@ class Connection:
         self.ctx.emit(ConnectRemote(self.name, self._number, self._address, self._port, seconds))
 
     def connected(self, number: int, uptime: float, start_state: str) -> None:
-        """The remote node has taken us."""
+        """Handle the success of connection attempt `number`."""
         if number != self._number or self.phase is not Phase.CONNECTING or self._current is None:
             return
         known, taken_over = self.ctx.remote(self.name), self._current.operation.action == "migrate_from"
@@ -295,7 +295,7 @@ class Connection:
         self._home.came(self, uptime, start_state, moved=moved)
 
     def ready(self) -> None:
-        """All that a new connection has to bring about is ordered."""
+        """Complete the start operation once the new connection has been announced."""
         if self.phase is Phase.UP:
             self._end(OcfCode.OK)
             if self._former:
@@ -303,7 +303,7 @@ class Connection:
             self._advance()
 
     def refused(self, number: int, reason: str, *, hopeless: bool) -> None:
-        """An attempt to connect has failed; another would too if it is `hopeless`."""
+        """Retry a failed connection attempt, or fail the start if it is `hopeless` or out of time."""
         if number != self._number or self.phase is not Phase.CONNECTING:
             return
         if not hopeless and self._rest() > _WORTH_IT:
@@ -314,13 +314,13 @@ class Connection:
             self._end(OcfCode.INVALID_PARAM, ExecStatus.ERROR, reason)
         else:
             self._end(OcfCode.UNKNOWN_ERROR, ExecStatus.TIMEOUT, reason)
-            if not self.is_guest:  # whose machine is started anew
+            if not self.is_guest:  # a guest is restarted instead
                 self._look()
         self._advance()
 
     @property
     def _waits(self) -> bool:
-        """Whether somebody has to come before the connection can be made where it is to be."""
+        """Whether the connection is waiting for the node to appear at its configured address."""
         return self.phase is Phase.DOWN or (self.phase is Phase.UP and self._former)
 
     def _look(self) -> None:
@@ -328,10 +328,10 @@ class Connection:
         self.ctx.emit(LookForRemote(self.name, self._number, address, port))
 
     def listens(self, number: int, listens: bool) -> None:
-        """Whether anybody is there, after the node has left or could not be reached.
+        """Handle a port check of a node that shut down or was unreachable, and trigger a retry once it is back.
 
-        Nothing else would have the cluster try again. Who is there all the time has refused us, and would do so again;
-        but one that has left takes nobody before it has begun anew.
+        Nothing else would make the cluster retry. A node whose port was always open rejected us and would do so again,
+        whereas one that shut down accepts connections only after restarting.
         """
         if number != self._number or not self._waits:
             return
@@ -345,9 +345,10 @@ class Connection:
             self._home.answers_again(self)
 
     def _leave(self) -> None:
-        """Stop: nothing that was asked for counts any more."""
+        """Stop the connection, cancelling its monitors and failing pending requests."""
         moved = self.phase is Phase.MOVED
-        # Services go on at the former machine while it cannot be reached. Once it was, it has had its time.
+        # Remember a previous address while it is unreachable, as resources may still run there. Once reached, forget
+        # it.
         stays = (
             self.phase is Phase.DOWN and self.ctx.options.stonith_enabled if self._former else self.phase is Phase.UP
         )
@@ -367,7 +368,7 @@ class Connection:
         self._end(OcfCode.OK)
 
     def taken_over(self) -> None:
-        """The remote node says that somebody else has connected."""
+        """Handle another client connecting to the node, which is expected in a migration and a failure otherwise."""
         if self.phase is not Phase.UP:
             return
         if not self._may_move:
@@ -380,19 +381,19 @@ class Connection:
             self._advance()
 
     def lost(self, number: int, reason: str) -> None:
-        """The connection has ended unasked."""
+        """Handle an unexpected disconnect."""
         if number == self._number and self.phase in (Phase.UP, Phase.MOVED):
             self._break(reason)
 
     def break_off(self, reason: str, *, told: bool = False) -> None:
-        """End the connection, as it is of no use any more; `told` when a monitor has failed for that already."""
+        """Close a connection that has become unusable; `told` means that a monitor already reported the failure."""
         if self.phase is Phase.UP:
             self.ctx.emit(DisconnectRemote(self.name))
             self._break(reason, told=told)
 
     def _break(self, reason: str, *, told: bool = False) -> None:
         begun = self._current.operation.action if self._current is not None else ""
-        says_so = begun in ("start", "migrate_from", "stop")  # whoever waits for that hears of the end by its result
+        says_so = begun in ("start", "migrate_from", "stop")  # its result will report the disconnect
         if self.phase is Phase.UP and not says_so and self._home.let_go(self):
             self._go(reason)
             return
@@ -417,7 +418,7 @@ class Connection:
         self._advance()
 
     def _go(self, reason: str) -> None:
-        """The connection has ended, and nobody minds."""
+        """Handle a disconnect in maintenance mode without recording a failure."""
         self.ctx.log("notice", f"{self.name} is disconnected in maintenance mode: {reason}")
         self.phase = Phase.DOWN
         asked = self._current
@@ -438,27 +439,27 @@ class Connection:
         self.ctx.emit(PokeRemote(self.name))
 
     def poked(self) -> None:
-        """The node has answered."""
+        """Complete the monitors that were waiting for the node's keepalive reply."""
         for token, monitor in list(self._monitors.items()):
             if not monitor.awaited:
                 continue
             monitor.awaited = False
             interval = monitor.asked.operation.interval_ms
             if interval:
-                # Counted from the question: each slow answer would make the next monitor late.
+                # Count from the request, so that slow replies do not delay the next monitor.
                 taken = min(self.ctx.now - monitor.began, interval / 2000)
                 self.ctx.emit(SetTimer(self._timer(str(token)), interval / 1000 - taken))
             else:
                 del self._monitors[token]
                 self.ctx.emit(CancelTimer(self._timer(str(token))))
             if self._current is not None and self._current.token == token:
-                self._end(OcfCode.OK)  # of a recurring one only the first good result is told
+                self._end(OcfCode.OK)  # a recurring monitor reports only its first success
         self._advance()
 
     # -- time ------------------------------------------------------------------------------------------------
 
     def timer(self, what: str) -> None:
-        """A timer of this connection has run out."""
+        """Handle the expiry of one of this connection's timers."""
         if what == _AGAIN:
             if self._current is not None and self.phase is Phase.CONNECTING:
                 self._connect()
@@ -487,6 +488,6 @@ class Connection:
 
 
 def _place_of(op: Operation, name: str) -> tuple[str, int]:
-    """Address and port of a node in the parameters of its connection; without an address its name is one."""
+    """Return the address and port in a connection's parameters. The address defaults to the node name."""
     given = op.parameters
     return address_in(given) or name, max(0, integer(given.get("port")))

@@ -1,6 +1,6 @@
-"""The remote nodes of this controller: their connections, what runs on them, and what the cluster is told of them.
+"""Management of the remote nodes connected to this controller: connections, executors and state reporting.
 
-Rules: docs/reference/remote.md 5.2 (what follows a start and a stop), 5.5 (the former host has died) and 5.7.
+See docs/reference/remote.md 5.2 (after a start or stop), 5.5 (loss of the connection host) and 5.7.
 """
 
 from __future__ import annotations
@@ -39,14 +39,18 @@ from hashell.stack.effects import FetchMetadata
 from hashell.stack.wire.access.verdicts import SHUTDOWN
 from hashell.stack.wire.pacemaker.envelope import payload
 
-#: What the DC tells the hosts of nodes that go into maintenance mode, or leave it.
+# Task of the DC's message about remote nodes that enter or leave maintenance mode.
 MAINTENANCE = "maintenance_nodes"
-#: Seconds by which a remote node may have begun before its host was lost, and still be the one that was connected.
+# Tolerance in seconds when using a remote node's uptime to decide whether it restarted after its host was lost.
 _SLACK = 20.0
 
 
 class Hosting:
-    """`own` runs what is ordered on this node, also connections; `integrated(name)` hears of remote nodes that came."""
+    """Hosts this controller's remote connections and the executors behind them.
+
+    `own` is the local executor, which records operations on connections. `integrated(name)` is called when a remote
+    node comes online.
+    """
 
     def __init__(self, context: Context, own: LocalExecutor, integrated: Callable[[str], None]) -> None:
         self.ctx = context
@@ -54,16 +58,16 @@ class Hosting:
         self.executors: dict[str, RemoteExecutor] = {}
         self._own = own
         self._integrated = integrated
-        self._calls = 0  #: operations on connections are counted by themselves
+        self._calls = 0  # call ids of connection operations
         self._fetching: dict[AgentId, None] = {}
-        self._maintained: dict[str, None] = {}  #: nodes in maintenance mode, by whatever option, as the DC finds
-        self._following: dict[str, str] = {}  #: nodes that are to go, and who was refused for them
-        self._released: dict[str, None] = {}  #: nodes that were told that they may go at once
+        self._maintained: dict[str, None] = {}  # nodes in maintenance mode, according to the DC
+        self._following: dict[str, str] = {}  # by deleted node, the connection waiting for its address
+        self._released: dict[str, None] = {}  # nodes that were allowed to shut down at once
 
     # -- connections as resources ----------------------------------------------------------------------------
 
     def do(self, effect: ExecutorEffect) -> None:
-        """What the executor would do if a connection were a resource like others."""
+        """Perform an executor request for a connection resource."""
         if isinstance(effect, ExecuteOperation):
             name = effect.operation.resource
             connection = self.connections.setdefault(name.lower(), Connection(self.ctx, name, self))
@@ -76,14 +80,14 @@ class Hosting:
             found.forget_monitors()
 
     def done(self, op: Operation, rc: int, status: int, reason: str, began: float) -> None:
-        """An operation on a connection has ended."""
+        """Record the result of an operation on a connection resource."""
         self._calls += 1
         now, taken = int(self.ctx.epoch), self.ctx.now - began
         result = OperationResult(rc, status, reason, run_time=now - int(taken), change_time=now)
         self._own.result(replace(op, call_id=self._calls, result=replace(result, exec_ms=int(1000 * taken))))
 
     def came(self, connection: Connection, uptime: float, start_state: str, *, moved: bool) -> None:
-        """A connection is up: the cluster has a node more, or one that changes its host."""
+        """Integrate a remote node after its connection started here or migrated here."""
         executor = self._executor(connection.name)
         executor.begin()
         self._released.pop(connection.name.lower(), None)
@@ -109,7 +113,7 @@ class Hosting:
         connection.ready()
 
     def _ask_for_maintenance(self, name: str) -> None:
-        """The DC tells only what changes, and may have told it to the former host."""
+        """Read the node's maintenance state from the CIB, because the DC announces only changes."""
         self._maintained.pop(name.lower(), None)
 
         def read(rc: int, state: etree._Element | None) -> None:
@@ -120,7 +124,7 @@ class Hosting:
         self.ctx.cib("cib_query", path, None, CallOption.XPATH | CallOption.NO_CHILDREN, read)
 
     def _rely_on_watchdog(self, name: str) -> None:
-        """Tell a node that is taken for dead after a time: all nodes, or those that the device for that names."""
+        """Send the watchdog timeout to a remote node, unless a `fence_watchdog` host list excludes it."""
 
         def read(rc: int, found: etree._Element | None) -> None:
             devices = find_fence_devices(CibQuery(found)) if not rc and found is not None else []
@@ -133,21 +137,21 @@ class Hosting:
         self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
 
     def _clean_up(self, name: str, uptime: float) -> None:
-        """Forget what an earlier life of a node has left, so that everything is looked for there.
+        """Erase a newly connected node's history and attributes, so that all resources are probed there.
 
-        It is the same life when only its host has died: then its attributes go on.
+        The attributes are kept if the node did not restart and only its connection host was lost.
         """
         known = self.ctx.remote(name)
         orphaned = known.orphaned if known is not None else None
         same_life = orphaned is not None and uptime + _SLACK >= self.ctx.now - orphaned
         if not same_life:
             self.ctx.emit(AttrdPurge(name))
-        # Managers of attributes that have never heard of this node learn by this that it is a remote one.
+        # This tells attribute managers that have never seen the node that it is remote.
         self.ctx.emit(AttrdUpdate(name, (("probe_complete", None),), remote=True))
         self._delete(name, "lrm" if same_life else "*")
 
     def look_for_services(self, name: str, found: Callable[[bool], None]) -> None:
-        """By the history, which stays when a connection is closed."""
+        """Call `found` with whether the node's history, which outlasts a disconnect, shows active resources."""
 
         def read(rc: int, history: etree._Element | None) -> None:
             found(not rc and history is not None and any(map(was_active, history.iter("lrm_resource"))))
@@ -155,7 +159,7 @@ class Hosting:
         self.ctx.cib("cib_query", f"//node_state[@uname={literal(name)}]/lrm", None, CallOption.XPATH, read)
 
     def dismiss(self, connection: Connection) -> None:
-        """As if the node itself wanted to stop."""
+        """Request the remote node's shutdown on its behalf."""
         self._ask_to_leave(connection.name)
 
     def try_again(self) -> None:
@@ -165,23 +169,23 @@ class Hosting:
         self.ctx.emit(AttrdUpdate(name, ((SHUTDOWN, str(int(self.ctx.epoch))),), remote=True))
 
     def went(self, connection: Connection, place: str) -> None:
-        """A connection was stopped. What ran there is known until the next start."""
+        """Mark a remote node as offline after its connection stopped. Its history stays until the next start."""
         known, host = self.ctx.remote(connection.name), self.ctx.name.lower()
         elsewhere = known is not None and known.here and known.host.lower() not in ("", host)
         if elsewhere or self.ctx.peers.get(connection.name) is not None:
-            return  # it is there: connected to another node, or a member, for which no connection was made
+            return  # it is online: connected elsewhere, or a cluster node of that name
         self.ctx.emit(AttrdPurge(connection.name))
         self._delete(connection.name, "transient_attributes")
         self._tell(connection.name, here=False, place=place)
         self._write_state(connection.name, "remote_node_down", in_ccm="0")
 
     def no_machine(self, connection: Connection) -> None:
-        """A connection is refused for good. The scheduler wants the node fenced then, which would hit another one."""
+        """Broadcast that a connection duplicates another node, so that the DC does not fence that node by mistake."""
         if self.ctx.peers.get(connection.name) is None:
             self._broadcast({"id": connection.name, "in_ccm": "false", DOUBLE: "true"})
 
     def look_for(self, name: str, found: Callable[[Trace], None]) -> None:
-        """What was told of a node may be out of date: nobody tells that a lost one was removed."""
+        """Look up a remote node in the CIB. The cache may be stale, as the removal of a lost node is not announced."""
         node, bundle = literal(name), literal(name.rpartition("-")[0])
         configured = (
             f"//primitive[@id={node}] | //nvpair[@name='remote-node' and @value={node}] | //bundle[@id={bundle}]"
@@ -199,11 +203,14 @@ class Hosting:
         self.ctx.cib("cib_query", path, None, CallOption.XPATH, read)
 
     def follows(self, connection: Connection, name: str) -> None:
-        """A node was given another name. The scheduler has the old connection stopped when the new one has failed."""
+        """Retry a renamed node's connection once its old connection `name` is gone.
+
+        The scheduler stops the old connection after the new one has failed.
+        """
         self._following[name.lower()] = connection.name
 
     def failed(self, connection: Connection, reason: str) -> None:
-        """A connection was lost, and no monitor of it says so."""
+        """Record the failure of a lost connection that no monitor has reported."""
         resource = self._own.state.resources.get(connection.name)
         if resource is not None:
             self._calls += 1
@@ -223,17 +230,17 @@ class Hosting:
         return known and (name in self._maintained or name in self._released)
 
     def put_down(self, connection: Connection) -> None:
-        """Record a stop: the node is offline then, what runs there goes on, and the next start finds it."""
+        """Stop the connection resource. The node goes offline, and its resources run on until the next start."""
         self._own.put_down(self._own.state.resources[connection.name])
 
     def dropped(self, connection: Connection) -> None:
-        """A connection is over."""
+        """Fail the operations that were pending on a closed connection."""
         self._executor(connection.name).end()
 
-    # -- what the cluster knows ------------------------------------------------------------------------------
+    # -- remote node state -----------------------------------------------------------------------------------
 
     def _tell(self, name: str, *, here: bool, place: str) -> None:
-        """Tell all controllers that a node is there, connected at `place`, or that it has left from there."""
+        """Broadcast that a remote node is connected at `place`, or has disconnected from there."""
         extra = {"id": name, "in_ccm": "true" if here else "false"}
         if here:
             extra["connection_host"] = self.ctx.name
@@ -246,7 +253,7 @@ class Hosting:
         self.ctx.send(self.ctx.request(TASK, "crmd", "crmd", origin="hosting", extra=extra))
 
     def told(self, message: etree._Element) -> None:
-        """Some controller tells that a remote node came or went."""
+        """Handle a controller's broadcast that a remote node came online or went offline."""
         self._heard({str(key): str(value) for key, value in message.attrib.items()})
 
     def _heard(self, attributes: Mapping[str, str]) -> None:
@@ -257,9 +264,9 @@ class Hosting:
             self._own.forget_failures(heir)
 
     def write_anew(self, then: Callable[[], None]) -> None:
-        """A DC takes us in. The CIB that all have now may be of nodes that have not heard what we did on remote ones.
+        """Rewrite the remote nodes' history entries that the CIB lost in a join, then call `then`.
 
-        Where a connection has ended, the next one has everything probed anyway.
+        Disconnected nodes are skipped, because they are probed again on reconnection.
         """
 
         def held() -> list[RemoteExecutor]:
@@ -292,7 +299,7 @@ class Hosting:
         self.ctx.cib("cib_modify", "status", state, CallOption.CAN_CREATE)
 
     def _write_standby(self, name: str, *, standby: bool) -> None:
-        """A node may say itself whether it begins in standby; that is a permanent attribute."""
+        """Store the start state that a remote node requested as its permanent `standby` attribute."""
         nodes = etree.Element("nodes")
         node = etree.SubElement(nodes, "node", type="remote", id=name, uname=name)
         block = etree.SubElement(node, "instance_attributes", id=f"nodes-{name}")
@@ -301,7 +308,7 @@ class Hosting:
         self.ctx.cib("cib_modify", "nodes", nodes, CallOption.CAN_CREATE)
 
     def maintained(self, message: etree._Element) -> None:
-        """The DC tells which remote nodes are in maintenance mode now: their hosts write it down."""
+        """Record the DC's maintenance mode changes for the remote nodes hosted here."""
         request = payload(message)
         for node in request.iterfind("maintenance/node") if request is not None else ():
             name, flag = node.get("id", ""), node.get("node_in_maintenance", "0")
@@ -312,10 +319,10 @@ class Hosting:
                 self._maintained[name.lower()] = None
             self._write_state(name, "maintenance", node_in_maintenance=flag)
 
-    # -- what runs there -------------------------------------------------------------------------------------
+    # -- resources on remote nodes ---------------------------------------------------------------------------
 
     def executor_for(self, message: etree._Element) -> NodeExecutor:
-        """Whose operations a request is about: this node's, or those of a remote node that it names."""
+        """Return the executor that a request targets: the local one, or that of the remote node it names."""
         request = payload(message)
         name = request.get("on_node", "") if request is not None else ""
         ours = not name or name.lower() == self.ctx.name.lower()
@@ -332,13 +339,13 @@ class Hosting:
             self.ctx.emit(FetchMetadata(agent))
 
     def metadata(self, agent: AgentId, text: etree._Element | None) -> None:
-        """The metadata of an agent were read, for this node or a remote one."""
+        """Pass fetched agent metadata to all remote executors."""
         self._fetching.pop(agent, None)
         for executor in self.executors.values():
             executor.metadata(agent, text)
 
     def result(self, node: str, done: Operation) -> None:
-        """The executor of a remote node completed an operation."""
+        """Handle an operation result from a connected remote node."""
         connection = self.connections.get(node.lower())
         if connection is not None and connection.phase is Phase.UP:
             self._executor(node).result(done)
@@ -351,13 +358,13 @@ class Hosting:
         for executor in self.executors.values():
             executor.cancelled(token, rc)
 
-    # -- news of a node --------------------------------------------------------------------------------------
+    # -- remote node events ----------------------------------------------------------------------------------
 
     def connection(self, node: str) -> Connection | None:
         return self.connections.get(node.lower())
 
     def wants_to_stop(self, node: str) -> None:
-        """A remote node is to be shut down: have everything moved away, unless the cluster may touch nothing there."""
+        """Handle a remote node's shutdown request by moving its resources away, unless it is in maintenance mode."""
         if node.lower() in self._maintained:
             self.ctx.log("notice", f"{node} stops in maintenance mode: what runs there goes on")
             self._released[node.lower()] = None
@@ -370,13 +377,13 @@ class Hosting:
         self.ctx.emit(AnswerRemoteStop(node, wait=True))
 
     def fenced(self, node: str) -> None:
-        """A node was fenced, at whose request ever: its connection is of no use, though that may take long to show."""
+        """Close the connection to a fenced node instead of waiting for it to time out."""
         connection = self.connection(node)
         if connection is not None and self.ctx.now - connection.since > NEWS:
             connection.break_off("it was fenced")
 
     def timer(self, name: str) -> None:
-        """A timer of a connection, whose names begin with `TIMER`, has run out."""
+        """Pass an expired timer, whose name starts with `TIMER`, to its connection."""
         node, _, what = name.removeprefix(TIMER).rpartition(":")
         if connection := self.connection(node):
             connection.timer(what)

@@ -1,6 +1,6 @@
-"""Operations on a remote node, for which the controller that holds its connection keeps the history.
+"""Resource operations on a remote node, whose history the connection host maintains.
 
-Rules: docs/reference/remote.md 2.3 and 5.6. What was asked for and not answered when the connection ends has failed.
+See docs/reference/remote.md 2.3 and 5.6. Operations that are pending when the connection ends count as failed.
 """
 
 from __future__ import annotations
@@ -26,20 +26,20 @@ _NOT_CONNECTED = "Not connected to remote executor"
 
 
 class RemoteExecutor(NodeExecutor):
-    """The resources of one remote node. `fetch(agent)` has the metadata of an agent read here, where it must be too."""
+    """Runs operations on one remote node. `fetch(agent)` reads metadata from the agent's copy on this node."""
 
     def __init__(self, context: Context, node: str, fetch: Callable[[AgentId], None]) -> None:
         super().__init__(context, node, node)
         self.connected = False
         self._fetch = fetch
-        self._early: list[Operation] | None = None  #: results that came before it was known what runs there
+        self._early: list[Operation] | None = None  # results received before the history was loaded
 
     def begin(self) -> None:
-        """There is a new connection, and nothing is known of what runs there."""
+        """Reset the resource state for a new connection."""
         self.state, self.connected = ExecutorState(), True
 
     def begin_with(self, history: etree._Element | None) -> None:
-        """There is a connection in place of another cluster node's: what recurs there goes on and reports to us."""
+        """Adopt the resources and recurring monitors in `history` after the connection migrated here."""
         for entry in history.iter("lrm_resource") if history is not None else ():
             resource = Resource(entry.get("id", ""), agent_of(entry), traits=self.traits_of(agent_of(entry)))
             self.state.resources[resource.id] = resource
@@ -53,7 +53,7 @@ class RemoteExecutor(NodeExecutor):
             self.result(done)
 
     def hold_results(self) -> None:
-        """What comes now is of operations that another cluster node has ordered."""
+        """Buffer the results of the previous host's operations until `begin_with` is called."""
         self._early = []
 
     def result(self, done: Operation) -> None:
@@ -63,7 +63,7 @@ class RemoteExecutor(NodeExecutor):
             super().result(done)
 
     def end(self) -> None:
-        """The connection is over: say so to all who wait for something."""
+        """Fail all pending operations after a disconnect."""
         if not self.connected:
             return
         self.connected, self._early = False, None
@@ -88,14 +88,14 @@ class RemoteExecutor(NodeExecutor):
         super().reprobe(message)
 
     def missing_in(self, known: etree._Element | None) -> etree._Element | None:
-        """A `<node_state>` with the records that we have made and not taken back, and that a state of the CIB lacks."""
+        """Return a `<node_state>` with our still valid history entries that the CIB state `known` lacks, or None."""
         state = etree.Element("node_state", remote_node="true", id=self.node_id, uname=self.node)
         resources = etree.SubElement(etree.SubElement(state, "lrm", id=self.node_id), "lrm_resources")
         there = {each.get("id"): each for each in known.iter("lrm_rsc_op")} if known is not None else {}
         for resource in self.state.resources.values():
             last = f"{resource.id}_last_0"
             if last not in resource.written and last not in there:
-                continue  # a former host has started it: with a piece of a history it would not be probed
+                continue  # started by a previous host; a partial history would suppress the probe
             ours = (each for id, each in resource.written.items() if _stands(id, each, resource))
             if records := [copy_tree(each) for each in ours if _is_newer(each, there.get(each.get("id")))]:
                 resources.append(resource.element())
@@ -117,7 +117,7 @@ class RemoteExecutor(NodeExecutor):
         self.ack(op, asker)
 
     def _look_up(self, resource: Resource, op: Operation) -> None:
-        """Once is enough: a service may begin on hundreds of remote nodes at the same time."""
+        """Fetch an agent's metadata only once, because a resource may start on hundreds of remote nodes at a time."""
         agent = resource.agent
         if not self.knows(agent) and not is_fence_agent(agent.klass):
             self._awaited.setdefault(agent, [])
@@ -131,7 +131,10 @@ def _stands(id: str, entry: etree._Element, resource: Resource) -> bool:
 
 
 def _is_newer(ours: etree._Element, theirs: etree._Element | None) -> bool:
-    """Of two records with one id. Other hosts write some, and the DC one for an action that it gives up."""
+    """Return whether our history entry supersedes the CIB's entry with the same id.
+
+    The latter may come from another connection host, or from the DC after an action timed out.
+    """
     if theirs is None:
         return True
     if ours.get("transition-key") == theirs.get("transition-key"):

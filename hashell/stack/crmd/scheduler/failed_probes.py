@@ -44,13 +44,13 @@ class FailedProbes:
 
 
 def _shares_id(action: Action) -> bool:
-    """Whether other instances have the id of its resource: they have in a clone that is not unique."""
+    """Return whether the resource is an instance of an anonymous clone, whose instances share one id."""
     several = integer(action.attributes.get("CRM_meta_clone_max"), 1) > 1
     return several and not is_true(action.attributes.get("CRM_meta_globally_unique"))
 
 
 def _probe_failed(resource: etree._Element) -> bool:
-    """And nothing has followed that says more: the recovery of what seems promoted begins with a demote."""
+    """Return whether the last conclusive result is a failed probe. Demotes are ignored, as recovery starts with one."""
     ops = (op for op in resource.iterchildren("lrm_rsc_op") if op.get("operation") != "demote")
     telling = [op for op in ops if not integer_of(op, "interval") or integer_of(op, "rc-code") in _FOUND]
     last = max(telling, key=lambda op: integer_of(op, "call-id", -1), default=None)

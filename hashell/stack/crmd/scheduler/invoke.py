@@ -32,8 +32,8 @@ from hashell.stack.effects import CancelTimer, SetTimer
 
 RETRY_TIMER = "scheduler-retry"
 _RETRY = 10.0
-#: Seconds a controller that vanished may take to come back before its node, still in the ring, counts as failed.
-#: Its supervisor restarts it at once; fencing a node whose services all run would be the worse of two ills.
+# Seconds for a crashed controller to return before its node, still a member, counts as failed. The supervisor restarts
+# it at once, and waiting is better than fencing a node whose resources are healthy.
 _RESTART_GRACE = 3.0
 _BUSY_RETRY = 1.0
 
@@ -67,7 +67,7 @@ class Scheduling:
         self._query = 0
         self._awaited = ""
         self._waiting = False
-        self._first: Transition | None = None  #: the next transition, while a second question about it is open
+        self._first: Transition | None = None  # the next transition, during its second scheduler run
         self._asked_at = 0.0
         self._delay: Delay | None = None
         self.requested_at: float | None = None  #: since when a transition is needed
@@ -191,7 +191,7 @@ class Scheduling:
             self.ctx.log("debug", f"dropped answer {reference}: overtaken")
             return
         answer = self._usable(graph, source)
-        if self._first is not None:  # without an answer all that is in doubt waits, but nobody's fencing
+        if self._first is not None:  # without a reply, possibly dependent actions wait, but fencing does not
             self._decided(Decision(self._first, answer))
         elif answer is None:
             self._postpone(Delay(WaitReason.SCHEDULER, _RETRY))
@@ -224,7 +224,7 @@ class Scheduling:
         transition = decision.transition
         unheard = self.standing.decided(transition)
         self.te.start(transition, self._failed_probes.unstarted(transition.actions.values()), decision.second)
-        if self._bundles.stopping:  # what is left of them then is only their history
+        if self._bundles.stopping:  # their history must be cleaned up afterwards
             transition.abort(0, Completion.RESTART, "A deleted bundle was stopped")
         for peer in self.ctx.peers.active():
             if peer.name in unheard and peer.phase is JoinPhase.CONFIRMED:

@@ -1,9 +1,9 @@
-"""Bundles that were deleted while they ran are stopped in the order in which any other is.
+"""Stopping bundles in the proper order when they were deleted while running.
 
-The scheduler sees only what is left of them. It would stop addresses, containers and the services in them at the same
-time, lose the connections by that, and have the nodes in the containers fenced. So it is given a deleted bundle as one
-that is to be stopped, for as long as anything of it runs. The same goes for one that has fewer replicas now: where
-these have addresses, all of its containers are started anew in any case.
+The scheduler sees only unrelated orphans. It would stop addresses, containers and the resources inside them at once,
+lose the connections and fence the bundle nodes. So its input keeps a deleted bundle, with `target-role=Stopped`, while
+any part of it is active. The same applies when a bundle with IP addresses loses replicas, which restarts all its
+containers anyway.
 """
 
 from __future__ import annotations
@@ -19,14 +19,14 @@ from hashell.stack.crmd.target_role import have_stopped
 
 
 class Bundles:
-    """Those that the DC has seen in the configuration, or still knows from there."""
+    """The bundle definitions that the DC has seen, including deleted ones that are still active."""
 
     def __init__(self) -> None:
-        self.stopping = False  #: one was put back last time
+        self.stopping = False  # the last scheduler input had a restored bundle
         self._known: dict[str, etree._Element] = {}
 
     def keep(self, cib: etree._Element) -> None:
-        """Put the deleted ones that run back into a copy of the CIB, to be stopped."""
+        """Restore deleted but active bundles in a copy of the CIB, marked as stopped."""
         resources = cib.find("configuration/resources")
         if resources is None:
             return
@@ -38,15 +38,15 @@ class Bundles:
 
 
 def parts_of(bundle: str) -> re.Pattern[str]:
-    """The names of what a bundle consists of beside the service in it: connections, containers and addresses.
+    """Return a pattern for the ids of a bundle's implicit resources: connections, containers and IP addresses.
 
-    The group is the number of the replica, but for addresses.
+    Group 1 is the replica number, except for addresses.
     """
     return re.compile(rf"{re.escape(bundle)}-(?:(?:docker-|podman-|rkt-)?(\d+)|ip-.+)")
 
 
 def _ends(cib: etree._Element, known: etree._Element, now: etree._Element | None) -> bool:
-    """Whether something runs that belongs to a bundle by its former definition and no more by the present one."""
+    """Return whether a part of the bundle's old definition is active but missing from the current one."""
     kept = 0 if now is None else len(list(inside(now)))
     if now is not None and (known.find("network[@ip-range-start]") is None or kept >= len(list(inside(known)))):
         return False
@@ -59,7 +59,7 @@ def _ends(cib: etree._Element, known: etree._Element, now: etree._Element | None
 
 
 def _put_back(resources: etree._Element, bundle: etree._Element) -> None:
-    """Whatever has one of its names by now has to wait: it may be the service that was in it."""
+    """Add a stopped copy of the bundle, hiding resources that reuse its ids, such as its former primitive."""
     names = {element.get("id") for element in bundle.iter("bundle", "primitive")}
     for element in list(resources):
         if names & {each.get("id") for each in element.iter()}:

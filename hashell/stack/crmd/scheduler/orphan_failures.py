@@ -1,7 +1,7 @@
-"""Failures that are left of deleted resources, which would bar a new one of the same name from a node.
+"""Fail counts left by deleted resources, which would ban a new resource of the same name from a node.
 
-The scheduler has them cleared by the history of the deleted resource. Where that has gone first, or a failure was
-counted after it, nobody else would.
+The scheduler clears them only while the deleted resource has history. They remain if the history was removed first, or
+a failure was counted afterwards.
 """
 
 from __future__ import annotations
@@ -17,7 +17,10 @@ _FAILURE = re.compile(r"(?:fail-count|last-failure)-([^#]+)#")
 
 
 def find_orphan_failures(cib: etree._Element) -> Iterator[tuple[str, str]]:
-    """Node and resource, also with the number of a clone's instance; they are taken out of this copy of the CIB."""
+    """Remove deleted resources' failure attributes from this CIB copy, and yield each (node, resource) pair.
+
+    The resource name includes any clone instance number.
+    """
     found: dict[tuple[str, str], list[etree._Element]] = {}
     for pair in cib.iterfind("status/node_state/transient_attributes/*/nvpair"):
         if failure := _FAILURE.match(pair.get("name") or ""):
@@ -38,7 +41,7 @@ def find_orphan_failures(cib: etree._Element) -> Iterator[tuple[str, str]]:
 
 
 def _known(cib: etree._Element) -> set[str]:
-    """The names that are configured, those of guests included, and those of which there is a history."""
+    """Return the names of all configured primitives, guest nodes and resources with history."""
     resources = cib.iterfind("configuration/resources//primitive")
     guests = cib.iterfind("configuration/resources//nvpair[@name='remote-node']")
     history = cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource")

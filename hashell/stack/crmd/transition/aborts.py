@@ -1,7 +1,7 @@
-"""What a change of the CIB means for the transition under way (docs/reference/daemons.md 3.9).
+"""Analysis of CIB changes for their effect on the running transition (docs/reference/daemons.md 3.9).
 
-`findings(diff, expected_down)` walks a patchset and tells, in order, which operation results it carries, which records
-vanished and whether it is a reason to compute anew. The first reason ends the walk.
+`findings` lists a patchset's operation results and deleted history entries in order, up to the first change that aborts
+the transition.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ _HISTORY_TAGS: Final = frozenset({"cib", "status", "node_state", "lrm", "lrm_res
 
 @dataclass(frozen=True, slots=True)
 class Reason:
-    """Compute anew, because of `text`."""
+    """A CIB change that aborts the transition; `text` is the reason."""
 
     text: str
 
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """The record of an operation appeared or changed on a node."""
+    """An operation history entry that was created or changed."""
 
     node_id: str
     record: etree._Element
@@ -38,7 +38,7 @@ class Result:
 
 @dataclass(frozen=True, slots=True)
 class Removed:
-    """The record of an operation vanished; `key` is its id."""
+    """An operation history entry that was deleted; `key` is its id."""
 
     node_id: str
     resource: str
@@ -49,7 +49,10 @@ Finding = Reason | Result | Removed
 
 
 def findings(diff: etree._Element, expected_down: Callable[[str], bool], *, busy: bool) -> list[Finding]:
-    """The findings of a v2 patchset; `expected_down` tells by node id, `busy` whether actions are pending."""
+    """Return the results and deletions in a v2 patchset, up to and including the first abort reason.
+
+    `expected_down(node_id)` returns whether a node's departure is expected. `busy` means that actions are pending.
+    """
     found: list[Finding] = []
     for change in diff.iterchildren("change"):
         for finding in _of_change(change, expected_down, busy):
@@ -99,7 +102,7 @@ def _of_history(element: etree._Element, node_id: str, busy: bool) -> Iterator[F
 
 
 def _element(change: etree._Element) -> etree._Element | None:
-    """What stands at the path after the change: the created element, or the attributes of a modified one."""
+    """Return the element that a change creates, or the resulting attributes of the one it modifies."""
     if change.get("operation") == "create":
         return change[0] if len(change) else None
     result = change.find("change-result")
@@ -112,21 +115,21 @@ def _match(pattern: re.Pattern[str], path: str) -> str:
 
 
 def forgotten(diff: etree._Element, node_ids: Collection[str]) -> bool:
-    """True when one of these nodes, or its state, or those of all, were removed as a whole."""
+    """Return whether the diff deletes the `<node>` or `<node_state>` of any of these nodes."""
     removed = [c.get("path", "") for c in diff.iterchildren("change") if c.get("operation") == "delete"]
     found = filter(None, map(_ENTRY.fullmatch, removed))
     return any(path in _ENTRIES for path in removed) or any(entry[1] in node_ids for entry in found)
 
 
 def wipes_attributes(diff: etree._Element, node_id: str) -> bool:
-    """True when the transient attributes of a node were removed as a whole."""
+    """Return whether the diff deletes all transient attributes of a node."""
     state = f"/cib/status/node_state[@id='{node_id}']"
     wholes = ("/cib/status", state, f"{state}/transient_attributes[@id='{node_id}']")
     return any(c.get("operation") == "delete" and c.get("path") in wholes for c in diff.iterchildren("change"))
 
 
 def brings_attributes(diff: etree._Element, node_id: str) -> bool:
-    """True when transient attributes of a node were made that were not there."""
+    """Return whether the diff creates transient attributes for a node."""
     for change in diff.iterchildren("change"):
         path, element = change.get("path", ""), _element(change)
         if change.get("operation") != "create" or element is None:
@@ -140,7 +143,7 @@ def brings_attributes(diff: etree._Element, node_id: str) -> bool:
 
 
 def touches_history(diff: etree._Element, node_id: str) -> bool:
-    """True when a change lies in what a node has done, and not merely in its attributes."""
+    """Return whether the diff changes a node's operation history."""
     for change in diff.iterchildren("change"):
         path, element = change.get("path", ""), _element(change)
         within = _NODE.search(path)
@@ -153,7 +156,7 @@ def touches_history(diff: etree._Element, node_id: str) -> bool:
 
 
 def touches(diff: etree._Element, *sections: str) -> bool:
-    """True when a change lies in (or creates, or removes) one of the configuration sections or top-level parts."""
+    """Return whether the diff creates, changes or deletes any of the named CIB sections."""
     for change in diff.iterchildren("change"):
         path, element = change.get("path", ""), _element(change)
         if any(f"/{section}" in path for section in sections):

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections import deque
 from typing import Final
 
-#: So many failed transitions within so many seconds are no accident any more.
+# Backoff starts after this many failed transitions within this many seconds.
 _MANY: Final = 4
 _WITHIN: Final = 10.0
-#: Seconds from the end of the last of them to the next computation. Short, for whatever else has changed waits as well.
+# Seconds between the last failure and the next scheduler run. Short, because it also delays all other changes.
 _PAUSE: Final = 1.0
 
 
@@ -27,7 +27,7 @@ class Backoff:
         self._failures.append(now)
 
     def wait(self, now: float) -> float:
-        """Seconds until the next transition may be computed, 0 = at once."""
+        """Return the seconds until the next transition may be computed, or 0."""
         if len(self._failures) < _MANY or self._failures[0] + _WITHIN <= now:
             return 0.0
         return max(0.0, self._failures[-1] + _PAUSE - now)

@@ -1,8 +1,8 @@
-"""What of a transition counts on a resource that is going down: the scheduler is asked once more, and tells. Pure.
+"""Finding the actions that depend on a stopping resource, by means of a second scheduler run. Pure.
 
-For the transition itself that resource runs until its result comes. If its stop were planned, all starts of its clone
-would wait for it, on every node. The second question has it down for good, and everything else bound for the place that
-the first answer gave it. What is missing in the second answer needs that resource, by whatever constraint.
+The real transition treats that resource as running until its result arrives, because a scheduled stop would delay all
+starts of its clone on every node. The second input shows it permanently stopped, and pins the other resources to their
+placement in the first run. Actions missing from the second graph depend on it through some constraint.
 """
 
 from __future__ import annotations
@@ -21,9 +21,9 @@ from hashell.model.operation.unfinished import Unfinished, unfinished
 from hashell.model.xmltext import literal
 from hashell.stack.crmd.transition.graph import Action, Transition
 
-Place = tuple[str, str]  #: a node, and a resource by the name of its history
+Place = tuple[str, str]  # a node name and a resource's history id
 _BEGINS = ("start", "migrate_from")
-#: Remote nodes, guests and containers carry what runs in them; and constraints may name single instances of clones.
+# Dependencies that chains do not show: remote nodes, guests, containers and constraints on clone instances.
 _HIDDEN_TIES = etree.XPath(
     "boolean(resources//*[@type='remote' or self::nvpair[@name='remote-node' or @name='container']]"
     " | constraints/*[self::rsc_order or self::rsc_colocation]/descendant-or-self::*/@*[contains(., ':')])"
@@ -31,10 +31,10 @@ _HIDDEN_TIES = etree.XPath(
 
 
 def doubtful(question: etree._Element, graph: Transition, going: Collection[Place]) -> list[Action]:
-    """The changes of other resources that may count on those that are going down.
+    """Return the actions of other resources that may depend on the stopping ones in `going`.
 
-    What nothing ties to them is not asked about: with one resource less, the balance of the nodes alone may give it
-    another place. What a constraint means is left to the scheduler. Where ties cannot be told, all is asked about.
+    Unrelated resources are excluded, because load balancing alone could move them in the second run. The meaning of
+    each constraint is left to the scheduler. If relations cannot be determined, all changes are returned.
     """
     changes = [a for a in graph.actions.values() if a.is_change and (a.node, a.resource_id) not in going]
     configuration = question.find("configuration")
@@ -52,9 +52,9 @@ def doubtful(question: etree._Element, graph: Transition, going: Collection[Plac
 
 
 def without(question: etree._Element, graph: Transition, going: Collection[Place]) -> etree._Element:
-    """A copy of the question that `graph` is the answer to, in which these are down, or have not the role.
+    """Return a copy of the scheduler input for `graph` in which the `going` resources are stopped or demoted.
 
-    A promotion or a migration that is under way counts as one that never ends.
+    A promotion or migration in progress is treated as never completing.
     """
     cib = copy_tree(question)
     over = [one for one in unfinished(cib) if (one.node, one.resource) in going]
@@ -72,18 +72,18 @@ def without(question: etree._Element, graph: Transition, going: Collection[Place
 
 
 def missing_in(second: Transition, changes: Iterable[Action]) -> list[Action]:
-    """Those of the first answer that the answer to `without` has not."""
+    """Return the actions in `changes` that the second graph lacks."""
     sound = {_deed(action) for action in second.actions.values() if action.is_change}
     return [action for action in changes if _deed(action) not in sound]
 
 
 def _deed(action: Action) -> tuple[str, str, str]:
-    """Not its key: the instances of an anonymous clone are numbered anew in each answer."""
+    """Identify an action across scheduler runs. Its key is unsuitable, as anonymous clones are renumbered."""
     return action.node, action.resource_id, action.task
 
 
 def _other_places(cib: etree._Element, graph: Transition, one: Unfinished) -> Iterator[str]:
-    """The nodes on which another instance has the role that this one loses, or is to get it."""
+    """Yield the nodes on which an instance has, or will get, the role that `one` is losing."""
     has_role, gives_role = (was_promoted, ("promote",)) if one.is_of_role else (was_active, _BEGINS)
     for history in cib.iterfind(f"status/node_state/lrm/lrm_resources/lrm_resource[@id={literal(one.resource)}]"):
         if has_role(history):

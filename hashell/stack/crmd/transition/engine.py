@@ -35,15 +35,17 @@ from hashell.stack.effects import CancelTimer, SetTimer
 ACTION_TIMER = "action-"
 #: Replaces the idle DC's recheck timer while held actions keep a transition open.
 RECHECK_TIMER = "held-recheck"
-#: A node that refuses an action does so until its state changes, which we hear of: asking on at once is a busy loop.
+# Seconds to wait after a refused action. The node refuses until its state changes, so retrying at once would spin.
 _REFUSED_PAUSE = 1.0
 _INTEGRATED = "Pacemaker Remote node integrated"
 _DEAF_STATES = frozenset({State.STA, State.PEN, State.NDC, State.HLT, State.STO, State.TER})
 
 
 class TransitionEngine:
-    """Executes one transition at a time. `local(message)` hands a request to this node's own executor,
-    `fence(action)` has a node fenced."""
+    """Executes one transition at a time.
+
+    `local(message)` passes a request to this node's executor, and `fence(action)` requests fencing.
+    """
 
     def __init__(
         self, context: Context, local: Callable[[etree._Element], None], fence: Callable[[Action], None]
@@ -66,7 +68,7 @@ class TransitionEngine:
         self._limit = 0
 
     def take_over(self, uuid: str) -> None:
-        """Become active as part of the DC; transitions of this term carry `uuid`."""
+        """Activate the engine on becoming DC; its transition keys will carry `uuid`."""
         if not self.active:
             self.uuid, self.active = uuid, True
 
@@ -143,11 +145,11 @@ class TransitionEngine:
         self.abort(INFINITY, Completion.RESTART, reason)
 
     def halt(self, reason: str) -> None:
-        """Let the running actions end, start no other."""
+        """Let running actions finish, but start no new ones."""
         self.abort(INFINITY, Completion.WAIT, reason)
 
     def advance(self) -> None:
-        """Fire what is ready until nothing is; then see whether the transition is complete."""
+        """Fire all ready actions, then complete the transition if no results are outstanding."""
         if self._advancing or self.graph.complete or self.ctx.held:
             return
         if self._remote_batch.complete:
@@ -208,7 +210,7 @@ class TransitionEngine:
         foreseen = graph.put_off or graph.unawaited or self.slow_remotes.among(graph)
         if incomplete and graph.abort_priority <= 0 and not foreseen:
             self.ctx.log("warning", f"transition {graph.id} terminated with {incomplete} actions that cannot start")
-            if graph.has_changed_something():  # Perhaps they waited for each other, and need not any more.
+            if graph.has_changed_something():  # They may have been in a cycle that is now resolved.
                 graph.setback = True
                 graph.abort(0, Completion.RESTART, "Actions that cannot start")
         if graph.setback:
@@ -245,7 +247,7 @@ class TransitionEngine:
     def _mark(self, action: Action) -> None:
         """Carry out the two pseudo-actions that have effects: guest node fencing and remote node maintenance."""
         if action.task == "stonith":
-            self.fenced(action.node)  # a guest: the end of its history is no news that could abort its recovery
+            self.fenced(action.node)  # a guest node: erasing its history must not abort its recovery
             self._fence(action)
         elif action.task == "maintenance_nodes":
             self.ctx.send(self._invocation(action.task, "crmd", action, copy_tree(action.element)))
@@ -311,7 +313,7 @@ class TransitionEngine:
         self.graph.confirm(action)
         self.ctx.emit(CancelTimer(f"{ACTION_TIMER}{action.id}"))
 
-    # Trouble
+    # Timeouts and node changes
 
     def action_timeout(self, action_id: int) -> None:
         """Fail an action that got no result in time, and record the timeout in the CIB."""
@@ -405,7 +407,7 @@ class TransitionEngine:
             self.ctx.emit(CancelTimer(f"{ACTION_TIMER}{action.id}"))
 
     def check_invariants(self) -> None:
-        """Raises AssertionError when the state contradicts itself."""
+        """Raise AssertionError if the engine's state is inconsistent."""
         assert not self._advancing, "the graph is being walked between two inputs"
         self.graph.check_invariants()
         for action in self.graph.actions.values():
@@ -413,7 +415,7 @@ class TransitionEngine:
 
 
 def _with_key(element: etree._Element, key: str) -> etree._Element:
-    """A copy of an action's element, marked with its transition key before the children."""
+    """Return a copy of an action's element with its `transition-key` set."""
     copy = etree.fromstring(etree.tostring(element))
     copy.set("transition-key", key)
     return copy

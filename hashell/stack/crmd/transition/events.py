@@ -1,6 +1,6 @@
-"""Results of operations as the DC hears of them: what they mean for the transition, and which failures count.
+"""The DC's processing of operation results: confirming actions, aborting transitions and counting failures.
 
-Rules: docs/reference/daemons.md 3.9. Results come with the changes of the CIB, or directly from a node.
+See docs/reference/daemons.md 3.9. Results arrive in CIB diffs or directly from a node.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from hashell.stack.crmd.transition.engine import TransitionEngine
 from hashell.stack.crmd.transition.graph import Action, Completion
 from hashell.stack.wire.pacemaker.envelope import payload
 
-#: What a probe may find, all of which say how it is with the resource.
+# Probe results that determine the resource's state.
 _FOUND = frozenset({OcfCode.OK, OcfCode.NOT_RUNNING, OcfCode.PROMOTED})
 
 
@@ -32,7 +32,7 @@ class Results:
         self.te = te
 
     def record(self, node_id: str, element: etree._Element) -> None:
-        """An `lrm_rsc_op` seen in a diff or a direct acknowledgement."""
+        """Process an `lrm_rsc_op` from a CIB diff or a direct acknowledgement."""
         key = TransitionKey.parse(element.get("transition-key"))
         status = integer(element.get("op-status"), ExecStatus.UNKNOWN)
         if key is None or status == ExecStatus.PENDING:
@@ -41,7 +41,7 @@ class Results:
         if key.transition == -1:
             if not _is_copy(element):
                 self._count_failure(node_id, element, key, outside=True)
-            # A node that was silent stops services unasked: nobody else would have them started again.
+            # A node whose lease expired stops resources by itself, and only a new transition restarts them.
             if effective_rc(rc) != key.target_rc or element.get("operation") in ("asyncmon", "stop"):
                 self.te.restart("Unexpected event")
             return
@@ -60,7 +60,7 @@ class Results:
         self._matched(action, node_id, element, key, rc)
 
     def _comes_again(self, node_id: str, element: etree._Element, key: TransitionKey, rc: int) -> bool:
-        """A start by standing order that has succeeded while we order it: the node will answer us with the same."""
+        """Return whether this is a successful failover start that the node will report again for our own action."""
         return (
             key.uuid == STANDING
             and effective_rc(rc) == key.target_rc
@@ -78,15 +78,15 @@ class Results:
                 self._put_off(action)
                 return
             self.te.graph.refused = True
-        # What a probe finds is no failure, and so none to ignore: the transition was made without knowing it.
+        # `on-fail=ignore` does not apply to a probe's finding, which invalidates the transition's assumptions.
         finding = action.is_probe and effective_rc(rc) in (*_FOUND, OcfCode.FAILED_PROMOTED)
         ignored = action.attributes.get("CRM_meta_on_fail") == "ignore" and not finding
         if action.task != "monitor" or action.interval_ms:  # a probe that finds something has not failed
             self._note_result(action, effective_rc(rc) == key.target_rc)
         elif effective_rc(rc) not in _FOUND:
-            self.te.graph.setback = True  # the same is asked again, and may fail as fast
+            self.te.graph.setback = True  # the probe is repeated and may fail just as fast
             if integer(element.get("op-status"), ExecStatus.UNKNOWN) == ExecStatus.TIMEOUT:
-                self.te.failing.add(action.resource_id)  # the next probe that takes so long is to hold up nobody
+                self.te.failing.add(action.resource_id)  # run the next slow probe last
         if effective_rc(rc) != key.target_rc and not ignored:
             synapse = self.te.graph.fail(action)
             self.te.graph.abort(synapse.priority + 1, Completion.RESTART, "Event failed")
@@ -95,7 +95,7 @@ class Results:
         self.te.advance()
 
     def _put_off(self, action: Action) -> None:
-        """Only what stands on it waits. If each refusal broke the transition off, nothing long would get to its end."""
+        """Postpone a refused start and its dependents only. A full abort each time would starve long transitions."""
         self.te.graph.put_off = True
         self.te.graph.fail(action)
         self.te.graph.abort(0, Completion.RESTART, "Start put off")
@@ -124,7 +124,7 @@ class Results:
         self.te.restart("Change in recurring result" if interval else "Old event")
 
     def removed(self, finding: Removed) -> bool:
-        """A record vanished: true when that confirms a cancel action."""
+        """Confirm the cancel action for a deleted history entry, and return whether there is one."""
         for action in self.te.graph.actions.values():
             if action.task == "cancel" and action.node_id == finding.node_id and action.key == finding.key:
                 if not action.confirmed:
@@ -134,7 +134,7 @@ class Results:
         return False
 
     def take(self, found: list[Finding]) -> None:
-        """Act on the findings of a CIB diff."""
+        """Process the results, deletions and abort reasons found in a CIB diff."""
         for finding in found:
             if isinstance(finding, Reason):
                 self.te.restart(finding.text)
@@ -144,7 +144,7 @@ class Results:
                 self.te.restart("Resource operation removal")
 
     def acknowledged(self, message: etree._Element) -> None:
-        """A direct acknowledgement from a node."""
+        """Process the results in a node's direct acknowledgement."""
         state = payload(message)
         for element in state.iter("lrm_rsc_op") if state is not None else ():
             self.record(state.get("id", "") if state is not None else "", element)
@@ -157,7 +157,7 @@ class Results:
         if rc == key.target_rc or element.get("crm-debug-origin") == AT_JOIN or node is None:
             return
         status = integer(element.get("op-status"), 0)
-        # A node that would not try it has not failed. What its executor has called invalid is recorded, and counts.
+        # A controller's refusal is not a failure. An invalid result from the executor is recorded, and counts.
         refused = status == ExecStatus.INVALID and element.get("crm-debug-origin") == DIRECT
         if refused or status == ExecStatus.CANCELLED:
             return
@@ -179,5 +179,5 @@ class Results:
 
 
 def _is_copy(element: etree._Element) -> bool:
-    """The failure of a one-time operation is recorded twice, as last failure and as last result: one of them counts."""
+    """Return whether this is the `_last_0` entry, which duplicates a failure entry and must not be counted again."""
     return (element.get("id") or "").endswith("_last_0")

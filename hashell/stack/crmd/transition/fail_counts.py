@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from lxml import etree
 
-#: Seconds that a decision is put off at least, while a count is missing, and at most.
+# Lower and upper bound, in seconds, of the wait for a fail count update.
 _LEAST, _MOST = 0.3, 2.0
-#: The same for counts that shall go, at most.
+# Maximum seconds to wait for a fail count deletion.
 _LEAVING = 10.0
 
 
@@ -20,10 +20,10 @@ class PendingFailCounts:
 
     def __init__(self) -> None:
         self.cost = 0.0  #: seconds that the last computation took
-        self._coming: dict[str, None] = {}  #: attributes
+        self._coming: dict[str, None] = {}  # names of the awaited attributes
         self._since = 0.0
-        self._leaving: dict[str, float] = {}  #: where they are in the CIB, and since when they shall go
-        self._there: list[tuple[str, str, str]] = []  #: node, attribute and its place, when it was decided last
+        self._leaving: dict[str, float] = {}  # request time of each awaited deletion, by CIB path
+        self._there: list[tuple[str, str, str]] = []  # node id, attribute and path in the last scheduler input
 
     def asked(self, name: str, now: float) -> None:
         """Await an update of the named attribute."""
@@ -53,7 +53,7 @@ class PendingFailCounts:
                 self._coming.pop(pair.get("name") or "", None)
         if self._leaving:
             for change in diff.iterchildren("change"):
-                if change.get("operation") == "delete":  # perhaps of all that a lost node had
+                if change.get("operation") == "delete":  # possibly of a lost node's whole state
                     gone = change.get("path") or "/"
                     self._leaving = {place: since for place, since in self._leaving.items() if not _is_in(place, gone)}
 
@@ -73,7 +73,7 @@ class PendingFailCounts:
 
 
 def _place(element: etree._Element) -> str:
-    """The path of a part of the status, as changes of the CIB have it."""
+    """Return an element's path in the form that CIB patchsets use."""
     steps = [element, *element.iterancestors()]
     return "".join(f"/{e.tag}" + (f"[@id='{e.get('id')}']" if e.get("id") else "") for e in reversed(steps))
 

@@ -1,10 +1,10 @@
-"""A transition graph as data and the rules of its progress (docs/reference/daemons.md 3.9).
+"""The transition graph and its execution state (docs/reference/daemons.md 3.9).
 
-A graph is a list of synapses; each fires its actions once all its inputs are confirmed and none has failed. The graph
-knows nothing of messages or timers: the transitioner asks `ready()` what may fire and reports what became of it.
+A graph is a list of synapses, each of which fires its actions once all its inputs have succeeded. It has no messages or
+timers: the engine takes synapses from `ready()` and reports their results.
 
-Each node that joins has every resource probed, so a graph may have tens of thousands of actions. A result must not cost
-a walk through all of them: the DC would be deaf meanwhile.
+Every resource is probed on each joining node, so a graph can have tens of thousands of actions. Handling a result must
+not scan them all, or the DC would become unresponsive.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from hashell.stack.crmd.transition.ready_queue import Lane, ReadyQueue
 
 
 class Completion(IntEnum):
-    """What follows when the graph is done; a stronger wish replaces a weaker one."""
+    """The step that follows a transition. A higher value overrides a lower one."""
 
     DONE = 0
     WAIT = 1
@@ -42,7 +42,7 @@ class GraphError(ValueError):
 
 @dataclass(slots=True)
 class Action:
-    """One action of a graph. Timeouts and intervals in ms; `router` carries out what is meant for a remote node."""
+    """One action of a transition graph. Times are in ms; `router` is the connection host of a remote node."""
 
     id: int
     kind: str
@@ -57,8 +57,8 @@ class Action:
     confirmed: bool = False
     failed: bool = False
     asked_at: float = 0.0  #: when fencing was requested, seconds of the monotonic clock
-    resource_id: str = field(init=False, default="")  #: '' for what is no action of a resource
-    #: It is counted among its like: a "device" for fencing, a "connection" to a remote node, or all others ("").
+    resource_id: str = field(init=False, default="")  # '' if this is not a resource action
+    # Throttling category: "device" for fence devices, "connection" for remote connections, otherwise "".
     counted_as: str = field(init=False, default="")
 
     def __post_init__(self) -> None:
@@ -78,7 +78,7 @@ class Action:
 
     @property
     def is_change(self) -> bool:
-        """Does it end with a resource being somewhere else, or in another role?"""
+        """Whether the action changes a resource's location or role."""
         return self.kind == "rsc_op" and self.task in _CHANGES
 
     @property
@@ -91,29 +91,29 @@ class Action:
 
     @property
     def connects(self) -> bool:
-        """Does it open the connection to a remote node?"""
+        """Whether the action opens the connection to a remote node."""
         return self.counted_as == "connection" and self.task == "start"
 
     @property
     def fencing(self) -> str:
-        """What a fencing action asks for: reboot, off, or on, which gives a node its disks back."""
+        """The requested fencing action: reboot, off or on (unfencing)."""
         return self.attributes.get("CRM_meta_stonith_action", "reboot")
 
     @property
     def removes_node(self) -> bool:
-        """Has it a node fenced? Unfencing is asked for in the same way."""
+        """Whether the action fences a node, as opposed to unfencing it."""
         return self.task == "stonith" and self.fencing != "on"
 
     @property
     def is_weighed(self) -> bool:
-        """Does it count among what the nodes may do at once? Fencing and its devices hold up no service."""
+        """Whether the action counts towards `batch-limit`. Fencing and fence devices must not delay resources."""
         return self.task != "stonith" and not self.is_fence_device
 
     @property
     def burdened(self) -> tuple[str, ...]:
-        """The nodes an operation is charged to: where it runs; for migrations source and target.
+        """The nodes whose job limit the action counts against: its own node, or both ends of a migration.
 
-        The node that has the connection to a remote one only passes on what is to be done there.
+        A remote node's connection host only forwards the request and is not included.
         """
         if self.is_migration:
             ends = (self.attributes.get(f"CRM_meta_migrate_{end}", "") for end in ("source", "target"))
@@ -147,7 +147,7 @@ class Action:
 
     @property
     def is_fence_device(self) -> bool:
-        """Is it a device that is started or stopped? Fencing itself is no action of a resource."""
+        """Whether this is an operation on a fence device resource, as opposed to fencing itself."""
         return self.counted_as == "device"
 
 
@@ -173,12 +173,12 @@ class Synapse:
 
     @property
     def is_real(self) -> bool:
-        """Does any node have to do something for it?"""
+        """Whether the synapse contains anything other than pseudo-actions."""
         return any(a.kind != "pseudo_event" for a in self.actions)
 
     @property
     def lane(self) -> Lane:
-        """The same for all that wait for the same nodes to have less to do."""
+        """The queue key shared by all synapses that are subject to the same job limits."""
         return tuple(
             (a.counted_as, *a.burdened) if a.kind == "rsc_op" and not a.is_migration else (a.task, *a.burdened)
             for a in self.actions
@@ -203,18 +203,19 @@ class Transition:
     abort_reason: str = ""
     completion: Completion = Completion.DONE
     complete: bool = False
-    setback: bool = False  #: something that was tried has failed
+    setback: bool = False  # an action has failed
     refused: bool = False  #: a node would not carry out one of the actions in its present state
-    #: Actions that hold up no newer decision. Those that are not fired yet never will be; the others' results are news.
+    # Actions that do not delay a newer transition. Unfired ones never fire; results of the others cause an abort.
     unawaited: set[int] = field(default_factory=set)
-    put_off: bool = False  #: a node would not start something yet, which holds up only what comes after that
+    put_off: bool = False  # a node postponed a start, which delays only its dependents
     actions: dict[int, Action] = field(init=False)
-    charges: dict[str, dict[int, Action]] = field(init=False)  #: the operations that burden each node now
+    charges: dict[str, dict[int, Action]] = field(init=False)  # running operations, by the node they count against
     _pending: dict[int, Action] = field(init=False)
-    _synapses: dict[int, Synapse] = field(init=False)  #: of each action
-    _waiting: dict[int, list[int]] = field(init=False)  #: the places of the synapses that have an action as input
+    _synapses: dict[int, Synapse] = field(init=False)  # by action id
+    # by action id, the indexes of the synapses that have it as an input
+    _waiting: dict[int, list[int]] = field(init=False)
     _queue: ReadyQueue = field(init=False)
-    _marks: deque[Synapse] = field(init=False)  #: ready, and nothing but pseudo events
+    _marks: deque[Synapse] = field(init=False)  # ready synapses with only pseudo-actions
 
     def __post_init__(self) -> None:
         self._synapses = {a.id: s for s in self.synapses for a in s.actions}
@@ -224,18 +225,18 @@ class Transition:
 
     @classmethod
     def empty(cls) -> Transition:
-        """A graph that is already complete: the state between transitions."""
+        """Return an empty, completed graph for use between transitions."""
         return cls(-1, [], complete=True)
 
     def pending(self) -> list[Action]:
-        """What was asked for and not answered yet."""
+        """Return the actions that were fired and are not yet confirmed."""
         return list(self._pending.values())
 
     def incomplete(self) -> list[Synapse]:
         return [s for s in self.synapses if not s.confirmed and not s.failed]
 
     def followers(self) -> dict[int, list[int]]:
-        """By the number of an action, the numbers of those that have it as an input."""
+        """Map each action id to the ids of the actions that have it as an input."""
         found: dict[int, list[int]] = {}
         for synapse in self.synapses:
             for number in synapse.inputs:
@@ -248,19 +249,18 @@ class Transition:
         return any(action.is_change for action in done) and not any(action.failed for action in done)
 
     def abort(self, priority: int, completion: Completion, reason: str) -> None:
-        """Let nothing below `priority` start any more; the strongest wish for what follows is kept."""
+        """Stop firing synapses below `priority`, and keep the highest requested completion."""
         if priority > self.abort_priority:
             self.abort_priority = priority
         if completion > self.completion:
             self.completion, self.abort_reason = completion, reason
 
     def put_in_order(self, failing: Collection[str], urgent: Collection[str] = ()) -> None:
-        """Of what is ready, let recurring monitors and fence devices have their turn after all others, and these
-        resources at the end. The starts of the `urgent` ones come first.
+        """Sort the synapses: `urgent` starts, ordinary actions, monitors and fence devices, then `failing` resources.
 
-        While nodes are overloaded one action runs at a time: users wait for the next service, not for the first
-        monitor of the last one, nor for a fence device, which fences also before it is started. And as a failure ends
-        the transition, what fails each time and comes first would keep everything behind it from ever starting.
+        Overloaded nodes run one action at a time. The next service then matters more than a recurring monitor, or a
+        fence device, which works without being started. A failure aborts the transition, so a resource that always
+        fails would block everything sorted after it.
         """
 
         def turn(synapse: Synapse) -> int:
@@ -274,7 +274,7 @@ class Transition:
         self._line_up()
 
     def _line_up(self) -> None:
-        """Count what each synapse waits for; what waits for nothing is ready."""
+        """Count each synapse's inputs, and queue the synapses that have none."""
         self._waiting, self._queue, self._marks = {}, ReadyQueue(), deque()
         for place, synapse in enumerate(self.synapses):
             synapse.missing = len(synapse.inputs)
@@ -290,10 +290,10 @@ class Transition:
             self._marks.append(synapse)
 
     def ready(self, allowed: Callable[[Action], bool]) -> Iterator[Synapse]:
-        """Synapses that fire now, in their order; a confirmation between two steps counts at once.
+        """Yield the synapses that can fire now, in order. Confirmations during iteration take effect at once.
 
-        Fencing burdens no node: the limit neither delays it nor makes others wait for it. What only marks that
-        something has been reached goes first: a service may wait for it that has its turn before what is ready.
+        Fencing is exempt from the batch limit. Pseudo-actions fire first, because they may unblock an action that is
+        sorted before the ready ones.
         """
         yield from self._reached()
         full = self._full()
@@ -311,7 +311,7 @@ class Transition:
                 full = self._full()
 
     def _reached(self) -> Iterator[Synapse]:
-        """The synapses of pseudo events alone, as long as one lets the next go."""
+        """Yield the ready synapses that have only pseudo-actions, including those unblocked along the way."""
         while self._marks:
             synapse = self._marks.popleft()
             if not self._never_fires(synapse):
@@ -322,7 +322,7 @@ class Transition:
         return 0 < self.batch_limit <= sum(a.is_weighed for a in self._pending.values())
 
     def _never_fires(self, synapse: Synapse) -> bool:
-        """Its inputs are confirmed, but it is too late for it."""
+        """Return whether a ready synapse is to be skipped: already handled, held back, aborted or after a failure."""
         if synapse.executed or synapse.confirmed or synapse.failed:
             return True
         if self.unawaited and any(action.id in self.unawaited for action in synapse.actions):
@@ -330,7 +330,7 @@ class Transition:
         return synapse.in_vain or synapse.priority < self.abort_priority and synapse.is_real
 
     def execute(self, action: Action) -> None:
-        """The action is asked for: it burdens its nodes until it is confirmed."""
+        """Mark the action as fired, and count it against its nodes' job limits until it is confirmed."""
         action.executed = True
         if not action.confirmed:
             self._pending[action.id] = action
@@ -339,7 +339,7 @@ class Transition:
                     self.charges.setdefault(node, {})[action.id] = action
 
     def confirm(self, action: Action) -> None:
-        """The action is done, or nobody waits for it any more."""
+        """Mark the action as finished or abandoned, and queue the synapses that become ready."""
         if action.confirmed:
             return
         action.confirmed = True
@@ -360,7 +360,7 @@ class Transition:
         return self._synapses[action.id]
 
     def check_invariants(self) -> None:
-        """Raises AssertionError when what is counted is not what is."""
+        """Raise AssertionError if the cached counters disagree with the actions' states."""
         pending = {number for number, action in self.actions.items() if action.executed and not action.confirmed}
         assert pending == set(self._pending), "actions are pending that nobody waits for, or the reverse"
         for synapse in self.synapses:
@@ -369,7 +369,7 @@ class Transition:
 
 
 def unpack(element: etree._Element, source: str = "") -> Transition:
-    """A `<transition_graph>` as a Transition. Raises GraphError with the place of what is wrong."""
+    """Parse a `<transition_graph>`. Raises GraphError naming the invalid part."""
     if element.tag != "transition_graph":
         raise GraphError(f"expected transition_graph, got {element.tag}")
     number, _ = scan_integer(element.get("transition_id"))

@@ -76,6 +76,9 @@ def _promotes(action: Action) -> bool:
 
 
 def _may_find(probe: Action, promotion: Action) -> bool:
-    """In a bundle or a guest the primary is found by way of its container, whose name the transition does not tell."""
+    """Return whether the probe could reveal another promoted instance of the resource being promoted.
+
+    In a bundle or guest node, any probe on a cluster node could, because the graph does not name the container.
+    """
     in_container = bool(promotion.router) and not probe.router
     return in_container or base_name(probe.resource_id) == base_name(promotion.resource_id)

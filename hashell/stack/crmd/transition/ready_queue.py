@@ -1,7 +1,7 @@
-"""Whose turn is next among the synapses that are ready, at a price that does not grow with their number.
+"""A priority queue of ready synapses that finds the next one without scanning them all.
 
-Most of them wait because the nodes that they burden have enough to do. Those that wait for the same stand in one lane,
-so that a refusal of the first speaks for all.
+Most wait because their nodes are at the job limit. Synapses subject to the same limits share a lane, which is skipped
+entirely if its first entry cannot fire.
 """
 
 from __future__ import annotations
@@ -13,16 +13,16 @@ Lane = tuple[tuple[str, ...], ...]
 
 
 class ReadyQueue:
-    """Places in the order of a graph, each in its lane."""
+    """The indexes of ready synapses, sorted within lanes."""
 
     def __init__(self) -> None:
         self._lanes: dict[Lane, list[int]] = {}
-        self._heads: list[tuple[int, Lane]] = []  #: what the present walk has before it
+        self._heads: list[tuple[int, Lane]] = []  # entries still ahead of the current walk
         self._here: tuple[int, Lane] = (-1, ())
-        self._missed: list[tuple[int, Lane]] = []  #: came when the walk had passed their place
+        self._missed: list[tuple[int, Lane]] = []  # added after the walk had passed their index
 
     def add(self, place: int, lane: Lane) -> None:
-        """This one is ready. A walk that has not come to its place yet will find it there."""
+        """Queue a ready synapse. A walk in progress yields it unless it has passed that index."""
         if place < self._here[0]:
             self._missed.append((place, lane))
         else:
@@ -30,7 +30,7 @@ class ReadyQueue:
             heappush(self._heads, (place, lane))
 
     def walk(self) -> Iterator[int]:
-        """Every place in order. Whoever does not `take()` the one just given has the rest of its lane left out."""
+        """Yield the indexes in order. If the caller does not `take()` one, the rest of its lane is skipped."""
         for place, lane in self._missed:
             heappush(self._lanes.setdefault(lane, []), place)
         self._missed = []
@@ -45,7 +45,7 @@ class ReadyQueue:
                 yield place
 
     def take(self) -> None:
-        """Remove the place that the walk is at."""
+        """Remove the index that `walk` yielded last."""
         _, lane = self._here
         places = self._lanes[lane]
         heappop(places)

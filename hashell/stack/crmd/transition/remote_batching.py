@@ -11,7 +11,7 @@ from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.effects import SetTimer
 
 TIMER = "newcomers"
-#: Seconds without progress after which nobody else is waited for, and the longest that anybody waits.
+# Seconds after which a batch ends: without progress, and in total.
 _STUCK, _LIMIT = 5.0, 60.0
 
 
@@ -22,8 +22,8 @@ class RemoteBatch:
         self._ctx = context
         self._names: dict[str, None] = {}
         self._since = 0.0
-        self._steps: list[Action] = []  #: what has to be done until all are connected
-        self._left = 0  #: how many of them there were when last looked at
+        self._steps: list[Action] = []  # outstanding probes and starts of connections
+        self._left = 0  # their number at the last check
 
     def expect(self, graph: Transition) -> None:
         """Start a new batch with the connections that the graph opens."""

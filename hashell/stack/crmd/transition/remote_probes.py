@@ -1,8 +1,8 @@
-"""Clones on other nodes do not wait for remote nodes that are still to be connected.
+"""Letting clones start without waiting for probes on remote nodes that are not connected yet.
 
-The scheduler has a clone looked for on every node before any instance is started. So one dead remote node would keep
-all others idle until the attempt to connect to it is over. Among the actions on that node itself the order stays as it
-is, and what needs a clone as a whole waits for all of it.
+The scheduler probes a clone on every node before starting any instance, so one dead remote node would delay all others
+until its connection times out. Actions on that node keep their order, and resources that depend on the whole clone
+still wait for all of it.
 """
 
 from __future__ import annotations
@@ -12,19 +12,19 @@ from collections.abc import Iterator
 from hashell.model.values import integer, is_true
 from hashell.stack.crmd.transition.graph import Action, Synapse, Transition
 
-#: Instances that know each other, or are no copies of one another, wait for each other.
+# Clones with notifications or unique instances still wait for all probes.
 _PARTICULAR = ("CRM_meta_notify", "CRM_meta_globally_unique")
 
 
 def go_ahead(graph: Transition, nodes: int) -> None:
-    """Have clones elsewhere not wait for nodes that the transition connects to; `nodes` are there with them."""
+    """Remove clone starts' dependencies on probes of unconnected remote nodes; `nodes` is the total node count."""
     unreached = {action.resource_id.lower() for action in graph.actions.values() if action.connects}
     if not unreached:
         return
     begun = {(action.node.lower(), action.resource_id) for action in graph.actions.values() if action.task == "start"}
     events = {s.actions[0].id: s for s in graph.synapses if len(s.actions) == 1 and s.actions[0].kind == "pseudo_event"}
     following = _following(graph)
-    parted: dict[int, dict[str, list[int]]] = {}  #: by event and node the probes that it waits for no more
+    parted: dict[int, dict[str, list[int]]] = {}  # the removed probes, by pseudo-action and node
     for event, synapse in events.items():
         if not _begins_clone(synapse.actions[0]):
             continue
@@ -32,7 +32,7 @@ def go_ahead(graph: Transition, nodes: int) -> None:
         for number in synapse.inputs:
             before = events.get(number)
             if before is not None and before.actions[0].key == f"{clone}_stopped_0":
-                inputs += before.inputs  # it is restarted, and the same nodes have to be asked for that
+                inputs += before.inputs  # a restart, whose stop waits for the same probes
             elif before is None or not _goes_by_pairs(graph, before, event, following):
                 inputs.append(number)
         room = integer(synapse.actions[0].attributes.get("CRM_meta_clone_max")) >= nodes
@@ -42,7 +42,7 @@ def go_ahead(graph: Transition, nodes: int) -> None:
             if probe is None or probe.task != "monitor" or "CRM_meta_clone" not in probe.attributes:
                 continue
             node = probe.node.lower()
-            # Where no instance is to run, one that is found may be one too many.
+            # An instance found on a node where none is planned could exceed clone-max.
             if node in unreached and (room or (node, probe.resource_id) in begun):
                 needless[number] = node
         for number, node in needless.items():
@@ -65,8 +65,7 @@ def _begins_clone(event: Action) -> bool:
 
 
 def _goes_by_pairs(graph: Transition, before: Synapse, event: int, following: dict[int, list[int]]) -> bool:
-    """Whether a clone is up by the event `before`, and each instance that is started after `event` waits for the one on
-    its own node anyway, as with interleave=true."""
+    """Return whether two clones are interleaved: each start after `event` waits for its local input of `before`."""
     if before.actions[0].task != "running":
         return False
     first = {number: graph.actions[number].node for number in before.inputs if number in graph.actions}
@@ -78,7 +77,7 @@ def _goes_by_pairs(graph: Transition, before: Synapse, event: int, following: di
 
 
 def _following(graph: Transition) -> dict[int, list[int]]:
-    """The places of the synapses that wait for each action."""
+    """Map each action id to the indexes of the synapses that wait for it."""
     following: dict[int, list[int]] = {}
     for place, synapse in enumerate(graph.synapses):
         for number in synapse.inputs:
@@ -87,7 +86,7 @@ def _following(graph: Transition) -> dict[int, list[int]]:
 
 
 def _after(graph: Transition, events: list[int]) -> Iterator[tuple[Synapse, list[int]]]:
-    """What comes after some of these events, by whatever way, and after which. One walk through the graph for all."""
+    """Yield each synapse that transitively follows any of `events`, with those events, in one pass over the graph."""
     following = _following(graph)
     missing = [sum(number in graph.actions for number in synapse.inputs) for synapse in graph.synapses]
     marks = {event: 1 << bit for bit, event in enumerate(events)}

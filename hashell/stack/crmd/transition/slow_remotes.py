@@ -24,7 +24,7 @@ from hashell.stack.crmd.transition.graph import Action, Transition
 from hashell.stack.effects import SetTimer
 
 TIMER = "slow_remotes"
-#: Seconds without progress after which nobody waits.
+# Seconds without progress after which connection starts are no longer awaited.
 _PATIENCE = 5.0
 
 
@@ -35,7 +35,7 @@ class _Start:
     action: Action
     key: str
     until: float
-    misled: bool  #: the node was still taken for connected, as its host was lost: that does not mean that it has come
+    misled: bool  # the node still appeared online after its host was lost, so that state does not prove success
 
 
 class SlowRemotes:
@@ -45,7 +45,7 @@ class SlowRemotes:
         self._ctx = context
         self._awaited: list[_Start] = []
         self._late: dict[str, _Start] = {}  #: by the name of the node
-        self._recorded: dict[str, str] = {}  #: by the same, the key of the last start that a history had as pending
+        self._recorded: dict[str, str] = {}  # by node name, the key of the last start recorded as pending
 
     def clear(self) -> None:
         """Forget all starts when this node resigns as DC."""
@@ -55,7 +55,7 @@ class SlowRemotes:
     def fired(self, action: Action, key: str, seconds: float) -> None:
         """Track the action if it opens a remote connection. Its result is due in `seconds`."""
         if not action.connects or CONTAINER in action.attributes:
-            return  # the machine of a guest was started just before, and takes its time
+            return  # a guest has only just been started and needs time to boot
         self._late.pop(action.resource_id, None)
         self._awaited = [start for start in self._awaited if not start.action.confirmed]
         if not self._awaited:

@@ -1,4 +1,4 @@
-"""How much a node may do at once: load modes and job limits (docs/reference/daemons.md 3.9)."""
+"""Throttling of parallel operations by node load and job limits (docs/reference/daemons.md 3.9)."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from hashell.model.values import integer
 from hashell.stack.crmd.context import Context
 from hashell.stack.crmd.transition.graph import Action
 
-#: How many connections to remote nodes may begin in the place of one other operation.
+# Multiplier of the job limit for operations on remote connections.
 _CONNECTIONS = 4
 
 
 class Mode(IntEnum):
-    """Load of a node; the number travels as `crm-limit-mode`."""
+    """A node's load level, transmitted as `crm-limit-mode`."""
 
     NONE = 0
     LOW = 1
@@ -25,7 +25,7 @@ class Mode(IntEnum):
 
 
 def load_mode(load1: float, cib_share: float, cores: int, threshold: float) -> Mode:
-    """The mode of a node: 1-minute load average, CPU share of its CIB manager (0..1), cores, load-threshold (0..1)."""
+    """Return the load level for a 1-minute load average, CIB manager CPU share (0..1) and `load-threshold` (0..1)."""
     peak = min(0.4 if cores == 1 else 0.95, threshold) if threshold > 0 else 0.95
     by_cib = Mode.NONE
     for factor, mode in ((1.5, Mode.EXTREME), (1.0, Mode.HIGH), (0.9, Mode.MEDIUM), (0.8, Mode.LOW)):
@@ -43,13 +43,13 @@ def load_mode(load1: float, cib_share: float, cores: int, threshold: float) -> M
 
 @dataclass(slots=True)
 class NodeLoad:
-    """What a node last said of itself; `limit` is its own maximum of parallel jobs."""
+    """A node's last reported load level and its maximum number of parallel jobs."""
 
     mode: Mode = Mode.LOW
     limit: int = 0
 
     def jobs(self, otherwise: int = 1) -> int:
-        """How many operations it is given at once. `otherwise` is the maximum of a node that has named none."""
+        """Return the job limit at this load level. `otherwise` is the maximum if the node reported none."""
         limit = self.limit or otherwise
         if self.mode is Mode.NONE:
             return max(1, limit)
@@ -58,7 +58,7 @@ class NodeLoad:
         return max(1, limit // 4) if self.mode is Mode.MEDIUM else 1
 
     def in_words(self) -> str:
-        """For the node's own log: a start that waits for its turn looks like one that was forgotten."""
+        """Describe the job limit for the node's log, so that a throttled start does not appear to be lost."""
         if self.jobs() == self.limit:
             return f"operations that this node is given at once: {self.limit}"
         return (
@@ -68,7 +68,7 @@ class NodeLoad:
 
 
 class OwnLoad:
-    """What this node says of itself."""
+    """Broadcasts this node's load level and job limit."""
 
     def __init__(self, context: Context) -> None:
         self.ctx = context
@@ -76,11 +76,11 @@ class OwnLoad:
         self._told = False
 
     def joined(self) -> None:
-        """The DC may have started after we last said it. There is no hurry: the next measurement tells it."""
+        """Resend the load at the next measurement, because a new DC may not have received it."""
         self._told = False
 
     def measured(self, load: NodeLoad) -> None:
-        """Tell the peers, unless they know."""
+        """Broadcast a load measurement, unless the peers already have the same one."""
         if load != self._load:
             self.ctx.log("info" if load.jobs() == load.limit else "notice", load.in_words())
         elif self._told:
@@ -92,13 +92,13 @@ class OwnLoad:
 
 @dataclass(slots=True)
 class Throttle:
-    """Job limits as the DC applies them. `local_limit` is this node's maximum, used for nodes that said nothing."""
+    """The job limits that the DC applies. `local_limit` is the default for nodes that reported none."""
 
     local_limit: int = 4
     nodes: dict[str, NodeLoad] = field(default_factory=dict)
 
     def said(self, node: str, mode: str | None, limit: str | None) -> None:
-        """Take over a throttle message; what is not a known mode counts as low."""
+        """Record a node's throttle message. An unknown mode counts as low load."""
         number = integer(mode, 1)
         found = next((m for m in Mode if m == number), Mode.LOW)
         self.nodes[node.lower()] = NodeLoad(found, max(0, integer(limit)))
@@ -107,11 +107,11 @@ class Throttle:
         self.nodes.pop(node.lower(), None)
 
     def job_limit(self, node: str) -> int:
-        """How many operations may run on a node at once."""
+        """Return how many operations may run on a node at once."""
         return self.nodes.get(node.lower(), NodeLoad()).jobs(self.local_limit)
 
     def batch_limit(self, wanted: int, active: int) -> int:
-        """The cluster-wide limit: the graph's own (0 none) lowered while nodes are overloaded."""
+        """Return the graph's cluster-wide limit `wanted` (0 for none), lowered while nodes are overloaded."""
         limit = wanted
         for load in self.nodes.values():
             if load.mode in (Mode.HIGH, Mode.EXTREME):
@@ -120,10 +120,10 @@ class Throttle:
         return limit
 
     def allows(self, action: Action, charges: Mapping[str, Mapping[int, Action]], migration_limit: int) -> bool:
-        """True when the nodes an operation burdens have room for it; `charges` is what each has to do already.
+        """Return whether the action fits its nodes' job and migration limits, given the running jobs in `charges`.
 
-        Fence devices are counted by themselves: one that starts slowly, or never, would hold up every service. So are
-        connections to remote nodes, for which no agent runs: there may be hundreds.
+        Fence devices are counted separately, because a slow one would delay every resource. So are remote connections,
+        which run no agent and may number in the hundreds.
         """
         if action.kind != "rsc_op":
             return True

@@ -1,1 +1,1 @@
-"""The CIB manager: the cluster's configuration and status, the same on every node."""
+"""The CIB manager, which replicates the cluster's configuration and status to every node."""

@@ -1,4 +1,4 @@
-"""Questions about a patchset that decide how its change is acknowledged. Pure."""
+"""Patchset predicates that determine how a CIB change is acknowledged. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The local clients of a CIB manager, and which of them may hear what has changed. Pure."""
+"""The CIB manager's local clients, and their permission to receive change notifications. Pure."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from hashell.model import acl
 
 @dataclass(slots=True)
 class LocalClient:
-    """A client of ours. `waiting` maps the call id of a synchronous request to the id of its IPC request."""
+    """A local IPC client. `waiting` maps the call id of a synchronous request to its IPC request id."""
 
     user: str = "root"
     privileged: bool = True
@@ -25,7 +25,7 @@ class LocalClient:
 def followers(
     clients: Mapping[str, LocalClient], cib: etree._Element, groups: Callable[[str], tuple[str, ...]]
 ) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """The ids of the clients that follow changes: of those who may read all of the CIB, and of the others."""
+    """Return the ids of the diff subscribers as two groups: with full read access, and restricted by ACLs."""
     wanting = {name: client for name, client in clients.items() if client.notify.get("cib_diff_notify")}
     users = {client.user for client in wanting.values() if not client.privileged}
     bound = {user for user in users if acl.needed(cib, user) and not acl.sees_all(cib, user, groups(user))}

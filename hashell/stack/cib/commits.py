@@ -62,7 +62,7 @@ class Commits:
     # -- membership ------------------------------------------------------------------------------------------
 
     def set_members(self, names: Sequence[str], current_term: int, now: float, *, may_lead_alone: bool) -> list[Effect]:
-        """Start over in a new group: receipts from the previous one prove nothing about it.
+        """Restart the collection of receipts after a membership change, which invalidates earlier ones.
 
         `may_lead_alone`: a departure may raise the term even if no majority of the nodes remains.
         """
@@ -75,7 +75,7 @@ class Commits:
         return self._unsettle()
 
     def set_quorum(self, reachable: int, configured: int, *, is_quorate: bool) -> list[Effect]:
-        """Take over the quorum service's view."""
+        """Update the partition's size and quorum state."""
         partition = self.partition
         if (reachable, configured, is_quorate) == (partition.reachable, partition.configured, partition.is_quorate):
             return []

@@ -78,7 +78,7 @@ _NOTIFY_TYPES = ("cib_post_notify", "cib_pre_notify", "cib_update_confirmation",
 
 
 def has_nodes_reset(request: etree._Element, cib: etree._Element) -> bool:
-    """Does a request switch it on that nodes fence themselves?"""
+    """Return whether a request enables watchdog self-fencing."""
     return waiting_ms(request.iter("nvpair")) > 0 and not has_watchdog_fencing(CibQuery(cib))
 
 
@@ -87,11 +87,11 @@ def _no_groups(_user: str) -> tuple[str, ...]:
 
 
 class CibCore:
-    """See the module. `status` other than 0 (a CIB that cannot be used) answers every request with that code.
+    """The CIB manager's state machine. A nonzero `status` marks an unusable CIB, and is returned to requests.
 
-    `clock_text(now)` gives the form of `cib-last-written`, `groups(user)` the UNIX groups of a user, and `unguarded()`
-    says why the cluster must not be told through this node that its nodes fence themselves, '' if it may.
-    `is_provisional` is the flag of the last WriteDisk; `list_discarded()` returns the files of KeepDiscarded.
+    `clock_text(now)` formats `cib-last-written`, and `groups(user)` returns a user's UNIX groups. `unguarded()` returns
+    why watchdog fencing must not be enabled from this node, or ''. `is_provisional` is the flag of the last WriteDisk,
+    and `list_discarded()` returns the files saved by KeepDiscarded.
     """
 
     def __init__(
@@ -139,17 +139,17 @@ class CibCore:
     def client_opened(
         self, client_id: str, *, user: str = "root", privileged: bool = True, read_only: bool = False
     ) -> list[Effect]:
-        """A client connected. `privileged`: it may act for other users; `read_only`: it came through cib_ro."""
+        """Register a new client. A `privileged` one may act for other users; a `read_only` one came through cib_ro."""
         self.clients[client_id] = LocalClient(user, privileged, read_only)
         return []
 
     def client_closed(self, client_id: str, now: float) -> list[Effect]:
-        """Whatever it still waits for will be dropped."""
+        """Forget a disconnected client. Its pending replies will be dropped."""
         self.clients.pop(client_id, None)
         return []
 
     def client_request(self, client_id: str, request_id: int, element: etree._Element, now: float) -> list[Effect]:
-        """One request of a local client; the element becomes ours."""
+        """Handle a local client's request, taking ownership of `element`."""
         client = self.clients.get(client_id)
         if client is None:
             return [LogLine("warning", f"ignored a request of the unknown client {client_id}")]
@@ -186,7 +186,10 @@ class CibCore:
         return self._process_local(client, kind, element, now)
 
     def _commit_singly(self, client: LocalClient, element: etree._Element) -> list[Effect]:
-        """A transaction in a cluster where not all know them: all of it would be done, or nothing is sent."""
+        """Broadcast a transaction as separate commands, for nodes that do not support transactions.
+
+        For an unprivileged client, nothing is sent unless a dry run of the whole transaction succeeds.
+        """
         trial = replace(CibRequest.of(element), options=CallOption.DRYRUN)
         rc = 0
         if not client.privileged:
@@ -206,7 +209,7 @@ class CibCore:
         return [AckClient(client_id, request_id, ExitCode.OK)]
 
     def _sign(self, client_id: str, client: LocalClient, element: etree._Element) -> None:
-        """Say who asks: a privileged client may name another user, everybody else is who he is."""
+        """Add the client's identity to a request. Only a privileged client may name another user."""
         element.set("cib_clientid", client_id)
         element.set("cib_clientname", client.name or client_id)
         element.set("acl_target", client.user)
@@ -228,14 +231,14 @@ class CibCore:
     # -- peers -----------------------------------------------------------------------------------------------
 
     def peers(self, names: Sequence[str], now: float, fallen: Sequence[int] = ()) -> list[Effect]:
-        """The active members of the group changed; the nodes `fallen` have left the ring.
+        """Handle a membership change of the process group; the `fallen` nodes left the cluster.
 
-        All that stay have got the same changes before this: who decides by this version decides as the others do.
+        All remaining nodes have applied the same changes by now, so decisions based on the current CIB version agree.
         """
         may_lead_alone = self._may_lead_alone()
         self._knows_terms &= {self.node, *names}
         self.members = list(names)
-        self._transfers.keep_of(() if fallen else names)  # who has left the ring may be back already
+        self._transfers.keep_of(() if fallen else names)  # a node that left may already be back
         if self.stopping and len(self.members) < 2:
             return [CancelTimer(EXIT_TIMER), Exit(ExitCode.OK)]
         version = CibVersion.of(self.document)
@@ -257,11 +260,11 @@ class CibCore:
         return has_tickets and not self.meetings.behind and self._knows_terms.issuperset(self.members)
 
     def quorum(self, reachable: int, configured: int, *, is_quorate: bool) -> list[Effect]:
-        """Take over the numbers of nodes in the Totem membership and in corosync.conf, both without voters."""
+        """Update quorum and the node counts of the Totem membership and corosync.conf, both excluding voters."""
         return self._commits.set_quorum(reachable, configured, is_quorate=is_quorate)
 
     def peer_message(self, sender: str, element: etree._Element, now: float) -> list[Effect]:
-        """A message of the group, decided in the order of section 2.3; the element becomes ours."""
+        """Dispatch a process group message by the rules of section 2.3, taking ownership of `element`."""
         element.set("src", sender)
         op = element.get("cib_op", "")
         kind = operation_kind(op)
@@ -295,7 +298,7 @@ class CibCore:
     def _process_peer(
         self, sender: str, kind: OperationKind, element: etree._Element, delegated: str | None, now: float
     ) -> list[Effect]:
-        """Step 8: carry out, tell our client if it asked, answer the peer if it named us."""
+        """Execute a request from the group, and reply to the local client or to the peer that addressed us (step 8)."""
         host = element.get("cib_host")
         op = element.get("cib_op", "")
         if host is not None and not self._is_us(host):
@@ -318,7 +321,7 @@ class CibCore:
         return effects
 
     def _deliver(self, element: etree._Element) -> list[Effect]:
-        """The answer of another node to a request of one of our clients."""
+        """Pass a reply on to the local client that made the request."""
         return self._to_client(element, element)
 
     def _upgrade_message(
@@ -344,7 +347,7 @@ class CibCore:
     # -- operations ------------------------------------------------------------------------------------------
 
     def _read(self, element: etree._Element, now: float) -> tuple[int, etree._Element | None, list[Effect]]:
-        """Carry out an operation that leaves the CIB as it is."""
+        """Execute a read-only operation, and return its result code, output and effects."""
         op = element.get("cib_op", "")
         if self.status and op != "cib_schemas":
             return self.status, None, []
@@ -359,7 +362,7 @@ class CibCore:
         if op == "ping":
             return Rc.OK, messages.ping_response(element.get("cib_ping_id"), self.digest(), self.document), []
         if op == "cib_schemas":
-            known = next(element.iter("schema"), None)  # the newest of who asks: there is none that is newer
+            known = next(element.iter("schema"), None)  # the requester's newest; we have none newer
             return (Rc.EPROTO if known is None else Rc.OK), etree.Element("schemas"), []
         if op == "cib_ismaster":
             return (Rc.OK if self.primary else Rc.EPERM), None, []
@@ -382,11 +385,11 @@ class CibCore:
         if request.op == "cib_apply_diff" and self._diffs_to_ignore and not self.primary:
             self._diffs_to_ignore -= 1
             return self._answer(element, Rc.DIFF_RESYNC, None) if ours else []
-        if request.op == "cib_apply_diff" and self.meetings.behind:  # those who know more would refuse what fits ours
+        if request.op == "cib_apply_diff" and self.meetings.behind:  # nodes with a newer CIB would reject the patch
             return [*self._request_resync(), *(self._answer(element, Rc.DIFF_RESYNC, None) if ours else [])]
         if term.is_for_other_copy(element, self.document):
             return []
-        # A clock that was set back must not keep digests away until it has come round again.
+        # A clock that was set back must not suppress digests until it catches up.
         stale = self._patch_digest_at is None or not 0 <= now - self._patch_digest_at < _PATCH_DIGEST_SECONDS
         with_digest, behind = stale and request.section != "status", self.meetings.behind
         around = Surroundings(self._clock_text(now), self.primary, with_digest, self._groups, behind)
@@ -413,7 +416,8 @@ class CibCore:
         quiet = CallOption.DRYRUN | CallOption.INHIBIT_NOTIFY | CallOption.TRANSACTION
         if outcome.patch is not None and not request.options & quiet:
             effects += self._notify(element, outcome.rc, outcome.patch)
-        # Whoever may not ask for copies must not get them by a patch: the primary's next ping finds what differs.
+        # A user who may not request a resync must not trigger one with a patch. The primary's next ping finds
+        # differences.
         if outcome.rc == Rc.DIFF_RESYNC and not acl.needed(self.document, request.user):
             effects += self._request_resync()
         if request.source == self.node:
@@ -429,7 +433,7 @@ class CibCore:
         if _renews(request):
             self._diffs_to_ignore = 0
             self.status = 0
-        # Also when nothing changes here: 2.1.5 counts some changes that are none, and its copy is ahead then.
+        # Even without a local change: Pacemaker 2.1.5 counts some no-op changes, which puts its copy ahead.
         compare = SetTimer(DIGEST_TIMER, _DIGEST_SECONDS)
         previous, was_provisional = self.document, self._is_provisional
         if outcome.patch is not None:
@@ -446,7 +450,7 @@ class CibCore:
         return [*effects, compare]
 
     def _notify(self, element: etree._Element, rc: int, patch: etree._Element) -> list[Effect]:
-        """Tell the change to who may read all of it; others learn that there is one, and ask for what they may read."""
+        """Notify subscribers of a change. Those restricted by ACLs get no content and must query the CIB."""
         fully, partly = followers(self.clients, self.document, self._groups)
         told = ((fully, patch), (partly, messages.hint(patch) if partly else patch))
         return [NotifyClients(names, messages.notification(element, rc, what)) for names, what in told if names]
@@ -469,7 +473,7 @@ class CibCore:
     # -- durability ------------------------------------------------------------------------------------------
 
     def disk_written(self, serial: int, error: str = "") -> list[Effect]:
-        """Take the result of the WriteDisk with this serial number, which stands for all earlier ones."""
+        """Handle the result of the WriteDisk with this serial number, which covers all earlier ones."""
         return self._issuer.finish_write(serial, error)
 
     def _write(self) -> WriteDisk:
@@ -546,7 +550,7 @@ class CibCore:
     # -- consistency -----------------------------------------------------------------------------------------
 
     def digest(self) -> str:
-        """The version 2 digest of the document, computed once for each."""
+        """Return the version 2 digest of the current document, cached until it changes."""
         if self._digest_of is not self.document:
             self._digest_of, self._digest = self.document, digest_v2(self.document)
         return self._digest
@@ -563,7 +567,7 @@ class CibCore:
     def _compare(
         self, sender: str, message: etree._Element, theirs: CibVersion, ours: CibVersion | None
     ) -> list[Effect]:
-        """The CIB of a peer that we have met had this version when ours had that: the older one is to be replaced."""
+        """Mark the local CIB as outdated if the peer's configuration was newer when the two nodes met."""
         if ours is None or theirs[:2] <= ours[:2]:
             return []
         self.meetings.is_newer(sender, theirs)
@@ -589,7 +593,7 @@ class CibCore:
         version = CibVersion.of(root) if root is not None else None
         text = f"the CIB of {sender} differs: {version or 'unknown'} there, {CibVersion.of(self.document)} here"
         if version is not None and version > CibVersion.of(self.document):
-            # Ours would be refused as older: it is the peer's that all must have (a change overtook a join's copy).
+            # Ours would be rejected as older, so distribute the peer's (a change overtook the copy sent in a join).
             spread = etree.Element("cib_command", t="cib", cib_op="cib_sync", cib_host=sender)
             spread.set("cib_delegated_from", self.node)
             return [LogLine("notice", f"{text}; asking for theirs"), SendPeer(spread, sender)]
@@ -597,18 +601,21 @@ class CibCore:
         return [LogLine("notice", f"{text}; sending ours"), ours]
 
     def _answered(self, sender: str, answer: etree._Element, root: etree._Element, equal: bool) -> list[Effect]:
-        """A peer that knows no greetings has this CIB now: it may have counted some changes since we met."""
+        """Handle the reply of a peer that treats our greeting as a plain ping.
+
+        It reports its current CIB version, which may have advanced since it joined.
+        """
         theirs, ours, then = CibVersion.of(root), CibVersion.of(self.document), self.meetings.ours(sender)
         if sender in self._renewals:
             return self._renewals.answered(sender, theirs, self.document)
         if root.get("dc-uuid") is not None or self.document.get("dc-uuid") is None:
             return self._compare(sender, answer, theirs, ours)
-        # It has just been started, and had no DC yet. One that has had its own would take our status for true.
+        # The peer has just started and had no DC yet. One with its own DC would trust our status section.
         older = then is not None and theirs[:2] <= then[:2] and not equal
         return self._renewals.begin(sender, self.document) if older and self.primary else []
 
     def timer(self, name: str, now: float) -> list[Effect]:
-        """A timer ran out."""
+        """Handle the expiry of timer `name`."""
         if name == EXIT_TIMER and self.stopping:
             return [LogLine("warning", "no peer answered the exit notification"), Exit(ExitCode.OK)]
         if name == TICK_TIMER:
@@ -622,10 +629,10 @@ class CibCore:
         self._ping_valid = True
         return [SendPeer(messages.ping(self._ping_number), None)]
 
-    # -- the end ---------------------------------------------------------------------------------------------
+    # -- shutdown --------------------------------------------------------------------------------------------
 
     def shutdown(self, now: float) -> list[Effect]:
-        """Tell the peers and wait for an answer, at most ten seconds; alone, leave at once."""
+        """Notify the peers, and exit on the first reply or after ten seconds. Without peers, exit at once."""
         if self.stopping:
             return []
         self.stopping = True
@@ -644,11 +651,11 @@ class CibCore:
         return name.lower() == self.node.lower()
 
     def snapshot(self) -> etree._Element:
-        """A copy of the document that its holder may change."""
+        """Return a copy of the CIB that the caller may modify."""
         return copy_tree(self.document)
 
     def check_invariants(self) -> None:
-        """Raises AssertionError when the state contradicts itself."""
+        """Raise AssertionError if the CIB manager's state is inconsistent."""
         assert self.document.tag == "cib" and self.document.getparent() is None
         assert all(self.document.get(name, "0").isdigit() for name in ("admin_epoch", "epoch", "num_updates"))
         self._transfers.check_invariants()
@@ -658,7 +665,7 @@ class CibCore:
 
 
 def _renews(request: CibRequest) -> bool:
-    """True when the request puts a whole new CIB in the place of ours."""
+    """Return whether the request replaces or erases the whole CIB."""
     return request.op == "cib_erase" or request.brings_whole
 
 

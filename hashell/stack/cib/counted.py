@@ -1,8 +1,7 @@
-"""Modifications in the form in which nodes of every release count them the same. Pure.
+"""Rewriting `cib_modify` requests so that every release increments the CIB version alike. Pure.
 
-When a `cib_modify` names a section and brings what is to be created there, Pacemaker 2.1.5 makes it, but counts no
-change of the configuration (docs/reference/daemons.md 2.5): its CIB would have another version than all others. It does
-count when the section itself is brought, with the new element in it.
+When a `cib_modify` creates an element in a named section, Pacemaker 2.1.5 does not increment the epoch
+(docs/reference/daemons.md 2.5), so its version would diverge. It does if the element is wrapped in the section.
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ from hashell.model.version import counter
 
 
 def bring_section(cib: etree._Element, request: etree._Element) -> None:
-    """Put a new element into its section, where a cluster with this CIB keeps to an older feature set."""
+    """Wrap a request's new element in its section element if the cluster has an older feature set."""
     section = request.get("cib_section", "")
     options = CallOption(counter(request, "cib_callopt") & 0x7FFFFFFF)
     creates = request.get("cib_op") == "cib_modify" and CallOption.CAN_CREATE in options

@@ -1,4 +1,4 @@
-"""The CIB manager's process: three IPC endpoints, the group `cib` and the files, around `CibCore`."""
+"""The CIB manager daemon: connects `CibCore` to three IPC endpoints, the process group `cib` and the disk."""
 
 from __future__ import annotations
 
@@ -34,14 +34,14 @@ from hashell.stack.wire.pacemaker.users import cluster_ids, unix_groups
 from hashell.stack.wire.peers.cache import Peer
 
 SERVICES = ("cib_rw", "cib_ro", "cib_shm")
-#: Where Pacemaker's tools have the schemas that they know.
+# Directory of the schemas that Pacemaker's tools support.
 _SCHEMAS = Path("/usr/share/pacemaker")
 
 
 async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
-    """Serve until `stop` is set and the peers know it; returns the exit code.
+    """Run the CIB manager until `stop` is set and the peers are notified, and return the exit code.
 
-    Raises HashellError when the node list or an endpoint cannot be used.
+    Raises HashellError if the node list or an endpoint is unusable.
     """
     return await CibDaemon(settings, stop).run()
 
@@ -114,7 +114,7 @@ class CibDaemon(Daemon[CibCore]):
         return super().request(client, request)
 
     async def _try(self, client: Client, request: Request, expressions: list[str]) -> None:
-        """Carry a request out unless its expressions would hold up everybody else."""
+        """Execute a request unless its XPath expressions are slow enough to block other clients."""
         try:
             try:
                 affordable = await xpathtrial.affordable(self.core.document, expressions)
@@ -166,7 +166,7 @@ class CibDaemon(Daemon[CibCore]):
 
 
 def schema_of_tools(folder: Path) -> str:
-    """The newest schema that the tools of this machine know: they do nothing in a cluster with a newer one."""
+    """Return the newest schema that the installed Pacemaker tools support. They refuse a CIB with a newer one."""
     known = {path.stem for path in folder.glob("pacemaker-*.rng")}
     return next((name for name in reversed(schema_names()) if name in known), HIGHEST_SCHEMA)
 

@@ -1,4 +1,4 @@
-"""Effects of the CIB manager's core beside those every core has."""
+"""Effects specific to the CIB manager: client notifications and disk writes."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from hashell.stack.effects import Effect
 
 @dataclass(frozen=True, slots=True)
 class NotifyClients(Effect):
-    """An event to all the clients named, in this order."""
+    """Send an event to the listed clients, in order."""
 
     client_ids: tuple[str, ...]
     element: etree._Element

@@ -103,7 +103,7 @@ class Tally:
         )
 
     def judge_change(self, term: int, *, needs_disk: bool, waits_for_all: bool) -> Verdict:
-        """Decide about a change made in `term`. `waits_for_all`: slow members still have time to answer."""
+        """Return the verdict on a change made in `term`. `waits_for_all`: slow members still have time to answer."""
         partition = self.partition
         if not partition.has_authority:
             return self._judge_without_authority(needs_disk=needs_disk)

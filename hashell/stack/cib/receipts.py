@@ -32,7 +32,7 @@ class Receipt:
 
     @property
     def is_legacy(self) -> bool:
-        """Whether the node is one that reports neither its content nor its disk."""
+        """Whether the node runs Pacemaker or an older release, which reports neither a digest nor its disk state."""
         return not self.fingerprint
 
 

@@ -1,7 +1,7 @@
-"""Peers with an old CIB that go on counting, as Pacemaker and our older releases do. Pure.
+"""Pushing the local CIB to Pacemaker and older hashell peers whose copy is outdated. Pure.
 
-They must have ours before they have counted much, or else theirs passes for the newer one. Who has counted too much by
-then refuses it: then ours is lifted above theirs, by a patch that fits ours alone, and sent again.
+Such peers keep incrementing their version, so their copy may come to look newer, and they then reject ours. In that
+case a patch that applies only to our copy raises its epoch above theirs, and it is sent again.
 """
 
 from __future__ import annotations
@@ -16,20 +16,20 @@ from hashell.model.version import CibVersion
 from hashell.stack.effects import Effect, LogLine, SendPeer
 from hashell.stack.wire.cib import messages
 
-#: Epochs that a peer may still count until it has our CIB.
+# Margin for the epochs that a peer may add before our CIB arrives.
 _LEAD = 10
 _ATTEMPTS = 20
 
 
 @dataclass(slots=True)
 class _Renewal:
-    sent: CibVersion  #: of our CIB when it was sent last
-    above: CibVersion  #: to which ours is lifted
+    sent: CibVersion  # version last sent
+    above: CibVersion  # version to raise the local CIB to
     attempts: int = _ATTEMPTS
 
 
 class Renewals:
-    """Which peers are to have our CIB, `cib`."""
+    """Tracks the outdated peers that must still accept the local CIB."""
 
     def __init__(self) -> None:
         self._peers: dict[str, _Renewal] = {}
@@ -46,7 +46,7 @@ class Renewals:
         return [LogLine("info", f"the CIB of {peer} is older than ours, {version}: sending ours"), *_send(peer, cib)]
 
     def answered(self, peer: str, theirs: CibVersion, cib: etree._Element) -> list[Effect]:
-        """What a peer has after our CIB was sent to it."""
+        """Check a peer's version after sending it the CIB, and raise the local epoch if it rejected the copy."""
         renewal = self._peers[peer]
         if theirs <= renewal.sent:
             self.forget(peer)
@@ -55,7 +55,7 @@ class Renewals:
         return self._lift(peer, cib)
 
     def lifted(self, peer: str, rc: int, cib: etree._Element) -> list[Effect]:
-        """Ours is newer now; or a change came first, and it has to be tried again."""
+        """Resend the CIB after its epoch was raised, or retry raising it if another change came first."""
         if peer not in self._peers:
             return []
         if rc:
@@ -76,5 +76,5 @@ class Renewals:
 
 
 def _send(peer: str, cib: etree._Element) -> list[Effect]:
-    """Our CIB, and the question what the peer has then."""
+    """Send the CIB to a peer, followed by a request for its resulting version."""
     return [SendPeer(messages.copy_for(peer, cib), peer), SendPeer(messages.greeting(CibVersion.of(cib)), peer)]

@@ -1,4 +1,4 @@
-"""Writing the CIB beside the work: the newest version, until the disk takes it."""
+"""Writing the newest CIB to disk in the background, with retries."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ log = logging.getLogger("cib")
 
 
 class DiskWriter:
-    """Writes the newest document handed to it, one write at a time, away from the event loop.
+    """Writes the newest submitted CIB in a thread, one write at a time.
 
-    What could not be written, on a full disk for instance, is tried again every `retry` seconds until it is: a change
-    that is in effect must not wait for the next one. `on_result(serial, error)` is called after each attempt.
+    A failed write, for example to a full disk, is retried every `retry` seconds without waiting for another change.
+    `on_result(serial, error)` is called after each attempt.
     """
 
     def __init__(
@@ -48,7 +48,7 @@ class DiskWriter:
         self._finishing = self._failing = False
 
     def keep_discarded(self, document: etree._Element) -> None:
-        """Have the next write save this configuration first."""
+        """Queue a configuration that lost a merge, to be saved before the next write."""
         self._discarded.append(copy_tree(document))
 
     def write(self, document: etree._Element, serial: int = 0, *, is_provisional: bool = False) -> None:
@@ -79,7 +79,7 @@ class DiskWriter:
                     await self._wake.wait()
 
     def _written(self, notes: list[Diagnostic], version: CibVersion) -> bool:
-        """Say what there is to say, of a failure that lasts only once; True when the document is on disk."""
+        """Log a write's diagnostics, reporting a persistent failure only once, and return whether it succeeded."""
         failed = any(isinstance(note, CibNotWritten) for note in notes)
         if not (failed and self._failing):
             report(notes)
@@ -89,7 +89,7 @@ class DiskWriter:
         return not failed
 
     async def close(self) -> None:
-        """Wait until everything handed over is written, or was tried once more."""
+        """Wait for pending writes, giving a failing one a last attempt."""
         self._finishing = True
         self._wake.set()
         if self._task is not None:
@@ -97,7 +97,7 @@ class DiskWriter:
 
 
 def report(notes: Iterable[Diagnostic]) -> None:
-    """Log what the storage has to say."""
+    """Log storage diagnostics with their remedies."""
     for note in notes:
         remedy = note.remedy()
         log.log(log_level(_SEVERITY[note.severity]), note.text() + (f"; {remedy}" if remedy else ""))

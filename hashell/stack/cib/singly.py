@@ -1,4 +1,4 @@
-"""The commands of a transaction one by one: nodes of older releases in the cluster know no transactions. Pure."""
+"""Splitting CIB transactions into separate commands for older nodes that do not support them. Pure."""
 
 from __future__ import annotations
 
@@ -9,20 +9,20 @@ from hashell.model.featureset import TRANSACTIONS, kept_feature_set, knows
 from hashell.model.request.apply import CibRequest
 from hashell.model.version import counter
 
-#: What each command takes over from the request.
+# Attributes that each command inherits from the request.
 _ASKED_BY = ("cib_clientid", "cib_clientname", "acl_target", "cib_user", "src")
 
 
 def are_needed(cib: etree._Element, request: etree._Element) -> bool:
-    """Whether a request has to be taken apart in the cluster that has this CIB."""
+    """Return whether the request is a transaction that the cluster's feature set does not support."""
     kept = kept_feature_set(cib.get("crm_feature_set"))
     return request.get("cib_op") == "cib_commit_transact" and not knows(kept, TRANSACTIONS)
 
 
 def commands(request: etree._Element) -> list[etree._Element]:
-    """The commands of a transaction as requests of the same client, which gets the answer to the last one.
+    """Return a transaction's commands as separate requests from the same client. Only the last gets a reply.
 
-    They are those that `perform` would carry out, and no others: a trial with it decides whether they are sent.
+    They must be exactly the commands that `perform` would run, because its dry run decides whether they are sent.
     """
     found = [copy_tree(element) for element in CibRequest.of(request).commands or ()]
     answered = counter(request, "cib_callopt") & (CallOption.SYNC_CALL | CallOption.DISCARD_REPLY)

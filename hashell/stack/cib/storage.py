@@ -1,9 +1,8 @@
-"""The CIB on disk: cib.xml with its signature, and the numbered backups (docs/reference/daemons.md 2.1).
+"""The CIB on disk: cib.xml, its signature and the numbered backups (docs/reference/daemons.md 2.1).
 
-Nothing that was once written completely is lost, whenever the power goes. The order of a save is: the current pair
-is linked as backup `cib-N.raw`, the next number written, then both new files complete under temporary names, then
-two renames. Between the renames the new cib.xml stands beside the old signature; the signature that belongs to it
-still lies there under its temporary name, and loading finds it. Whatever cannot be used is renamed, never removed.
+A power failure never loses a completed write. A save links the current pair as backup `cib-N.raw`, writes the next
+number, writes both new files under temporary names, and renames them. Between the two renames the new cib.xml has the
+old signature, but loading finds the right one under its temporary name. Unusable files are renamed, never deleted.
 """
 
 from __future__ import annotations
@@ -44,7 +43,7 @@ _HEX = frozenset("0123456789abcdef")
 
 
 class CibFileDiagnostic(Diagnostic):
-    """Base of what is said about the files; `file` is the path."""
+    """Base class of diagnostics about CIB files; `file` is the path."""
 
     file: str = ""
     reason: str = ""
@@ -100,9 +99,9 @@ class CibDiscarded(CibFileDiagnostic):
 
 
 class FileLayer(Protocol):
-    """The file operations used, each of them atomic for a reader. Names are relative to the folder.
+    """The file operations of CIB storage, each atomic for readers. Names are relative to the CIB directory.
 
-    All raise OSError; `read` FileNotFoundError for what is not there.
+    All may raise OSError, and `read` raises FileNotFoundError for a missing file.
     """
 
     def names(self) -> list[str]: ...
@@ -116,7 +115,7 @@ class FileLayer(Protocol):
 
 
 class Folder:
-    """The real thing: one directory, made with mode 0750; files belong to `owner` (user id, group id) if given."""
+    """A FileLayer on a real directory, created with mode 0750. Files belong to `owner` (uid, gid) if given."""
 
     def __init__(self, path: Path, owner: tuple[int, int] | None = None) -> None:
         self.path = path
@@ -170,7 +169,7 @@ class Folder:
 
 @dataclass(slots=True)
 class Loaded:
-    """What was found. `status` is 0, or -203 for a document that breaks the schema (it is there all the same)."""
+    """A CIB loaded from disk. `status` is 0, or -203 if the document violates its schema."""
 
     document: etree._Element
     status: int = 0
@@ -179,7 +178,7 @@ class Loaded:
 
 
 class Untouched:
-    """A FileLayer that only looks: another folder's files as they are."""
+    """A read-only FileLayer for inspecting a CIB directory."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
@@ -209,7 +208,7 @@ class Untouched:
 
 
 class CibStorage:
-    """Loads and saves through a FileLayer; `where` is its name in messages."""
+    """Loads and saves the CIB through a FileLayer; `where` is the directory name for messages."""
 
     def __init__(self, files: FileLayer, where: str = "") -> None:
         self._files = files
@@ -219,9 +218,9 @@ class CibStorage:
     # -- loading ---------------------------------------------------------------------------------------------
 
     def load(self, schema: str = HIGHEST_SCHEMA) -> Loaded:
-        """The newest usable CIB, prepared for use: empty status, counters there, no dc-uuid. Never raises.
+        """Load the newest usable CIB, with an empty status, all version counters and no dc-uuid. Never raises.
 
-        `schema` is for a cluster that has none yet.
+        If there is none, return an empty CIB with `schema`.
         """
         notes: list[Diagnostic] = []
         document, source = self._live(notes)
@@ -293,16 +292,16 @@ class CibStorage:
         return None, _LIVE
 
     def _age(self, name: str) -> tuple[int, float, str]:
-        """Sorts backups from new to old: by their numbers, because copying the folder spoils their times.
+        """Return a key that sorts backups newest first, by sequence number because copying changes file times.
 
-        Without a usable cib.last, and for names without a number, the time has to do.
+        The file time is the fallback for unnumbered names or an unusable cib.last.
         """
         number = name.removeprefix("cib-").removesuffix(".raw")
         if not (_LAST_KNOWN.fullmatch(self._last()) and _BACKUP_NUMBER.fullmatch(number)):
             return SERIES, -self._changed_at(name), name
         back = (self._sequence() - 1 - int(number)) % SERIES
         if back == SERIES - 1 and f"cib-{(int(number) + 1) % SERIES}.raw" not in self._names():
-            back = -1  # the series has not come round yet: a save was interrupted before it counted on
+            back = -1  # the series has not wrapped yet: a save was interrupted before updating cib.last
         return back, 0.0, name
 
     def _changed_at(self, name: str) -> float:
@@ -312,7 +311,7 @@ class CibStorage:
             return 0.0
 
     def _signature(self, name: str) -> str | None:
-        """The digest in a signature file; None when there is none. An unreadable one is '' and fits nothing."""
+        """Return the digest in a signature file: None if the file is missing, '' if it is unreadable or malformed."""
         try:
             text = self._files.read(name).decode("ascii", "replace").strip()
         except FileNotFoundError:
@@ -336,10 +335,10 @@ class CibStorage:
     # -- saving ----------------------------------------------------------------------------------------------
 
     def save(self, document: etree._Element, now_text: str = "") -> list[Diagnostic]:
-        """Write the document; returns what there is to say, a CibNotWritten among it when nothing was written.
+        """Write the CIB to disk and return diagnostics, which include CibNotWritten on failure.
 
-        `now_text` becomes cib-last-written when it is not empty. The document itself is not changed. A document that
-        differs from the last one only in its status is not written again: backups are there for configurations.
+        A non-empty `now_text` is stored as cib-last-written; `document` is not modified. The write is skipped if only
+        the status changed, so that backups hold distinct configurations.
         """
         notes: list[Diagnostic] = []
         stored = _stored_form(document, now_text)
@@ -398,7 +397,7 @@ class CibStorage:
         return [self._path(name) for name in self._names() if _DISCARDED_FILE.fullmatch(name)]
 
     def _check_live(self, notes: list[Diagnostic]) -> None:
-        """A live pair that someone else changed is kept under another name before it is replaced."""
+        """Rename cib.xml and its signature before overwriting them if they were modified externally."""
         try:
             data = self._files.read(_LIVE)
         except FileNotFoundError:
@@ -425,7 +424,7 @@ class CibStorage:
         self._files.sync()
 
     def _sequence(self) -> int:
-        """The number of the next backup."""
+        """Return the number of the next backup."""
         text = self._last()
         return int(text) % SERIES if _LAST_KNOWN.fullmatch(text) else 0
 
@@ -437,7 +436,7 @@ class CibStorage:
 
 
 def _parse(data: bytes) -> tuple[etree._Element | None, str]:
-    """The document, or None and why not."""
+    """Parse a CIB file, and return (document, "") or (None, reason)."""
     if not data.strip():
         return None, "the file is empty"
     try:

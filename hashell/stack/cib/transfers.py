@@ -1,12 +1,11 @@
-"""Whole CIBs on their way to a peer, and the changes that overtake them. Pure.
+"""Full CIB transfers between peers, and replay of the changes that overtake them. Pure.
 
-A copy is made at one place in the group's order and arrives at a later one. Whoever took it as it is would lose the
-changes between the two, which all others have. So its sender marks the first place: it announces the copy, and makes
-it when the announcement comes back. Who is to get it keeps the changes from there on, and carries them out on the copy
-before he takes it (docs/reference/daemons.md 2.6).
+A copy is made at one point in the message order and delivered at a later one, so it lacks the changes in between. The
+sender therefore announces the copy and makes it when the announcement is delivered. The receiver records all changes
+from that point, and applies them to the copy before adopting it (docs/reference/daemons.md 2.6).
 
-Not so with a copy that is older than the receiver's CIB, or than one that either knows of: changes that are news to it
-alone would have it pass for the newer one (`meetings.py`).
+Nothing is replayed on a copy older than the receiver's CIB or another that either side knows of, because that could
+make it look newer (`meetings.py`).
 """
 
 from __future__ import annotations
@@ -23,16 +22,16 @@ from hashell.model.version import CibVersion
 from hashell.stack.effects import Effect, SendPeer
 from hashell.stack.wire.cib import messages
 
-#: Changes and announcements that are kept for a sender that hangs. Then its copy is taken as it comes.
+# Maximum changes and announcements buffered for a hung sender. Beyond that, its copy is used without replay.
 _KEPT = 500
-#: Whole CIBs among these: each is carried out on every later copy.
+# Maximum full CIBs among them, because each is replayed on every later copy.
 _KEPT_WHOLE = 4
 
 
 @dataclass(frozen=True, slots=True)
 class _Place:
-    changes: int  #: how many were kept before the announcement
-    least: CibVersion  #: a copy that has less is an old one
+    changes: int  # number of changes buffered before the announcement
+    least: CibVersion  # a copy with a lower version is outdated
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +42,7 @@ class _Due:
 
 
 class Transfers:
-    """The copies that `node` sends, and those that it expects."""
+    """The outgoing and expected full CIB transfers of one node."""
 
     def __init__(self, node: str) -> None:
         self._node = node
@@ -53,13 +52,16 @@ class Transfers:
         self._changes: list[CibRequest] = []
 
     def begin(self, request: etree._Element, requester: str, to: str | None) -> SendPeer:
-        """Our CIB is to go `to` one peer, or to all, as the answer to a request of `requester`."""
+        """Announce a CIB transfer to peer `to`, or to all peers, in reply to a request from `requester`."""
         self._number += 1
         self._due[str(self._number)] = _Due(shallow(request), requester, to)
         return SendPeer(messages.announcement(str(self._number), to), None)
 
     def announced(self, sender: str, announcement: etree._Element, cib: etree._Element, behind: bool) -> list[Effect]:
-        """Here, in the order of the group, `sender` makes a copy. behind: we know of a newer CIB than ours, `cib`."""
+        """Handle a transfer announcement: start recording changes as the receiver, or send `cib` as the sender.
+
+        `behind` means that a newer CIB than `cib` is known.
+        """
         to, number = announcement.get(messages.COPY_FOR), announcement.get(messages.COPY_NUMBER, "")
         if to is None or to.lower() == self._node.lower():
             self._expected[sender, number] = _Place(len(self._changes), CibVersion.of(cib))
@@ -74,18 +76,21 @@ class Transfers:
         return [SendPeer(copy, due.to)]
 
     def keep_of(self, senders: Collection[str]) -> None:
-        """Only these have surely heard the same changes as we have: the copies of others are taken as they come."""
+        """Keep replay data only for `senders`, which are known to have seen the same changes as this node."""
         self._expected = {key: place for key, place in self._expected.items() if key[0] in senders}
         if not self._expected:
             self._changes.clear()
 
     def newer_known(self, version: CibVersion) -> None:
-        """A peer has a CIB of this epoch, which the senders of the copies under way may not know yet."""
+        """Treat expected copies as outdated if they are older than a peer's `version`."""
         least = version._replace(num_updates=0)
         self._expected = {key: replace(place, least=max(place.least, least)) for key, place in self._expected.items()}
 
     def heard(self, element: etree._Element, around: Surroundings) -> CibRequest:
-        """A change of the group as it is to be carried out: a copy with all that has overtaken it."""
+        """Return the request to execute for a change, after replaying missed changes if it is a full copy.
+
+        The request is also recorded for the copies that are still expected.
+        """
         request = CibRequest.of(element)
         place = self._expected.pop((request.source, element.get(messages.COPY_NUMBER)), None)
         if place is not None and element.get(messages.COPY_OLD) is None:

@@ -1,7 +1,7 @@
-"""Whether the XPath of a guest can be evaluated in time: it is tried on a copy, in a process that may be ended.
+"""Limiting the cost of unprivileged clients' XPath expressions through a trial run in a child process.
 
-A short expression can take hours on a CIB of ordinary size (`//*[count(//*) > 0]` looks at every element for each of
-them), and nothing ends an evaluation but the end of its process.
+A short expression can take hours on an ordinary CIB (`//*[count(//*) > 0]` is quadratic), and an evaluation can only be
+stopped by killing its process.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from lxml import etree
 from hashell.model.document import CallOption, nodes_matching, requests_in
 from hashell.model.version import counter
 
-#: Processor time for the expressions of one request.
+# CPU time limit for the expressions of one request.
 SECONDS = 1
 _PATIENCE = 60
 _LOOK_SECONDS = 0.01
@@ -32,7 +32,7 @@ log = logging.getLogger(__name__)
 
 
 def doubtful(request: etree._Element) -> list[str]:
-    """The expressions of a request, and of the transaction in it, that do more than walk down to elements by name."""
+    """Return the XPath expressions in a request or transaction that are more complex than a simple path."""
     found = []
     for command in requests_in(request):
         section = command.get("cib_section") or ""
@@ -49,9 +49,9 @@ def _is_plain(expression: str) -> bool:
 
 
 async def affordable(cib: etree._Element, expressions: list[str]) -> bool:
-    """Whether all of them end in time on this CIB; those that are no XPath end at once.
+    """Return whether the expressions finish within the CPU limit on this CIB. Invalid ones finish at once.
 
-    What cannot be tried, because the system has no process to spare, is not affordable either.
+    Returns False if no child process can be created.
     """
     try:
         pid = os.fork()
@@ -61,7 +61,7 @@ async def affordable(cib: etree._Element, expressions: list[str]) -> bool:
     if pid == 0:
         code = 1
         try:
-            # Held here, the manager's name and its clients' connections would outlive it.
+            # Inherited listening and client sockets would otherwise outlive the daemon.
             os.closerange(0, os.sysconf("SC_OPEN_MAX"))
             signal.signal(signal.SIGALRM, signal.SIG_DFL)
             signal.alarm(_PATIENCE)

@@ -20,18 +20,21 @@ _FAILURES = "^(fail-count|last-failure)-"
 
 @dataclass(slots=True)
 class Value:
-    """The value on one node; `text` None means it is unset. `node_id` is '' until somebody told it."""
+    """An attribute's value on one node. `text` is None if unset, and `node_id` is '' until known."""
 
     host: str
     text: str | None = None
     node_id: str = ""
     is_remote: bool = False
-    untold: bool = False  #: changed since alert agents were told
+    untold: bool = False  # changed since the last alert
 
 
 @dataclass(slots=True)
 class Attribute:
-    """One attribute. `dampening` is in seconds. `changed`: not yet written; `writing`: number of the running write."""
+    """A node attribute with its settings and per-node values.
+
+    `dampening` is in seconds, `changed` means not yet written, and `writing` is the call id of the pending write.
+    """
 
     name: str
     set_type: str = INSTANCE
@@ -46,15 +49,15 @@ class Attribute:
     written: tuple[str, ...] = ()  #: the nodes whose values the last write has set
 
     def forgotten(self) -> list[str]:
-        """The nodes of the last write of which nothing is known any more: they have left since."""
+        """Return the nodes that were part of the last write and have left since."""
         return [host for host in self.written if self.value(host) is None]
 
     def value(self, host: str) -> Value | None:
-        """The entry of a node; names compare without regard to case."""
+        """Return a node's value entry, or None. Node names are case-insensitive."""
         return self.values.get(host.lower())
 
     def entry(self, host: str) -> Value:
-        """The entry of a node, made when it is new."""
+        """Return a node's value entry, creating it if needed."""
         return self.values.setdefault(host.lower(), Value(host))
 
     def text(self, host: str) -> str | None:
@@ -65,8 +68,8 @@ class Attribute:
 class AttributeTable:
     def __init__(self) -> None:
         self._attributes: dict[str, Attribute] = {}
-        self.complete = True  #: False: our node has run on without its manager, and its values could not be had
-        self.resumed = False  #: they were taken over from the CIB
+        self.complete = True  # False if the daemon restarted and could not recover this node's values
+        self.resumed = False  # this node's values were recovered from the CIB
 
     def __iter__(self) -> Iterator[Attribute]:
         return iter(list(self._attributes.values()))
@@ -78,7 +81,7 @@ class AttributeTable:
         return self._attributes.get(name)
 
     def make(self, name: str, source: etree._Element) -> Attribute:
-        """The attribute; a new one takes its settings from the message."""
+        """Return the named attribute, creating it with the settings in message `source` if needed."""
         found = self._attributes.get(name)
         if found is None:
             found = Attribute(
@@ -93,9 +96,9 @@ class AttributeTable:
         return found
 
     def matching(self, pattern: str) -> list[Attribute]:
-        """Attributes whose name the extended regular expression finds; none for one that is not one.
+        """Return the attributes whose name matches an extended regular expression, or none if it is invalid.
 
-        Those by which daemons speak of themselves are nobody else's: a pattern for all does not mean them.
+        The daemons' reserved attributes never match.
         """
         try:
             expression = patterns.extended(pattern)
@@ -104,7 +107,7 @@ class AttributeTable:
         return [found for found in self if found.name not in RESERVED and expression.search(found.name)]
 
     def stays(self, host: str) -> bool:
-        """Whether a node has not been told to stop."""
+        """Return whether the node's `shutdown` attribute is unset or zero."""
         found = self._attributes.get(SHUTDOWN)
         return found is None or found.text(host) in (None, "", "0")
 
@@ -114,15 +117,15 @@ class AttributeTable:
             attribute.values.pop(host.lower(), None)
 
     def names_of(self, host: str) -> list[str]:
-        """The attributes of which a node has a value, or had one."""
+        """Return the names of the attributes that have or had a value on the node."""
         return [attribute.name for attribute in self._attributes.values() if attribute.value(host)]
 
     def hosts(self) -> list[str]:
-        """All nodes that have a value, in the order in which they were first heard of."""
+        """Return all nodes that have a value, in order of first appearance."""
         return list(dict.fromkeys(v.host for a in self._attributes.values() for v in a.values.values()))
 
     def protocol(self) -> int:
-        """The lowest attrd protocol among the nodes known, 0 when none is."""
+        """Return the lowest attrd protocol version among the known nodes, or 0 if there is none."""
         found = self._attributes.get(PROTOCOL)
         texts = [v.text for v in found.values.values()] if found else []
         versions = [integer(text) for text in texts if text and text.isdecimal()]
@@ -130,7 +133,7 @@ class AttributeTable:
 
 
 def seconds(text: str | None) -> float:
-    """A dampening: an interval such as `5s` or plain seconds; what cannot be read is 0."""
+    """Parse a dampening interval such as `5s` or `5` into seconds; return 0 if it is invalid."""
     if not text:
         return 0.0
     span = milliseconds(text)
@@ -138,7 +141,7 @@ def seconds(text: str | None) -> float:
 
 
 def expand(old: str | None, value: str | None) -> str | None:
-    """`value++` and `value+=N` become a number; everything else is as it is."""
+    """Apply `value++` or `value+=N` to the old value; return any other value unchanged."""
     if value == "value++":
         amount = "1"
     elif value is not None and value.startswith("value+="):
@@ -149,7 +152,7 @@ def expand(old: str | None, value: str | None) -> str | None:
 
 
 def failure_pattern(resource: str | None, operation: str | None, interval: str | None) -> str:
-    """The expression for the names of failure attributes; `interval` may be any duration, missing is 0."""
+    """Return a regular expression for the names of failure attributes. `interval` is any duration, by default 0."""
     if not resource:
         return _FAILURES
     prefix = f"{_FAILURES}{re.escape(resource)}#"

@@ -1,4 +1,4 @@
-"""The writes of attributes into the CIB: one transaction an attribute, and not two of one at a time. Pure."""
+"""Writing attributes to the CIB, with at most one pending transaction per attribute. Pure."""
 
 from __future__ import annotations
 
@@ -18,21 +18,21 @@ from hashell.stack.wire.cib.messages import command, transaction
 
 
 class CibWrites:
-    """Writes what stands in `table`, while the CIB manager is there."""
+    """Writes the attributes in `table` while the CIB manager is connected."""
 
     def __init__(self, table: AttributeTable) -> None:
         self._table = table
         self._connected = False
-        self._names: dict[int, str] = {}  #: attributes of the writes that are under way
+        self._names: dict[int, str] = {}  # attribute of each pending write, by call id
         self._last = 0
         self._unplaced: set[str] = set()  #: nodes of values that were not written, as the nodes had no id yet
-        self._question = 0  #: the number of the question which remote nodes there are
-        self._look = 0  #: that of the question for the values of our node
-        self._sweeps = ""  #: the node whose leftovers are to be deleted
-        self._spared: dict[int, tuple[str, list[str]]] = {}  #: by the number of each such deletion: node and names
+        self._question = 0  # call id of the query for remote nodes
+        self._look = 0  # call id of the query for this node's values
+        self._sweeps = ""  # the node whose stale values are to be deleted
+        self._spared: dict[int, tuple[str, list[str]]] = {}  # node and retained names, by call id of the deletion
 
     def connected(self) -> list[Effect]:
-        """Writes that were under way are lost."""
+        """Reset the pending writes, which a reconnect loses, and resume any cleanup of stale values."""
         self._connected = True
         self._names.clear()
         for attribute in self._table:
@@ -43,9 +43,9 @@ class CibWrites:
         self._connected = False
 
     def write(self, attribute: Attribute, ids: Mapping[str, str]) -> list[Effect]:
-        """Bring an attribute into the CIB unless a write of it is under way, which will be followed by another.
+        """Write an attribute to the CIB, unless a write is pending, in which case another follows it.
 
-        `ids` gives the node id of each known node by its name in lower case.
+        `ids` maps lower-case node names to node ids.
         """
         if not self._connected or attribute.writing:
             return []
@@ -67,9 +67,9 @@ class CibWrites:
         return [*asking, *changes(attribute), write]
 
     def sweep(self, host: str, doubted: str = "") -> list[Effect]:
-        """Delete the values of our node of which the table knows nothing; any manager may, not only the writer.
+        """Delete this node's values from the CIB if the table does not know them. Non-writers may do so too.
 
-        An unset value is the writer's to delete, but for that of the attribute `doubted`: the writer has forgotten it.
+        Unset values are left to the writer, except that of the attribute `doubted`, which the writer has forgotten.
         """
         if (attribute := self._table.get(doubted)) and attribute.text(host) is None:
             attribute.values.pop(host.lower(), None)
@@ -83,7 +83,7 @@ class CibWrites:
         return [AskCib(self._last, "cib_delete", path, None, options)]
 
     def swept_too_much(self, number: int, rc: int) -> bool:
-        """Whether this answers the deletion of leftovers, and the node got a new value that it may have met."""
+        """Return whether this reply is for a cleanup that may have deleted a newly set value."""
         host, spared = self._spared.pop(number, ("", []))
         if not host or rc == Rc.ENOTCONN:
             return False
@@ -92,7 +92,7 @@ class CibWrites:
         return self._table.names_of(host) != spared
 
     def ask_for_values(self, host: str) -> Effect:
-        """Ask what the CIB has of our node."""
+        """Query this node's transient attributes in the CIB."""
         self._last += 1
         self._look = self._last
         return AskCib(self._last, "cib_query", values_path(host), None, CallOption.XPATH)
@@ -101,25 +101,25 @@ class CibWrites:
         return number == self._look
 
     def _ask_for_remotes(self) -> list[Effect]:
-        """Who is no member of the ring may be a remote node, and nobody has said so yet."""
+        """Query the CIB for remote nodes, because a name that is not a cluster node may be one."""
         self._last += 1
         self._question = self._last
         return [AskCib(self._last, "cib_query", NAMING, None, CallOption.XPATH | CallOption.NO_CHILDREN)]
 
     def remotes(self, number: int, output: etree._Element | None) -> list[str] | None:
-        """The remote nodes in an answer; None when that is one to something else."""
+        """Return the remote node names in a reply, or None if the reply is for another request."""
         if number != self._question:
             return None
         return names_in([output, *output]) if output is not None else []
 
     def take_placed(self, ids: Mapping[str, str]) -> list[Attribute]:
-        """The attributes of which something was left out because a node had no id, which has one now."""
+        """Return the attributes with values that were skipped for lack of a node id that is now known."""
         placed = self._unplaced & ids.keys()
         self._unplaced -= placed
         return [attribute for attribute in self._table if placed & {host.lower() for host in attribute.values}]
 
     def finished(self, number: int) -> Attribute | None:
-        """The attribute whose write has ended; None when it was not waited for any more."""
+        """Mark a write as finished and return its attribute, or None if the write is no longer tracked."""
         attribute = self._table.get(self._names.pop(number, ""))
         if attribute is None or attribute.writing != number:
             return None
@@ -133,7 +133,7 @@ class CibWrites:
 
 
 def changes(attribute: Attribute) -> list[Effect]:
-    """What alert agents are told: the values that changed since the last write (docs/reference/daemons.md 6.6)."""
+    """Return alerts for the values that changed since the last write (docs/reference/daemons.md 6.6)."""
     effects: list[Effect] = []
     for value in attribute.values.values():
         if value.untold:
@@ -144,9 +144,9 @@ def changes(attribute: Attribute) -> list[Effect]:
 
 
 def write_commands(attribute: Attribute, ids: Mapping[str, str]) -> list[etree._Element]:
-    """The transaction's commands that bring all values of an attribute into the CIB.
+    """Return the transaction commands that write all values of an attribute to the CIB.
 
-    `ids` gives the node id of each known node by lower-case name; values of nodes without one are left out.
+    `ids` maps lower-case node names to node ids. Values of nodes without an id are skipped.
     """
     commands: list[etree._Element] = []
     for value in attribute.values.values():

@@ -47,7 +47,7 @@ from hashell.stack.election.core import Age, Election, ElectionOutcome, Election
 from hashell.stack.wire.attrd.messages import FEATURE_SET_ATTRIBUTE, query_reply
 
 _RETRY_SECONDS = 2.0
-_LONGEST_VALUE = 100_000  #: every node keeps it, and the CIB, which everybody reads as a whole
+_LONGEST_VALUE = 100_000  # limited because every node and every full CIB query carries it
 _CONFIRM_PROTOCOL = 5
 _DAMPENING = "dampening:"
 _SECOND_LOOK = "second look"
@@ -56,8 +56,10 @@ _UPDATES = ("update", "update-both", "update-delay")
 
 
 class AttrdCore:
-    """See the module. `cpu()` gives the process's CPU time as (seconds, microseconds), for elections; `known` the
-    node ids, by name, of all cluster nodes, also of those that are away.
+    """The attribute manager's state machine.
+
+    `cpu()` returns the process's CPU time as (seconds, microseconds), for elections. `known` maps the names of all
+    cluster nodes, including absent ones, to their ids.
     """
 
     def __init__(self, node: str, node_id: str, cpu: Callable[[], Age], known: Mapping[str, str] | None = None) -> None:
@@ -67,7 +69,7 @@ class AttrdCore:
         self.table = AttributeTable()
         self.members: dict[str, str] = {}  #: node id by name of the active members
         self.writer: str | None = None
-        self.stopping = False  #: this daemon ends: nothing but elections concerns it
+        self.stopping = False  # while shutting down, only election messages are handled
         self.election = Election(node_id, node, "attrd", self._reference)
         self._cpu = cpu
         self._writes = CibWrites(self.table)
@@ -85,7 +87,7 @@ class AttrdCore:
         }
 
     def know(self, known: Mapping[str, str]) -> None:
-        """The node list as it is now."""
+        """Update the mapping of configured node names to ids."""
         self.known = {name.lower(): ident for name, ident in known.items()}
 
     def _reference(self, task: str, now: float) -> str:
@@ -93,13 +95,13 @@ class AttrdCore:
         return f"{task}-attrd-{int(now)}-{self._messages - 1}"
 
     def start(self, now: float) -> list[Effect]:
-        """Tell the peers our protocol."""
+        """Broadcast this node's attrd protocol version."""
         return [self._send(messages.protocol_broadcast(self.node, self.node_id))]
 
     # -- clients ---------------------------------------------------------------------------------------------
 
     def client_request(self, client_id: str, request_id: int, element: etree._Element, now: float) -> list[Effect]:
-        """One request of a local client; the element becomes ours."""
+        """Handle a local client's request, taking ownership of `element`."""
         task = element.get("task", "")
         handler = self._handlers.get(task)
         if handler is None:
@@ -115,7 +117,10 @@ class AttrdCore:
         return [self._writes.ask_for_values(self.node)] if now < self._looks_until else []
 
     def _refresh(self, now: float, *, wiped: bool) -> list[Effect]:
-        """Peers have no message for "write again", but whoever wins an election does: the original, too."""
+        """Have all attributes rewritten to the CIB, starting an election if this node's values were `wiped`.
+
+        The protocol has no rewrite request, but an election's winner rewrites everything, in Pacemaker too.
+        """
         busy = self.election.state in (ElectionState.WON, ElectionState.IN_PROGRESS)
         return self._start_election(now) if wiped and self.table.stays(self.node) and not busy else self._write_all()
 
@@ -171,7 +176,7 @@ class AttrdCore:
     # -- peers -----------------------------------------------------------------------------------------------
 
     def peers(self, members: Sequence[tuple[str, str]], now: float) -> list[Effect]:
-        """The active members of the group changed; the lost ones go first."""
+        """Handle a membership change of the process group, processing departures first."""
         before, self.members = self.members, dict(members)
         effects: list[Effect] = []
         for name in before:
@@ -204,10 +209,10 @@ class AttrdCore:
         self.table.drop_host(host)
 
     def peer_message(self, sender: str, element: etree._Element, now: float) -> list[Effect]:
-        """A message of the group, ours included."""
+        """Handle a message from the process group, including this node's own."""
         if element.get("crm_task"):
             active = list(self.members)
-            # Others give way to our vote: if we did to theirs, nobody would write.
+            # Others concede to our vote. If we conceded to theirs too, there would be no writer.
             can_win = self.election.state is ElectionState.IN_PROGRESS or not self._gives_way()
             effects = self.election.message(sender, element, now, self._cpu(), active, can_win=can_win)
             return self._elected(effects, now)
@@ -255,7 +260,7 @@ class AttrdCore:
         return effects
 
     def _apply(self, part: etree._Element, outer: etree._Element, now: float) -> list[Effect]:
-        """One value (or, without a node, the value on all) from a peer."""
+        """Apply one update from a peer: to the named node, or to all nodes if it names none."""
         name = part.get("attr_name") or outer.get("attr_name")
         task = part.get("task") or outer.get("task", "")
         if not name:
@@ -265,7 +270,7 @@ class AttrdCore:
             if task == "update-delay":
                 return [LogLine("error", f"there is no attribute {name} whose dampening could change")]
             attribute = self.table.make(name, part)
-        # Who changes an attribute answers for it, not who made it.
+        # ACLs apply to the user who last changed the attribute, not to its creator.
         attribute.user = part.get("attr_user") or outer.get("attr_user") or attribute.user
         effects: list[Effect] = []
         if task in ("update-both", "update-delay"):
@@ -282,7 +287,7 @@ class AttrdCore:
         return effects + (self._write_later(attribute, now) if changed else [])
 
     def _store(self, attribute: Attribute, host: str, part: etree._Element) -> bool:
-        """Put a value into the table; True when it differs from what was there."""
+        """Store a value in the table, and return whether it changed."""
         value = attribute.entry(host)
         node_id = part.get("attr_host_id") or self.members.get(host, "")
         value.node_id = node_id or value.node_id
@@ -291,7 +296,7 @@ class AttrdCore:
         if (text or "").lower() == (value.text or "").lower() and (text is None) == (value.text is None):
             return False
         value.text = text
-        # Whoever becomes the writer later does not tell of what happened under another.
+        # A later writer must not send alerts for changes made under an earlier one.
         value.untold = self.writer in (None, self.node)
         self._note_change(attribute, host)
         return True
@@ -328,7 +333,7 @@ class AttrdCore:
         return self._send(response)
 
     def _list_arrived(self) -> list[Effect]:
-        """Our own list has reached everybody: correct what was old in it."""
+        """Send the values that changed while this node's sync message was in transit."""
         self._lists_under_way = max(0, self._lists_under_way - 1)
         if self._lists_under_way or not self._changed_meanwhile:
             return []
@@ -364,7 +369,7 @@ class AttrdCore:
         return self.election.state is ElectionState.WON
 
     def _gives_way(self) -> bool:
-        """Whether we leave others to write: this daemon ends, or its node stops and there is one that stays."""
+        """Return whether to concede the writer role: this daemon is exiting, or its node stops while another stays."""
         others = [name for name in self.members if name.lower() != self.node.lower()]
         return self.stopping or (not self.table.stays(self.node) and any(map(self.table.stays, others)))
 
@@ -372,7 +377,7 @@ class AttrdCore:
         return self._elected(self.election.start(now, self._cpu()), now)
 
     def _elected(self, effects: Sequence[Effect], now: float) -> list[Effect]:
-        """The election's effects in our terms."""
+        """Act on an election's outcome, and pass its other effects through."""
         result: list[Effect] = []
         for effect in effects:
             if not isinstance(effect, ElectionOutcome):
@@ -404,7 +409,7 @@ class AttrdCore:
 
     def _write_all(self) -> list[Effect]:
         effects: list[Effect] = []
-        # By the last one the DC tells that all are there.
+        # The feature set goes last, because the DC takes it as proof that all are written.
         for attribute in sorted(self.table, key=lambda attribute: attribute.name == FEATURE_SET_ATTRIBUTE):
             attribute.changed = True
             effects += self._write(attribute)
@@ -421,7 +426,7 @@ class AttrdCore:
         return {**self._remotes, **self.known, **{name.lower(): ident for name, ident in self.members.items()}}
 
     def _write_placed(self) -> list[Effect]:
-        """Write what was left out because its node had no id, as far as it has one now."""
+        """Write the values that were skipped for lack of a node id that is now known."""
         effects: list[Effect] = []
         for attribute in self._writes.take_placed(self._ids()):
             if self._is_writer():
@@ -430,7 +435,7 @@ class AttrdCore:
         return effects
 
     def cib_connected(self, now: float) -> list[Effect]:
-        """The writer writes everything."""
+        """Resume CIB writes after a connect, rewriting all attributes if this node is the writer."""
         return self._writes.connected() + (self._write_all() if self._is_writer() else [])
 
     def cib_lost(self, now: float) -> list[Effect]:
@@ -438,7 +443,7 @@ class AttrdCore:
         return []
 
     def cib_reply(self, call_id: int, rc: int, output: etree._Element | None, now: float) -> list[Effect]:
-        """A transaction ended with this code, or the CIB manager answers a question."""
+        """Handle the CIB manager's reply to a write or query."""
         if (remotes := self._writes.remotes(call_id, output)) is not None:
             self._remotes = {name.lower(): name for name in remotes}
             return self._write_placed()
@@ -471,7 +476,7 @@ class AttrdCore:
         return effects + (self._refresh(now, wiped=True) if resuming.has_deleted(self.table, self.node, found) else [])
 
     def timer(self, name: str, now: float) -> list[Effect]:
-        """A timer ran out: an election, a dampening, or that for a second look at the values of our node."""
+        """Handle the expiry of the election timer, a dampening timer or the recheck of this node's values."""
         if name == _SECOND_LOOK:
             return [self._writes.ask_for_values(self.node)]
         if name == ELECTION_TIMER:
@@ -483,7 +488,7 @@ class AttrdCore:
         return self._write_or_elect(attribute, now)
 
     def shutdown(self, now: float) -> list[Effect]:
-        """Nothing is left to do but to be quiet."""
+        """Stop processing attribute updates and cancel the election timer."""
         self.stopping = True
         return [CancelTimer(ELECTION_TIMER)]
 
@@ -491,7 +496,7 @@ class AttrdCore:
         return SendPeer(messages.stamp(element, int(self.election.state), confirm), to)
 
     def check_invariants(self) -> None:
-        """Raises AssertionError when the state contradicts itself."""
+        """Raise AssertionError if the attribute manager's state is inconsistent."""
         self.election.check_invariants()
         self._writes.check_invariants()
         assert not self._is_writer() or self.writer == self.node, "writer and election disagree"

@@ -1,4 +1,4 @@
-"""The attribute manager's process: the endpoint `attrd`, the group `attrd` and the CIB, around `AttrdCore`."""
+"""The attribute manager daemon: connects `AttrdCore` to IPC clients, the process group `attrd` and the CIB."""
 
 from __future__ import annotations
 
@@ -30,7 +30,10 @@ log = logging.getLogger("attrd")
 
 
 async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
-    """Serve until `stop` is set; returns the exit code. Raises HashellError when the node list cannot be used."""
+    """Run the attribute manager until `stop` is set, and return the exit code.
+
+    Raises HashellError if the node list is unusable.
+    """
     return await AttrdDaemon(settings, stop).run()
 
 
@@ -87,7 +90,7 @@ class AttrdDaemon(Daemon[AttrdCore]):
         self.perform(self.core.cib_reply(call_id, reply.rc, reply.output, self.now()))
 
     async def _end_former_life(self) -> None:
-        """Take over the node's values when only this manager had died; else delete them, done when all nodes have."""
+        """Recover this node's attributes from the CIB if only this daemon restarted; otherwise delete them."""
         path, core = resuming.values_path(self.link.name), self.core
         core.table.complete, tries = not self.settings.resumes, resuming.TRIES
         while True:
@@ -126,5 +129,5 @@ class AttrdDaemon(Daemon[AttrdCore]):
 
     def peers(self, members: list[Peer], joined: list[Peer], left: list[Peer]) -> None:
         self.core.know(self._known())
-        # A node that came before the node list told of it is told again with its name.
+        # A node that joins before it is in the node list is reported again once its name is known.
         self.perform(self.core.peers([(peer.name, peer.xml_id) for peer in members if peer.name], self.now()))

@@ -14,7 +14,7 @@ LEFTOVER = "hashell_leftover"
 
 
 def stamp(element: etree._Element, state: int, confirm: bool = False) -> etree._Element:
-    """What every message to peers carries at its end; `state` is the sender's election state."""
+    """Append the attributes that every peer message carries; `state` is the sender's election state."""
     for name, value in (
         ("t", "attrd"),
         ("attr_version", PROTOCOL),
@@ -28,7 +28,7 @@ def stamp(element: etree._Element, state: int, confirm: bool = False) -> etree._
 
 
 def protocol_broadcast(host: str, node_id: str) -> etree._Element:
-    """Tells the peers which protocol we speak, as a private attribute."""
+    """Build the update that announces this node's protocol version as a private attribute."""
     element = etree.Element("attrd_broadcast_protocol", t="attrd", src="pacemaker-attrd", task="update")
     for name, value in (
         ("attr_name", PROTOCOL_NAME),
@@ -42,7 +42,7 @@ def protocol_broadcast(host: str, node_id: str) -> etree._Element:
 
 
 def sync_response(attributes: list[Attribute]) -> etree._Element:
-    """All values of the attributes."""
+    """Build a sync message with all values of the given attributes."""
     element = etree.Element("attrd_peer_sync", task="sync-response")
     for attribute in attributes:
         for value in attribute.values.values():
@@ -51,7 +51,7 @@ def sync_response(attributes: list[Attribute]) -> etree._Element:
 
 
 def sync_response_without(attributes: list[Attribute], known: Container[tuple[str, str]]) -> etree._Element:
-    """The values that are set and not `known`, which has names of attributes with those of nodes in lower case."""
+    """Build a sync message with the set values whose (attribute, lower-case node name) is not in `known`."""
     element = etree.Element("attrd_peer_sync", task="sync-response")
     for attribute in attributes:
         for host, value in attribute.values.items():
@@ -61,12 +61,12 @@ def sync_response_without(attributes: list[Attribute], known: Container[tuple[st
 
 
 def leftover(attribute: Attribute) -> etree._Element:
-    """Tells a node that the CIB may have a value of it that no manager knows. To the original it is an empty list."""
+    """Build a notice that the CIB may hold a stale value of the recipient. Pacemaker sees an empty sync message."""
     return etree.Element("attrd_peer_sync", {"task": "sync-response", LEFTOVER: attribute.name})
 
 
 def entry(attribute: Attribute, value: Value) -> etree._Element:
-    """One value with all settings of its attribute."""
+    """Build the sync entry for one value, including its attribute's settings."""
     element = etree.Element("attrd_add_value_xml", attr_name=attribute.name, attr_set_type=attribute.set_type)
     settings = {
         "attr_set": attribute.set_id or None,
@@ -84,7 +84,7 @@ def entry(attribute: Attribute, value: Value) -> etree._Element:
 
 
 def own_value(attribute: Attribute, host: str, node_id: str, text: str | None) -> etree._Element:
-    """What we say to a peer that is wrong about our node."""
+    """Build the update that corrects a peer's value for this node."""
     element = entry(attribute, Value(host, text, node_id))
     element.tag = "op"
     element.set("task", "update")
@@ -92,7 +92,7 @@ def own_value(attribute: Attribute, host: str, node_id: str, text: str | None) -
 
 
 def confirmation(call_id: str) -> etree._Element:
-    """Tells the sender of an update with a sync point that it was applied here."""
+    """Build the message that confirms an update with a sync point to its sender."""
     element = etree.Element("attrd_send_confirmation", task="confirm", src="pacemaker-attrd")
     element.set("call-id", call_id)
     return element

@@ -1,15 +1,14 @@
-"""What the CIB has of an attribute manager's former life. Pure.
+"""Recovering or deleting the attributes that a previous attribute manager left in the CIB. Pure.
 
-One that is started again alone takes over the values of its node. Its peers forget them when it dies, and without them
-a rule on a ping attribute moves a service that is well. The original loses them. What was private, and dampening, is
-lost here, too. What the former one had sent last may reach the CIB later than that, the more so while the ring waits
-for a lost node. So the new one looks a second time, when it has been among its peers for a moment, and when its CIB is
-replaced soon after: that may have lacked a change since a join, until the primary compared the copies. What comes
-later is from somebody's old copy.
+If only the daemon restarts, it recovers its node's values, which the peers dropped when it died. Otherwise a rule on a
+ping attribute would move a healthy resource, as it does in Pacemaker. Private attributes and dampening are still lost.
+The predecessor's last updates may reach the CIB late, especially during a membership change. So the CIB is read again
+shortly after joining, and if it is replaced soon afterwards, as it may have lacked a change until the primary compared
+digests. Values that appear later come from a stale copy.
 
-One that starts with its node deletes them, but perhaps only from a CIB that the cluster's is going to replace. The DC
-deletes them there when the node is lost, unless it is lost itself just then. So what is still there when the node joins
-is deleted once more: an old promotion score would have a replica promoted that has missed everything since.
+If the whole node starts, the values are deleted, but possibly from a CIB that the cluster's will replace. The DC
+deletes a lost node's values unless it is lost at the same time. They are therefore deleted again at the join, because
+an old promotion score could promote an outdated replica.
 """
 
 from __future__ import annotations
@@ -21,28 +20,25 @@ from lxml import etree
 from hashell.model.xmltext import literal
 from hashell.stack.attrd.attributes import INSTANCE, UTILIZATION, Attribute, AttributeTable
 
-#: How often a manager asks for the values of its node, and the seconds in between. A node that has joined always has
-#: some, but a CIB manager that was started anew just now has them only when it has heard its peers.
+# Attempts to read this node's values, and the seconds between them. A joined node always has some, but a newly
+# restarted CIB manager must first synchronize with its peers.
 TRIES, PAUSE = 20, 0.1
 SECOND_LOOK, LAST_LOOK = 2.0, 60.0  #: seconds after it has joined
 
 
 def values_path(host: str) -> str:
-    """The XPath of all that the CIB has of a node's transient attributes."""
+    """Return the XPath of a node's transient attributes."""
     return f"//node_state[@uname='{host}']/transient_attributes"
 
 
 def leftovers_path(host: str, names: Iterable[str]) -> str:
-    """The XPath of a node's values that have none of these names."""
+    """Return the XPath of a node's transient attributes other than `names`."""
     spared = literal("|".join(("", *names, "")))  # thousands of predicates are more than an XPath can have
     return f"{values_path(host)}/*/nvpair[not(contains({spared}, concat('|', @name, '|')))]"
 
 
 def take_over(table: AttributeTable, host: str, node_id: str, found: etree._Element) -> list[Attribute]:
-    """Put the values of the node, as `values_path` finds them, into the table, unless that knows better.
-
-    Returns the attributes that got one.
-    """
+    """Add the node's values from the CIB to the table, keeping existing entries; return the affected attributes."""
     table.complete = table.resumed = True
     taken = []
     for kind in (INSTANCE, UTILIZATION):
@@ -61,6 +57,9 @@ def take_over(table: AttributeTable, host: str, node_id: str, found: etree._Elem
 
 
 def has_deleted(table: AttributeTable, host: str, found: etree._Element) -> bool:
-    """Whether one of those values is unset in the table: to delete what no manager knew was no change to write."""
+    """Return whether a value found in the CIB is unset in the table.
+
+    Deleting a value that no attribute manager knew does not count as a change, so it was never written.
+    """
     attributes = (table.get(pair.get("name", "")) for pair in found.iter("nvpair"))
     return any(each is not None and each.dampening <= 0 and each.text(host) is None for each in attributes)

@@ -1,4 +1,4 @@
-"""A client's update as it is broadcast: one for each attribute, with a node, and with increments worked out. Pure."""
+"""Expanding a client's attribute update for broadcast: resolving patterns, the node and increments. Pure."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from hashell.stack.attrd.attributes import AttributeTable, expand
 def to_broadcast(
     part: etree._Element, table: AttributeTable, node: str, ids: Mapping[str, str]
 ) -> list[etree._Element]:
-    """The updates for one part of a request, which names an attribute or has a pattern; the element becomes ours.
+    """Return one update per attribute that `part` names or matches, taking ownership of the element.
 
-    `node` is meant where it names none. `ids` gives the node id of each known node by its name in lower case.
+    `node` is the default node, and `ids` maps lower-case node names to node ids.
     """
     updates = _by_pattern(part, table) if part.get("attr_regex") else [part]
     return [_localised(update, table, node, ids) for update in updates]
@@ -37,7 +37,7 @@ def _localised(update: etree._Element, table: AttributeTable, node: str, ids: Ma
         host = node
         update.set("attr_host", host)
     if ident := ids.get(host.lower()):
-        update.set("attr_host_id", ident)  # whatever the client takes for it
+        update.set("attr_host_id", ident)  # overrides any id from the client
     attribute = table.get(update.get("attr_name", ""))
     value = expand(attribute.text(host) if attribute else None, update.get("attr_value"))
     if value is not None:

@@ -14,7 +14,7 @@ class _Waiter:
 
 
 class Waitlist:
-    """Numbered waiters; methods that end a wait return (client id, request id)."""
+    """The clients waiting for a sync point, by call id. Methods that end a wait return (client id, request id)."""
 
     def __init__(self) -> None:
         self._waiters: dict[str, _Waiter] = {}
@@ -26,14 +26,14 @@ class Waitlist:
         return self._last
 
     def applied(self, call: str) -> tuple[str, int] | None:
-        """The update came back to us."""
+        """End the wait for a `local` sync point once the update is applied on this node."""
         waiter = self._waiters.get(call)
         if waiter is None or waiter.point != "local":
             return None
         return self._end(call)
 
     def confirmed(self, call: str, node: str) -> tuple[str, int] | None:
-        """A node has applied it."""
+        """Record a node's confirmation, and end the wait if it was the last one."""
         waiter = self._waiters.get(call)
         if waiter is None:
             return None
@@ -41,7 +41,7 @@ class Waitlist:
         return None if waiter.missing else self._end(call)
 
     def peer_lost(self, node: str) -> list[tuple[str, int]]:
-        """A node that left need not confirm any more."""
+        """Stop expecting confirmations from a departed node, and return the waits that this ends."""
         ended = []
         for call in list(self._waiters):
             if self._waiters[call].point == "cluster" and node in self._waiters[call].missing:

@@ -1,13 +1,12 @@
-"""The election of one node of a group: the designated controller of crmd, the writer of attrd.
+"""Leader election within a process group: the DC in crmd, and the writer in attrd.
 
-Theory (docs/reference/daemons.md 3.3). A candidate broadcasts a *vote* with its round number and the CPU time
-its process has used. Each receiver compares itself with the candidate: whoever loses answers with a directed
-*no-vote*, whoever wins starts an election of its own. A candidate whose own vote and one no-vote of every other
-active member have come in has won. The lower feature set wins, then the higher CPU time, then the name that sorts
-first. A node that lost less than two seconds ago does not challenge again, so that a join storm settles.
+A candidate broadcasts a *vote* with its round number and its process's CPU time (docs/reference/daemons.md 3.3). A
+worse receiver replies with a *no-vote*, and a better one starts its own election. A candidate wins once it has its own
+vote and a no-vote from every other active member. The lower feature set wins, then the higher CPU time, then the name
+that sorts first. A node that lost less than two seconds ago does not challenge, so that a join storm settles.
 
-The class knows neither timers nor the group: time, CPU time and the active members are arguments, messages and
-results are effects. `SetTimer("election", …)` must come back through `timeout()`.
+There is no I/O: time, CPU time and members are arguments, and messages and results are effects. The caller must call
+`timeout()` when the `election` timer expires.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ from hashell.model.version import FEATURE_SET
 from hashell.stack.effects import CancelTimer, Effect, LogLine, SendPeer, SetTimer
 from hashell.stack.wire.pacemaker.envelope import Envelope
 
-#: The name under which the election's one timer is asked for.
+# Name of the election timeout timer.
 TIMER = "election"
 _DAMPENING = 2.0
 _AGE_CACHE = 2.0
@@ -42,7 +41,7 @@ class ElectionState(IntEnum):
 
 
 class Outcome(StrEnum):
-    """What a vote led to: `CHALLENGE` asks the owner to start an election of its own."""
+    """The result of a vote for this node. `CHALLENGE` means that it should start its own election."""
 
     WON = "won"
     LOST = "lost"
@@ -51,14 +50,14 @@ class Outcome(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class ElectionOutcome(Effect):
-    """The election was decided for the local node, or a challenge is due. `by` is the node that decided it."""
+    """Reports that this node won, lost or should challenge. `by` is the node whose vote decided it."""
 
     outcome: Outcome
     by: str
 
 
 def version_key(version: str) -> tuple[int, ...]:
-    """A feature set as numbers; a missing component is lower than any, one that is no number counts as 0."""
+    """Return a sort key for a feature set. A missing component sorts lowest, and a non-numeric one counts as 0."""
     return tuple(max(0, integer(part)) for part in version.split("."))
 
 
@@ -107,9 +106,9 @@ class Election:
     def message(
         self, sender: str, vote: etree._Element, now: float, cpu: Age, active: Sequence[str], *, can_win: bool = True
     ) -> list[Effect]:
-        """Count a vote or no-vote of `sender`; `active` are the names of the active members.
+        """Process a vote or no-vote from `sender`; `active` are the names of the active members.
 
-        With `can_win` false (controller starting, attrd shutting down) every candidate is let through.
+        If `can_win` is false (controller starting, attrd shutting down), this node concedes to every candidate.
         """
         owner, number = vote.get("election-owner", ""), vote.get("election-id", "")
         if vote.get("crm_task") not in ("vote", "no-vote") or not owner or integer(number, -1) < 0:
@@ -126,11 +125,11 @@ class Election:
             return self._lose(sender, owner, number, now)
         if self._lost_at is None or not 0 <= now - self._lost_at < _DAMPENING:
             return [ElectionOutcome(Outcome.CHALLENGE, sender)]
-        # Giving way for a while does not make that while longer: else all could give way to each other for ever.
+        # Conceding must not extend the dampening, or nodes could concede to each other forever.
         return self._lose(sender, owner, number, now, again=True)
 
     def check(self, active: Sequence[str]) -> list[Effect]:
-        """Decide anew whether all active members have answered, after the membership changed."""
+        """Win the election if all active members have voted. Call after a membership change."""
         if self.state is not ElectionState.IN_PROGRESS or not active:
             return []
         if sum(1 for name in active if name in self.voted) < len(active):
@@ -138,14 +137,16 @@ class Election:
         return self._win()
 
     def timeout(self) -> list[Effect]:
-        """The election timer fired: the candidate takes the office."""
+        """Declare this node the winner when its election times out."""
         if self.state is not ElectionState.IN_PROGRESS:
             return []
         return [LogLine("warning", "election timed out: taking the office"), *self._win()]
 
     def peer_lost(self, name: str, *, was_owner: bool) -> None:
-        """Forget the vote of a peer that left. Losing the office holder ends dampening, and so does losing whom we gave
-        way to last: it may not have taken the office, and if all others gave way to it too, nobody would."""
+        """Forget a departed peer's vote, and end dampening if it was the leader or the last node we conceded to.
+
+        That node may not have won yet. If all others conceded to it too, there would be no leader.
+        """
         self.voted.pop(name, None)
         if name == self._lost_to:
             self._lost_at = None
@@ -194,7 +195,7 @@ class Election:
         return [CancelTimer(TIMER), SendPeer(answer, sender), ElectionOutcome(Outcome.LOST, sender)]
 
     def _sampled(self, now: float, cpu: Age) -> Age:
-        """The CPU time, kept for two seconds after the last use so that one election sees one value."""
+        """Return the CPU time, cached until two seconds after its last use so that one election sees one value."""
         if self._age_read is None or not 0 <= now - self._age_read <= _AGE_CACHE:
             self._age = cpu
         self._age_read = now
@@ -213,6 +214,6 @@ class Election:
         ).element(extra={"election-owner": owner, "election-id": number})
 
     def check_invariants(self) -> None:
-        """Raises AssertionError when the state contradicts itself."""
+        """Raise AssertionError if the election state is inconsistent."""
         assert self.state is ElectionState.IN_PROGRESS or not self.voted, "votes outside a running election"
         assert self.state is not ElectionState.IN_PROGRESS or self.round > 0, "running election without a round"

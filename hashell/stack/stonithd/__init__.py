@@ -1,1 +1,1 @@
-"""The fencer: it knows the fence devices and has nodes fenced."""
+"""The fencer, which manages fence devices and fences nodes."""

@@ -1,4 +1,4 @@
-"""Clients of the fencer and their commands that are still to be answered. Pure."""
+"""The fencer's IPC clients and their pending commands. Pure."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from hashell.stack.wire.stonithd.operation import Outcome
 
 @dataclass
 class Caller:
-    """One client; `wanted` are the notifications it asked for. `privileged`: of root or the cluster's own user."""
+    """A fencer client. `wanted` lists its subscriptions; `privileged` means root or the cluster user."""
 
     id: str
     pid: int
@@ -23,7 +23,7 @@ class Caller:
     wanted: tuple[str, ...] = ()
 
     def subscribe(self, request: etree._Element) -> None:
-        """Take notice of the kind of notification that a request switches on or off."""
+        """Subscribe to or unsubscribe from the notification type named in the request."""
         wanted = [kind for kind in self.wanted if kind != request.get("st_notify_deactivate")]
         if (kind := request.get("st_notify_activate")) and kind not in wanted:
             wanted.append(kind)
@@ -46,13 +46,13 @@ class Callers:
         return self._known.get(client)
 
     def notify(self, kind: str, outcome: Outcome, data: etree._Element | None) -> list[Effect]:
-        """Tell those who asked for this kind of notification."""
+        """Send a notification to the clients subscribed to its type."""
         event = client_notification(kind, outcome, data)
         return [SendEvent(caller.id, event) for caller in self._known.values() if kind in caller.wanted]
 
 
 def timeout_events(calls: Sequence[Call], seconds: int) -> list[Effect]:
-    """Tell those who do not wait for a reply alone how long their command may take from now."""
+    """Return events that tell asynchronous callers the remaining timeout of their command."""
     effects: list[Effect] = []
     for call in calls:
         if not call.options & CallOption.SYNC:

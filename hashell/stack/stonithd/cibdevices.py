@@ -1,4 +1,4 @@
-"""What the CIB says about fencing for this node: devices it may use, levels, attributes and ids of nodes. Pure."""
+"""Reading this node's fencing configuration from the CIB: devices, levels, node attributes and ids. Pure."""
 
 from __future__ import annotations
 
@@ -32,17 +32,20 @@ _WHOLE = ("/cib", "/cib/configuration")
 
 @dataclass
 class FencingConfiguration:
-    """Names of nodes are in lower case but for those in `levels` and `nodeids`; `stay_off` are the devices, also
-    those that this node may not use, whose reboot is configured as `off`."""
+    """The fencing configuration as it applies to one node.
+
+    Node names are lower-case, except in `levels` and `nodeids`. `stay_off` lists all devices that map reboot to `off`,
+    including those that this node may not use.
+    """
 
     devices: list[DeviceSpec] = field(default_factory=list)
     stay_off: frozenset[str] = frozenset()
     levels: list[tuple[LevelKey, int, list[str]]] = field(default_factory=list)
     attributes: dict[str, dict[str, str]] = field(default_factory=dict)
     nodeids: dict[str, str] = field(default_factory=dict)
-    waiting_ms: int = 0  #: for a node that fences itself
+    waiting_ms: int = 0  # time to wait for watchdog self-fencing
     have_watchdog: bool = False
-    self_fencing: frozenset[str] | None = None  #: the nodes that do, None for all
+    self_fencing: frozenset[str] | None = None  # nodes that self-fence; None for all
 
 
 def concerns_fencing(notification: etree._Element) -> bool:
@@ -59,7 +62,7 @@ def concerns_fencing(notification: etree._Element) -> bool:
 
 
 def read_configuration(cib: etree._Element, local: str, wall: float) -> FencingConfiguration:
-    """Fencing as configured, seen from node `local` at `wall` (epoch seconds). The CIB is not changed."""
+    """Return the fencing configuration for node `local` at `wall` (epoch seconds), without modifying the CIB."""
     copy = deepcopy(cib)
     status = copy.find("status")
     if status is not None:
@@ -106,7 +109,7 @@ def _read_devices(cib: etree._Element, local: str, wall: float, found: FencingCo
 
 
 def _device(ws: WorkingSet, rsc: Resource, local: str) -> DeviceSpec | None:
-    """The device as this node may use it, if it may."""
+    """Return the device's definition for this node, or None if the node may not use it."""
     if (node := place(rsc, local)) is None:
         return None
     from hashell.stack.pengine.operations.parameters import parameters

@@ -46,7 +46,7 @@ _UNKNOWN = 76
 
 
 class Fencer(Operations):
-    """`local` is this node's name; `told` is what the fencer before us kept (KeepTold)."""
+    """The fencer of node `local`. `told` holds the watchdog timeouts that its predecessor saved (`KeepTold`)."""
 
     def __init__(
         self, local: str, told: Mapping[str, int | None] = MappingProxyType({}), process: Process | None = None
@@ -83,12 +83,12 @@ class Fencer(Operations):
         return []
 
     def client_closed(self, client: str, at: Moment) -> list[Effect]:
-        """A client is gone; what it asked for goes on."""
+        """Forget a disconnected client. Its operations continue."""
         self._clients.closed(client)
         return []
 
     def client_request(self, client: str, request_id: int, element: etree._Element, at: Moment) -> list[Effect]:
-        """One message of a client."""
+        """Handle a request from a local client."""
         known = self._clients.get(client)
         if known is None:
             return [LogLine("warning", f"request of the unknown client {client} ignored")]
@@ -114,7 +114,7 @@ class Fencer(Operations):
     # --- configuration
 
     def configure(self, found: FencingConfiguration, now: float) -> list[Effect]:
-        """What the CIB says now."""
+        """Apply the current fencing configuration from the CIB."""
         self.nodes.update_from_cib(found.nodeids)
         self.topology.replace_cib(found.levels)
         self.topology.attributes = dict(found.attributes)
@@ -129,15 +129,15 @@ class Fencer(Operations):
         return self.table.replace_cib([*self._configured, *([own] if own else [])], now)
 
     def watchdog(self, resets_in: int, at: Moment, *, guarded: bool) -> list[Effect]:
-        """What resets this node, looked at again and again: the milliseconds after which it is reset, 0 for never.
+        """Update the local watchdog state, announce changes, and leave the cluster if that state is unsafe.
 
-        `guarded`: sbd runs here, or we keep the watchdog.
+        `resets_in` is the watchdog timeout in milliseconds, 0 for none. `guarded` means that sbd or hashell feeds it.
         """
         selves, effects = self._selves, list[Effect]()
         if resets_in != selves.resets_in:
             selves.resets_in = resets_in
             effects = [*self._replace_devices(at.now), self._greeting()]
-        # A watchdog of our own is not armed without the majority, and nothing runs here then.
+        # hashell's own watchdog is not armed without quorum, and no resources run here then.
         if selves.must_leave(self._members, at.now, guarded=guarded or not self._quorate):
             effects.append(MustLeave())
         return effects
@@ -163,7 +163,7 @@ class Fencer(Operations):
 
         def send(answer: etree._Element) -> list[Effect]:
             if not client.privileged:
-                etree.strip_elements(answer, "attributes")  # passwords, which access rules may keep from this user
+                etree.strip_elements(answer, "attributes")  # they include passwords, which ACLs may hide from this user
             return [self._answer(call, answer)]
 
         return self._execution.list_devices(call.element, action, target, at, send)
@@ -216,7 +216,7 @@ class Fencer(Operations):
         return self._carry_out(op, call)
 
     def _is_here(self, node: str) -> bool:
-        """Whether a node is on for certain: its ring daemon or its fencer is heard."""
+        """Return whether a node is certainly running, as a member of the cluster or of the fencers' group."""
         return node in self._ring or self._is_member(node)
 
     def _is_member(self, node: str) -> bool:
@@ -225,7 +225,7 @@ class Fencer(Operations):
     # --- peers
 
     def hear_ring(self, nodes: Sequence[str], *, quorate: bool = True) -> list[Effect]:
-        """The names of the nodes in the ring, whether a fencer runs there or not, and whether they are the majority."""
+        """Handle a change of cluster membership or quorum. `nodes` includes members without a fencer."""
         early = [drive for drive in self._drives.values() if drive.resetting and not self._is_excluded(drive.op.target)]
         self._quorate = quorate
         self._ring.hear(nodes)
@@ -254,7 +254,7 @@ class Fencer(Operations):
         at: Moment,
         resumed: Sequence[str] = (),
     ) -> list[Effect]:
-        """The fencers of the cluster by node name; those `resumed` have joined as the processes that had left."""
+        """Handle a membership change of the fencers' group. The `resumed` fencers rejoined without restarting."""
         before, self._members = self._members, list(members)
         for name in left:
             self._ring.fencer_left(name)
@@ -280,7 +280,7 @@ class Fencer(Operations):
         return effects
 
     def peer_message(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
-        """A message of a fencer, perhaps our own."""
+        """Handle a message from a fencer, possibly this one."""
         op = element.get("st_op") or ""
         if element.tag == "st-reply":
             if op == "st_notify" or element.get("t") == "st_notify":
@@ -325,7 +325,7 @@ class Fencer(Operations):
         return self._execution.query(element, at, lambda answer: [SendPeer(answer, sender)])
 
     def _peer_fence(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
-        """The owner tells us to do it."""
+        """Execute a fencing action that the operation's owner delegated to this node."""
         if self._process.came_after(element.get(messages.MARK)):
             return [SendPeer(messages.execution_reply(element, "", ANEW), sender)]
         op = self.history.ops.get(element.get("st_remote_op") or "")
@@ -334,7 +334,7 @@ class Fencer(Operations):
         return self._execution.fence(element, op, at, lambda answer: [SendPeer(answer, sender)])
 
     def _peer_relay(self, sender: str, element: etree._Element, at: Moment) -> list[Effect]:
-        """A node asks us to fence it: own the operation under an id of our own."""
+        """Take ownership, under a new id, of a peer's request to fence that peer itself."""
         inner = find_data(element, "st_target")  # Pacemaker passes its client's request on as it is
         data = element if inner is None else inner
         target, action = data.get("st_target") or "", data.get("st_device_action") or ""
@@ -368,12 +368,12 @@ class Fencer(Operations):
         op.outcome = messages.read_outcome(data)
         by_hand = data.get("st_delegate") == A_HUMAN
         if by_hand and op.target.lower() != self.local.lower() and self._is_member(op.target):
-            # A peer of another make believes it. The ring is not asked: its news come on a way of their own, perhaps
-            # behind this message, and then the DC alone would not take what all others did.
+            # Pacemaker accepts such a confirmation. Cluster membership is not checked, because its updates arrive
+            # separately and possibly later, so the DC alone might reject what all others accepted.
             op.outcome = not_off(op.target)
         op.state = State.DONE if op.outcome.ok else State.FAILED
         op.delegate = data.get("st_delegate") or op.delegate
-        # We have not followed the target since we gave up, unless we are it.
+        # Since the operation was abandoned, the target's restarts were not tracked, unless it is this node.
         if op.completed and (op.target.lower() != self.local.lower() or op.arrival is None):
             return self._clients.notify("st_notify_history", SUCCESS, None)
         if op.outcome.ok and op.outcome != ALREADY and not by_hand:
@@ -386,7 +386,7 @@ class Fencer(Operations):
         data = find_data(call.element, "st_target")
         target = (data.get("st_target") or "") if data is not None else ""
         if call.options & CallOption.CLEANUP:
-            self.history.clean(target)  # whoever has the answer may look before the group has told it
+            self.history.clean(target)  # the client may query the history before the broadcast returns
             message = historysync.cleanup_message(target)
             return [self._answer(call, messages.reply(call.element, SUCCESS)), SendPeer(message)]
         if call.options & CallOption.BROADCAST:
@@ -413,7 +413,7 @@ class Fencer(Operations):
         self._announced.update(dict.fromkeys(op.id for op in tell))
         effects: list[Effect] = [SendPeer(historysync.broadcast_message(tell))] if tell else []
         for op in merged.closed:
-            if op.id in self._drives:  # others wait for our word
+            if op.id in self._drives:  # peers wait for the owner's result
                 effects.append(SendPeer(messages.fence_broadcast(op)))
             effects += self._finish(op, op.completed or at.wall)
         if merged.changed:
@@ -423,11 +423,11 @@ class Fencer(Operations):
     # --- agents and timers
 
     def agent_ended(self, run: int, result: FenceResult, at: Moment) -> list[Effect]:
-        """The end of a RunAgent."""
+        """Handle the result of a fence agent run."""
         return self.runs.finished(run, result, at.now)
 
     def metadata(self, agent: AgentId, meta: AgentMetadata | None, at: Moment) -> list[Effect]:
-        """The answer to a FetchMetadata."""
+        """Handle a fence agent's fetched metadata."""
         return self.table.agent_metadata(agent.type, meta, at.now)
 
     def timer(self, name: str, at: Moment) -> list[Effect]:
@@ -458,7 +458,7 @@ class Fencer(Operations):
         return self._drive(drive, owner.total_timeout_over(drive, timed_out))
 
     def check_invariants(self) -> None:
-        """Raises AssertionError when the state contradicts the rules above."""
+        """Raise AssertionError if the fencer's state is inconsistent."""
         self.table.check_invariants()
         self.runs.check_invariants()
         for ident, drive in self._drives.items():

@@ -1,4 +1,4 @@
-"""The fencer's process: IPC `stonith-ng`, the group of fencers, the CIB, fence agents as children, timers."""
+"""The fencer daemon: serves IPC `stonith-ng`, talks to peer fencers, follows the CIB and runs fence agents."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ from hashell.stack.wire.peers.cache import Peer
 from hashell.stack.wire.stonithd import messages
 
 _WATCHDOG_PERIOD = 2.0
-_TOLD = "watchdogs"  #: the file for what fencers have told of their nodes' watchdogs
+_TOLD = "watchdogs"  # state file with the watchdog timeouts that nodes have announced
 
 
 class NoWatchdog(Diagnostic):
@@ -123,7 +123,7 @@ class FencerDaemon(Daemon[Fencer]):
             await asyncio.sleep(_WATCHDOG_PERIOD)
 
     def _kept(self) -> dict[str, int | None]:
-        """What the fencers had told before this one was started."""
+        """Load the nodes' watchdog timeouts that the previous fencer saved."""
         try:
             kept = json.loads((self.settings.state_dir / _TOLD).read_text())
             return {name: told for name, told in kept.items() if told is None or isinstance(told, int)}
@@ -131,14 +131,14 @@ class FencerDaemon(Daemon[Fencer]):
             return {}
 
     async def _keep(self, told: Mapping[str, int | None]) -> None:
-        """In a thread, because a disk may be slow, and one after the other."""
+        """Save the nodes' watchdog timeouts, one write at a time and in a thread because the disk may be slow."""
         path, text = self.settings.state_dir / _TOLD, json.dumps(told) + "\n"
         async with self._keeping:
-            with contextlib.suppress(OSError):  # what is not known is not believed
+            with contextlib.suppress(OSError):  # safe: a watchdog that is not recorded is not trusted
                 await asyncio.to_thread(write_atomically, path, text, mode=0o644)
 
     def _leave(self) -> None:
-        """The supervisor stops the node in order, which moves its services away, and does not start it again."""
+        """Exit with a fatal error, so that the supervisor stops the node gracefully and does not restart it."""
         if not self.ended.done():
             self.ended.set_exception(HashellError(NoWatchdog()))
 
@@ -189,7 +189,7 @@ class FencerDaemon(Daemon[Fencer]):
         self.perform([ReplyClient(client.id, request.id, messages.refusal(request.element, denied=denied), bool(sync))])
 
     def request(self, client: Client, request: Request) -> None:
-        if name_of("stonith-ng", request.element) == "rm_node_cache":  # as it was judged
+        if name_of("stonith-ng", request.element) == "rm_node_cache":  # the name that was authorized
             self.link.peers.forget(0, request.element.get("uname") or "")
             return
         super().request(client, request)
@@ -201,7 +201,7 @@ class FencerDaemon(Daemon[Fencer]):
         task.add_done_callback(lambda _: self._forget(asked.run, task))
 
     def _forget(self, run: int, task: asyncio.Task[None]) -> None:
-        """A run that is begun anew has another task."""
+        """Forget a finished task, unless a retry of the same run has replaced it."""
         if self._runs.get(run) is task:
             del self._runs[run]
 
@@ -245,11 +245,11 @@ class FencerDaemon(Daemon[Fencer]):
             meta = parse_metadata(await self._agents.metadata(agent.type), str(agent))
         except HashellError as error:
             self.log.warning("%s", error)
-        except Exception:  # an agent, or what a client calls one, must not end the fencer
+        except Exception:  # a broken agent or an invalid agent name must not terminate the fencer
             self.log.exception("no metadata of %s", agent)
         self.perform(self.core.metadata(agent, meta, self.now()))
 
 
 async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
-    """Run the fencer until `stop` is set or the cluster is lost; its exit code. Raises HashellError."""
+    """Run the fencer until `stop` is set or the cluster is lost, and return the exit code. Raises HashellError."""
     return await FencerDaemon(settings, stop).run()

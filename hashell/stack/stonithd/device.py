@@ -1,6 +1,6 @@
-"""A fence device: its parameters, what its agent can do, and what follows for one action on one target. Pure.
+"""A fence device: its parameters, agent capabilities, timeouts and delays. Pure.
 
-Rules: docs/reference/daemons.md 5.1 and 5.2.
+See docs/reference/daemons.md 5.1 and 5.2.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ LIST_CACHE_SECONDS = 60.0
 
 
 class Support(IntFlag):
-    """What an agent supports, as told in st_device_support_flags."""
+    """A fence agent's capabilities, as sent in `st_device_support_flags`."""
 
     LIST = 1
     STATUS = 2
@@ -38,7 +38,7 @@ class HostCheck(StrEnum):
 
 
 def support_of(meta: AgentMetadata) -> Support:
-    """The flags of an agent with this metadata."""
+    """Return the capability flags that an agent's metadata declares."""
     flags = Support(0)
     for name, flag in (
         ("list", Support.LIST),
@@ -83,7 +83,7 @@ class Device:
 
     @property
     def limit(self) -> int:
-        """How many actions may run at once; -1 is any number."""
+        """The maximum number of concurrent actions (`pcmk_action_limit`); -1 means unlimited."""
         text = self.params.get("pcmk_action_limit", "1").strip()
         try:
             return int(text) or 1
@@ -113,22 +113,22 @@ class Device:
         return self.listed_at is not None and self.aliases.get(name, name).lower() in listed
 
     def effective(self, action: str) -> str:
-        """`reboot` of an agent that cannot reboot is `off`."""
+        """Return the action to run: `off` instead of `reboot` if the agent cannot reboot."""
         return "off" if action == "reboot" and Support.REBOOT not in self.support else action
 
     def timeout(self, action: str) -> int | None:
-        """Configured timeout of an action in seconds, None without one."""
+        """Return an action's configured timeout in seconds, or None."""
         return ms_to_s(interval_ms(self.params.get(f"pcmk_{self.effective(action)}_timeout"))) or None
 
     def retries(self, action: str) -> int:
-        """How often the action is tried in all, at least once."""
+        """Return the total number of attempts for an action, at least 1."""
         try:
             return max(1, int(self.params.get(f"pcmk_{self.effective(action)}_retries", "2")))
         except ValueError:
             return 2
 
     def delays(self, action: str, target: str) -> tuple[int, int]:
-        """Base and maximum of the start delay in seconds; only off and reboot are delayed."""
+        """Return the base and maximum start delay in seconds. Only off and reboot are delayed."""
         if action not in ("off", "reboot"):
             return 0, 0
         base = delay_base_seconds(self.params.get("pcmk_delay_base", ""), target)
@@ -136,7 +136,7 @@ class Device:
         return (min(base, largest), largest) if largest else (base, base)
 
     def start_delay(self, action: str, target: str, requested: int, chance: int) -> int:
-        """Seconds to wait before the action: `requested` -1 means no delay at all; `chance` is any number >= 0."""
+        """Return the seconds to delay the action. A `requested` of -1 disables delays; `chance` is random and >= 0."""
         if requested < 0:
             return 0
         base, largest = self.delays(action, target)
@@ -144,13 +144,15 @@ class Device:
 
     @property
     def unfences(self) -> bool:
-        """Whether `on` has to be carried out whenever a node joins."""
+        """Whether the device must unfence (`on`) each node that joins."""
         spec = self.meta.action("on") if self.meta else None
         return spec is not None and (spec.automatic or self.provides_unfencing)
 
     def allowed_on(self, action: str, target: str, local: str, allow_self: bool) -> bool:
-        """Whether this node may carry out the action on the target: what it does to itself needs permission, and some
-        agents work on their target only."""
+        """Return whether this node may run the action on the target.
+
+        Self-fencing requires `allow_self`, and `on_target` actions can run only on the target.
+        """
         if action not in FENCING_ACTIONS:
             return True
         itself = target.lower() == local.lower()
@@ -160,7 +162,7 @@ class Device:
         return not itself or allow_self
 
     def options(self, action: str, target: str, nodeid: str) -> list[tuple[str, str]]:
-        """What the agent gets on stdin (section 5.2); `nodeid` is '' when the target's is not known."""
+        """Return the agent's stdin arguments (section 5.2); `nodeid` is '' if the target's id is unknown."""
         declared = [parameter.name for parameter in self.meta.parameters] if self.meta else []
         if self.agent == "fence_legacy" or not self.agent.startswith("fence_"):
             declared = []  # cluster-glue plugins take the node's name; their `port` is a network port

@@ -1,4 +1,4 @@
-"""What a fencer answers to the question for its devices (docs/reference/ipc.md 3.5). Pure."""
+"""The fencer's reply to a device query (docs/reference/ipc.md 3.5). Pure."""
 
 from __future__ import annotations
 
@@ -15,8 +15,11 @@ from hashell.stack.wire.stonithd.messages import TYPE
 def device_list(
     devices: Sequence[Device], action: str, target: str, permitted: Callable[[Device, str], bool]
 ) -> etree._Element:
-    """The data of a query reply; parameters are told only when no target was asked for, and what this node may not do
-    only when one was. `permitted(device, part)` is asked for each part of the action."""
+    """Build the device list of a query reply.
+
+    Without a target it includes the devices' parameters. With one, it marks each part of the action that
+    `permitted(device, part)` disallows.
+    """
     element = etree.Element("stonith_query_capable_device_cb")
     if target:
         element.set("st_target", target)
@@ -36,7 +39,7 @@ def device_list(
         if not target:
             attributes = etree.SubElement(item, "attributes")
             for name, value in device.params.items():
-                with contextlib.suppress(ValueError):  # a name that no attribute has means nothing to a peer
+                with contextlib.suppress(ValueError):  # skip names that are not valid XML attribute names
                     attributes.set(name, representable(value))
     return element
 

@@ -28,7 +28,7 @@ Permission = Callable[[Device, str], bool]
 
 @dataclass(frozen=True)
 class DeviceSpec:
-    """What the CIB says about one device."""
+    """A fence device's definition, from the CIB or a client."""
 
     id: str
     agent: str
@@ -51,25 +51,25 @@ class _Search:
 @dataclass
 class _Agent:
     meta: AgentMetadata | None = None
-    asked: bool = False  #: an answer is on its way
+    asked: bool = False  # a metadata request is pending
     retry: float = METADATA_RETRY
 
 
 class DeviceTable:
-    """`local` is the name of this node."""
+    """The fence devices registered on node `local`."""
 
     def __init__(self, local: str, runs: RunQueue) -> None:
         self.local = local
         self.runs = runs
         self.devices: dict[str, Device] = {}
-        self.configured_off: frozenset[str] = frozenset()  #: of all nodes' devices those whose reboot is to be `off`
+        self.configured_off: frozenset[str] = frozenset()  # devices on any node that map reboot to `off`
         self._agents: dict[str, _Agent] = {}
         self._for_metadata: list[tuple[_Search, Device]] = []
 
     # --- registration
 
     def register(self, spec: DeviceSpec, *, api: bool, now: float) -> list[Effect]:
-        """Add or replace a device; one that is the same already keeps its state."""
+        """Add or replace a device. An unchanged device keeps its state."""
         effects: list[Effect] = []
         old = self.devices.get(spec.id)
         if old is not None and old.same_as(spec.agent, spec.params):
@@ -92,7 +92,7 @@ class DeviceTable:
         return effects
 
     def remove(self, ident: str, *, api: bool, now: float) -> list[Effect]:
-        """Withdraw one registration; the device goes when it was the last one."""
+        """Remove a device's API or CIB registration, and the device itself if none remains."""
         device = self.devices.get(ident)
         if device is None:
             return []
@@ -106,7 +106,7 @@ class DeviceTable:
         return [LogLine("notice", f"fence device {ident} removed"), *self.runs.drop_delayed(ident, now)]
 
     def replace_cib(self, specs: Sequence[DeviceSpec], now: float) -> list[Effect]:
-        """Make the devices registered by the CIB exactly these."""
+        """Replace the CIB-registered devices with `specs`."""
         effects: list[Effect] = []
         for spec in specs:
             effects += self.register(spec, api=False, now=now)
@@ -116,7 +116,7 @@ class DeviceTable:
         return effects
 
     def stay_off(self) -> frozenset[str]:
-        """Devices that leave a node off when it is to be rebooted."""
+        """Return the ids of the devices that power a node off instead of rebooting it."""
         here = (device.id for device in self.devices.values() if agent_action(device.params, "reboot") == "off")
         return self.configured_off.union(here)
 
@@ -133,7 +133,7 @@ class DeviceTable:
         return [FetchMetadata(AgentId("stonith", "", device.agent)), CancelTimer(f"meta:{device.agent}")]
 
     def agent_metadata(self, name: str, meta: AgentMetadata | None, now: float) -> list[Effect]:
-        """The answer to FetchMetadata; None when the agent has none: it is asked again later, less and less often."""
+        """Store an agent's metadata and resume the searches waiting for it. If it is None, retry with backoff."""
         agent = self._agents.setdefault(name, _Agent())
         agent.asked, agent.meta = False, meta
         effects: list[Effect] = []
@@ -154,7 +154,7 @@ class DeviceTable:
         return effects
 
     def metadata_timer(self, name: str) -> list[Effect]:
-        """Time to ask an agent again that had no metadata."""
+        """Retry fetching an agent's metadata if a device still needs it."""
         if not any(d.agent == name for d in self.devices.values()):
             return []
         agent = self._agents.setdefault(name, _Agent())
@@ -166,8 +166,10 @@ class DeviceTable:
     # --- searching
 
     def permission(self, action: str, target: str, allow_self: bool) -> Permission:
-        """Whether a device may carry out `action` on the target from here, or a part of it: a reboot can be done as
-        `off` and `on`, and a node that is off cannot switch itself on."""
+        """Return a predicate for whether a device may run `action`, or a part of it, on the target from this node.
+
+        A reboot may be split into `off` and `on`, and a node that is off cannot power itself on.
+        """
 
         def permitted(device: Device, part: str) -> bool:
             return device.allowed_on(part, target, self.local, allow_self and (part != "on" or action == "on"))

@@ -1,7 +1,7 @@
-"""What the owner of a fencing operation keeps of it, the order that it gives to a peer, and its end. Pure.
+"""The state that a fencer keeps for an operation it owns, and the messages that delegate and finish it. Pure.
 
-Its states: asking (not `started`) -> executing (`peer` set) -> ended (dropped by the caller). `owner.py` and
-`resetting.py` take it through them.
+An operation is querying (not `started`), executing (`peer` set), then ended (dropped by the caller). `owner.py` and
+`resetting.py` advance it.
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.operation import FenceOp, Outcome, State
 
 TIMEOUT_SHARE = 1.2
-#: Each is called `op:KIND:ID OF THE OPERATION`.
+# Timer kinds. The full name is `op:KIND:OPERATION_ID`.
 TIMERS = ("query", "peer", "total", "reset", "again")
 
 
 @dataclass
 class PeerAnswer:
-    """What a peer has answered. `tried` holds (phase, device) that failed or are done; device '' = peer's choice."""
+    """A peer's reply to the device query. `tried` lists the (phase, device) pairs used; device '' lets it choose."""
 
     host: str
     offers: dict[str, Offer]
@@ -33,7 +33,7 @@ class PeerAnswer:
 
 @dataclass
 class Drive:
-    """The owner's state for one operation. Times are seconds."""
+    """The progress of a fencing operation that this fencer coordinates. Times are in seconds."""
 
     op: FenceOp
     call: dict[str, str]  #: attributes every message about it carries
@@ -41,14 +41,14 @@ class Drive:
     delay: int
     expected: list[str]
     levels: dict[int, list[str]]
-    needless: Callable[[], Outcome | None]  #: how it ends if it need not be carried out any more
+    needless: Callable[[], Outcome | None]  # returns the outcome if the operation has become redundant
     relay: str = ""
     stay_off: frozenset[str] = frozenset()  #: devices whose reboot is configured as `off`
     answers: dict[str, PeerAnswer] = field(default_factory=dict)
     started: bool = False
     all_in: bool = False
     overdue: bool = False  #: the timeout of the request has passed; devices may still use up their own
-    phase: str = ""  #: the action now: as requested, or off and on of a reboot in parts
+    phase: str = ""  # the current action: as requested, or off or on in a split reboot
     level: int = 0
     position: int = 0
     peer: str = ""
@@ -56,15 +56,15 @@ class Drive:
     done: list[tuple[str, str]] = field(default_factory=list)  #: (phase, device) that worked
     again: bool = False  #: all levels have failed once
     last: Outcome | None = None
-    limited: bool = False  #: the time for all levels runs
-    tell: int | None = None  #: a timeout that the client is to be told; the caller takes it
-    fences_itself: bool = False  #: the target is known to
-    reset_seconds: float = 0.0  #: after which a target that does has certainly been reset; 0 = nobody is to
-    resetting: bool = False  #: that time runs
-    refusals: int = 0  #: how often it has said that it has no such device
-    mark: str = ""  #: of the target's fencer when this was asked for
-    returns: int = 0  #: how often it has come as a new process after it was told to reset itself
-    life: tuple[int, int] = (0, 0)  #: that of the target when the last order was given; set by the caller
+    limited: bool = False  # the total timeout is running
+    tell: int | None = None  # a new timeout for the caller to send to the client
+    fences_itself: bool = False  # the target is known to self-fence
+    reset_seconds: float = 0.0  # time after which self-fencing is certain; 0 if it is disabled
+    resetting: bool = False  # waiting for the target's watchdog
+    refusals: int = 0  # times the target reported having no watchdog device
+    mark: str = ""  # process mark of the target's fencer at the time of the request
+    returns: int = 0  # times that fencer returned as a new process since the reset request
+    life: tuple[int, int] = (0, 0)  # the target's incarnation at the last delegation; set by the caller
 
     @property
     def steps(self) -> list[str]:
@@ -79,7 +79,7 @@ class Drive:
 
 
 def command_for(drive: Drive, action: str, timeout: int, delay: int, device: str) -> etree._Element:
-    """The order to a peer."""
+    """Build the `st_fence` command that delegates an action to a peer."""
     op = drive.op
     command = etree.Element("stonith_command", t=messages.TYPE, st_op="st_fence")
     for name in ("st_callid", "st_callopt"):
@@ -98,7 +98,7 @@ def command_for(drive: Drive, action: str, timeout: int, delay: int, device: str
 
 
 def end(drive: Drive, outcome: Outcome) -> list[Effect]:
-    """Tell all fencers how it ended; each, ourselves too, then closes its record."""
+    """Set the operation's outcome and broadcast it. Every fencer, including this one, closes it on delivery."""
     op = drive.op
     if op.outcome is not None:
         return []

@@ -1,9 +1,8 @@
-"""Carrying out actions with the devices of this node, for clients and for the owners of operations. Pure.
+"""Running actions on this node's fence devices, for clients and for the owners of operations. Pure.
 
-Rules (docs/reference/daemons.md 5.1 to 5.3): a named device does it alone; without a name the capable devices
-are tried one after the other, highest priority first, until one succeeds; for `on` every device that unfences has to
-work as well. The answer goes out when that has ended. What has become needless while it waited is not done. But where
-several devices have to work, only the first may be spared: the others come when it has done its part.
+If no device is named, the capable ones are tried by descending priority until one succeeds. For `on`, every unfencing
+device must succeed too. An action that became redundant while queued is skipped, unless an earlier device of the same
+level has already run. See docs/reference/daemons.md 5.1 to 5.3.
 """
 
 from __future__ import annotations
@@ -28,15 +27,15 @@ from hashell.stack.wire.stonithd.messages import CallOption, find_data
 from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, FenceOp, Outcome
 
 DEFAULT_TIMEOUT = 60
-#: Seconds that a monitor leaves to the order to fence a node, which comes when all fencers have said what they can do.
-#: A device that ran on the lost node is started elsewhere at that very time, and can do one thing after the other.
+# Seconds for which a monitor yields to an imminent fencing action. A device that ran on the lost node is started
+# elsewhere during the device query, and may handle only one action at a time.
 _YIELDS = 2.0
 
 Send = Callable[[etree._Element], list[Effect]]
 
 
 class Execution:
-    """Works on the devices of `table`."""
+    """Executes queries and actions on the local fence devices in `table`."""
 
     def __init__(self, table: DeviceTable, needless: Needless, history: History, nodes: NodeIds) -> None:
         self._nodes = nodes
@@ -45,13 +44,13 @@ class Execution:
         self._needless = needless
 
     def query(self, command: etree._Element, at: Moment, send: Send) -> list[Effect]:
-        """The owner asks which devices we have for its operation."""
+        """Answer an owner's query for the devices that can perform its operation."""
         action, target = command.get("st_device_action") or "", command.get("st_target") or ""
 
         return self.list_devices(command, action, target, at, send)
 
     def list_devices(self, command: etree._Element, action: str, target: str, at: Moment, send: Send) -> list[Effect]:
-        """Answer with the devices of this node that can do something for `action` on `target` ('' = all)."""
+        """Reply with the local devices that can perform any part of `action` on `target` ('' for all devices)."""
         permitted = self._table.permission(action, target, _allows_self(command))
 
         def found(devices: list[Device], now: float) -> list[Effect]:
@@ -74,7 +73,7 @@ class Execution:
         )
 
     def execute(self, command: etree._Element, at: Moment, send: Send) -> list[Effect]:
-        """A client wants monitor, list, status … of one device."""
+        """Run a client's action, such as monitor, list or status, on one device."""
         data = find_data(command, "st_device_id")
         ident = (data.get("st_device_id") or "") if data is not None else ""
         action = (data.get("st_device_action") or "monitor") if data is not None else "monitor"
@@ -103,7 +102,7 @@ class Execution:
         )
 
     def fence(self, command: etree._Element, op: FenceOp | None, at: Moment, send: Send) -> list[Effect]:
-        """An owner wants its operation carried out; `op` is what we know of that."""
+        """Run a fencing action that its owner delegated; `op` is the local record of the operation, if any."""
         action, target = command.get("st_device_action") or "", command.get("st_target") or ""
         if named := command.get("st_device_id"):
             device = self._table.devices.get(named)
@@ -139,7 +138,7 @@ class Execution:
 
         timeout = device.timeout(action) or _timeout(command)
         requested = integer_of(command, "st_delay")
-        # A part of the node may be off already. Release 1.0.0 signals that only by disabling the delay.
+        # One power supply may be off already. Release 1.0.0 signals that only by disabling the delay.
         goes_on = command.get(messages.CONTINUES) == "true" or (bool(command.get("st_device_id")) and requested < 0)
         delay = device.start_delay(action, target, requested, at.chance)
         return self._table.runs.submit(
@@ -155,12 +154,12 @@ class Execution:
         )
 
     def _result(self, op: FenceOp | None) -> FenceResult | None:
-        """What stands for the end of an agent that need not be run any more."""
+        """Return a substitute agent result if the operation has become redundant, otherwise None."""
         outcome = self._needless.outcome(op) if op is not None else None
         return FenceResult(outcome.rc, outcome.status, outcome.reason) if outcome is not None else None
 
     def is_member(self, node: str) -> bool:
-        """Whether it is one of the ring; the id of a remote node is its name."""
+        """Return whether the node is a cluster node, as opposed to a remote or unknown one."""
         return bool(self._nodes.cluster_id(node))
 
 
@@ -177,7 +176,7 @@ def _later(at: Moment, now: float) -> Moment:
 
 
 def _outcome(result: FenceResult) -> Outcome:
-    """An agent's end as the result of the operation."""
+    """Convert a fence agent's result to an operation outcome."""
     if result.ok:
         return ALREADY if result.reason == ALREADY.reason else SUCCESS
     status = ExecStatus.ERROR if result.status == ExecStatus.DONE else result.status

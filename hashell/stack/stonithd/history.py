@@ -1,4 +1,4 @@
-"""The fencing operations that a fencer has heard of. Pure."""
+"""The fencing history: all operations known to one fencer. Pure."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ HISTORY_KEPT = 250
 
 
 class History:
-    """All operations this fencer has heard of, in that order."""
+    """The known fencing operations, in order of arrival."""
 
     def __init__(self) -> None:
         self.ops: dict[str, FenceOp] = {}
@@ -25,20 +25,20 @@ class History:
             del self.ops[old.id]
 
     def drop(self, op: FenceOp) -> None:
-        """It ended without anything being done. Nobody is shown it, but a peer may still tell of it as pending."""
+        """Hide an operation that ended as redundant, but remember it in case a peer still reports it as pending."""
         self.ops.pop(op.id, None)
         self.dropped[op.id] = op
         if len(self.dropped) > HISTORY_KEPT:
             del self.dropped[next(iter(self.dropped))]
 
     def newest_first(self, target: str = "") -> list[FenceOp]:
-        """Pending ones first, then completed ones, the newest first."""
+        """Return the operations for a target ('' for all): pending ones, then completed ones, newest first."""
         found = [op for op in self.ops.values() if not target or op.target.lower() == target.lower()]
         found.reverse()
         return sorted(found, key=lambda op: (not op.pending, -op.completed))
 
     def in_flight(self, target: str, action: str) -> FenceOp | None:
-        """The newest pending operation that does the same: the target may have been back since an older one."""
+        """Return the newest pending operation with this target and action. Older ones may predate a rejoin."""
         for op in reversed(self.ops.values()):
             active = op.state in (State.QUERY, State.EXECUTING)
             if active and op.action == action and op.target.lower() == target.lower():
@@ -50,9 +50,9 @@ class History:
         return any(op.pending and op.action != "on" for op in self.ops.values())
 
     def recent_success(self, target: str, action: str, wall: float, tolerance: float) -> FenceOp | None:
-        """The last operation that did the same within `tolerance` seconds of `wall` (epoch seconds).
+        """Return the last matching success within `tolerance` seconds of `wall` (epoch seconds), or None.
 
-        One that lies in the future by more was done before a clock was set back: nobody knows how long ago.
+        One dated further in the future predates a clock change, so its age is unknown.
         """
         done = [
             op

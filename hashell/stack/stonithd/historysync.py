@@ -20,23 +20,23 @@ _EXPIRED = Outcome(ExecStatus.INVALID, 110, "Fencer was restarted while it was i
 
 @dataclass
 class Merged:
-    """What came of a merge: `closed` ended by what the peer knows, `news` are entries the peer does not know."""
+    """The result of a history merge: the operations it `closed`, and the entries that the peer lacks (`news`)."""
 
     changed: bool = False
     closed: list[FenceOp] = field(default_factory=list)
     news: list[FenceOp] = field(default_factory=list)
 
 
-#: The timer after which a fencer tells newcomers what it knows, and how long each waits for the one before it, seconds.
+# Timer for sending the history to new peers, and the seconds between the turns of successive fencers.
 TIMER = "history"
 _TURN = 0.2
 
 
 class Telling:
-    """When this fencer tells its whole history unasked.
+    """Decides when this fencer broadcasts its full history unsolicited.
 
-    The original's fencers are told by a DC of their kind, after some seconds, and ask nobody. So one fencer of ours
-    tells those that come: the first by name, or the next one where that is none of ours and says nothing.
+    Pacemaker's fencers never ask for it, and rely on a Pacemaker DC to trigger a sync. So hashell fencers take turns,
+    in name order, until one has sent the history to the new members.
     """
 
     def __init__(self, local: str, history: History) -> None:
@@ -45,11 +45,11 @@ class Telling:
         self._due = False
 
     def met(self, before: Sequence[str], members: Sequence[str], joined: Sequence[str]) -> list[Effect]:
-        """The members of the group have changed from `before`."""
+        """Broadcast the history, or schedule a broadcast, after fencers joined the group."""
         if not any(name != self._local for name in joined) or self._local not in members:
             return []
         if self._local in joined or all(name == self._local for name in before):
-            # A restarted fencer has forgotten everything: say so, and the others tell what they know.
+            # A restarted fencer has no history. Broadcasting that makes the peers send theirs.
             return [self._all()]
         if not self._history.ops:
             return []
@@ -57,12 +57,12 @@ class Telling:
         return [SetTimer(TIMER, _TURN * (1 + sorted(members).index(self._local)))]
 
     def over(self) -> list[Effect]:
-        """Nobody has told all that we know before it was our turn."""
+        """Broadcast the history on this fencer's turn, unless a peer has already sent all of it."""
         due, self._due = self._due, False
         return [self._all()] if due else []
 
     def heard(self, *, all_known: bool) -> None:
-        """Some fencer has told its history; `all_known` when we know nothing beyond it."""
+        """Cancel the scheduled broadcast if a received history contained all our entries (`all_known`)."""
         self._due = self._due and not all_known
 
     def _all(self) -> SendPeer:
@@ -70,7 +70,7 @@ class Telling:
 
 
 def broadcast_message(ops: Sequence[FenceOp]) -> etree._Element:
-    """All fencers are told these operations, and tell what they know beyond them."""
+    """Build a broadcast of these operations, to which peers respond with any others they know."""
     options = int(CallOption.BROADCAST | CallOption.DISCARD_REPLY)
     message = etree.Element("stonith_command", t=messages.TYPE, subt="broadcast", st_op="st_fence_history")
     message.set("st_callopt", str(options))
@@ -81,7 +81,7 @@ def broadcast_message(ops: Sequence[FenceOp]) -> etree._Element:
 
 
 def cleanup_message(target: str) -> etree._Element:
-    """All fencers forget the completed operations of the target ('' = all)."""
+    """Build a broadcast that clears the target's completed operations ('' for all) from every history."""
     options = int(CallOption.CLEANUP | CallOption.DISCARD_REPLY)
     message = etree.Element("stonith_command", t=messages.TYPE, subt="broadcast", st_op="st_fence_history")
     message.set("st_callopt", str(options))
@@ -94,9 +94,9 @@ def cleanup_message(target: str) -> etree._Element:
 def merge(
     history: History, message: etree._Element, local: str, wall: float, goes_on: Callable[[FenceOp], bool]
 ) -> Merged:
-    """Take over what a peer's history has beyond ours: unknown entries, and ends of what is pending here.
+    """Merge a peer's history into the local one: add unknown entries and the results of pending operations.
 
-    goes_on: whether a pending operation does, although a peer that was away has given it up.
+    `goes_on(op)` returns whether an operation stays pending although a peer that was away has abandoned it.
     """
     merged = Merged()
     seen: dict[str, None] = {}
@@ -134,5 +134,5 @@ def _is_better_end(told: FenceOp, known: FenceOp) -> bool:
 
 
 def _is_told(op: FenceOp) -> bool:
-    """Not a request that waits for another one's end: no broadcast would tell the peers of its own."""
+    """Return whether an operation is shared with peers. Duplicates are not, as no broadcast would close them."""
     return op.state != State.DUPLICATE

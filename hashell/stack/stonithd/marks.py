@@ -1,8 +1,8 @@
-"""The marks by which fencers of ours tell one process from the next (docs/reference/daemons.md 5.3). Pure.
+"""Unique marks that distinguish successive fencer processes on a node (docs/reference/daemons.md 5.3). Pure.
 
-The group tells only process ids. A machine that boots may give its fencer the same one again, and a new one does not
-prove that the machine was started anew. So each fencer greets with a mark of its own, and an order to reset itself
-names the mark that was meant: only the target knows what has happened to it.
+The process group reports only PIDs. A rebooted host may reuse one, and a new one does not prove a reboot. So each
+fencer announces a mark, and a self-fencing request names the intended one. Only the target can tell whether it has
+rebooted since.
 """
 
 from __future__ import annotations
@@ -16,12 +16,12 @@ from hashell.model.agentcodes import ExecStatus
 from hashell.stack.wire.stonithd.messages import FIRST, MARK
 from hashell.stack.wire.stonithd.operation import Outcome
 
-#: The answer to an order that was meant for a former life of the node.
+# The reply to a self-fencing request that predates the node's reboot.
 ANEW = Outcome(ExecStatus.DONE, 0, "it was started anew")
 
 
 class Process(NamedTuple):
-    """A fencer. `respawned`: it is not the first one since its node was started."""
+    """The identity of a fencer process. `respawned` means that it is not the first since its node started."""
 
     mark: str = ""
     respawned: bool = False
@@ -44,21 +44,21 @@ class Process(NamedTuple):
 
 
 class Marks:
-    """Those of the peers, by node name in any case of letters."""
+    """The process identities of peer fencers, by case-insensitive node name."""
 
     def __init__(self) -> None:
         self._known: dict[str, Process] = {}
-        self._believed: set[str] = set()  #: taken for the processes that had left, and not heard since
+        self._believed: set[str] = set()  # assumed not to have restarted, until they announce themselves
 
     def of(self, node: str) -> Process:
-        """What its fencer said last; without a mark if nothing, as the original's."""
+        """Return the identity that the node's fencer last announced. It has no mark for Pacemaker or if unknown."""
         return self._known.get(node.lower(), Process(respawned=True))
 
     def resumed(self, nodes: Iterable[str]) -> None:
         self._believed.update(node.lower() for node in nodes)
 
     def is_another(self, sender: str, greeting: etree._Element) -> bool:
-        """Take a greeting. True when its sender was taken for the process that had left, and is not."""
+        """Record a peer's announced identity, and return whether it was wrongly assumed not to have restarted."""
         name, process = sender.lower(), Process(greeting.get(MARK, ""), greeting.get(FIRST) != "true")
         mistaken = name in self._believed and self._known.get(name, process) != process
         self._believed.discard(name)

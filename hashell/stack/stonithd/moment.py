@@ -1,4 +1,4 @@
-"""When an input of the fencer comes, and what else it cannot know by itself. Pure."""
+"""The time and randomness passed with each input, which keep the fencer's core deterministic. Pure."""
 
 from __future__ import annotations
 
@@ -7,8 +7,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class Moment:
-    """What the outside gives an input of the core: monotonic seconds, seconds since the epoch, an id that has not
-    been used, a random number >= 0."""
+    """The context of one input: monotonic seconds, epoch seconds, an unused id and a random number >= 0."""
 
     now: float
     wall: float

@@ -1,16 +1,16 @@
-"""Fencings that are needless by the time they would be carried out. Pure.
+"""Detection of fencing requests that have become redundant before they are executed. Pure.
 
-A request is on its way for a moment, and for long where a device fails or has to wait. Meanwhile the same node may have
-been fenced for somebody else, or be back. One more reboot would hit a machine that is coming up, or that serves again.
+A request can wait long if a device fails or has a delay. Meanwhile the target may be fenced for another client or
+rejoin, and a further reboot would hit a node that is starting or already in service.
 
-- Fenced meanwhile: whoever had asked by then has got it. So has a controller that asks a little later, because it had
-  decided before it heard of that. A user who asks anew means it.
-- Back meanwhile, or started anew: a controller is told so. It decides again when the node joins, and then knows what
-  runs there.
+If the target was fenced meanwhile, the requests pending at that time succeed. So does a controller's request shortly
+afterwards, which was decided without that knowledge. A user's new request is always executed.
 
-Whoever decides here has heard, in the order in which the fencers' group tells it, all that was said before the request.
-Where anything is unknown the node is fenced: it was heard since, or switched on, we had no quorum, nobody counted its
-arrivals.
+If the target rejoined or restarted, a controller's request is cancelled. The controller decides again at the join, when
+it knows what runs there.
+
+The group's total order ensures that all messages before the request have been seen. In any doubt the node is fenced: if
+it was seen or unfenced since, quorum was lost, or its joins were not tracked.
 """
 
 from __future__ import annotations
@@ -25,23 +25,23 @@ from hashell.stack.wire.stonithd.operation import FenceOp, Outcome
 
 ALREADY = Outcome(ExecStatus.DONE, 0, "it was fenced already")
 BACK = Outcome(ExecStatus.CANCELLED, 1, "it is back since this was asked for")
-#: Seconds for which a controller may not have heard of a fencing. Nobody connects to a remote node before he has, but
-#: then at once, and no ring tells of it.
+# Seconds for which a controller may be unaware of a fencing. It is short for a remote node, which is reconnected as
+# soon as the result is known, without any membership event.
 _OF_A_MEMBER, _OF_A_REMOTE_NODE = 60.0, 2.0
 
 
 @dataclass(frozen=True)
 class _Fenced:
-    """How a node was fenced last. `asked`: the operations that had been asked for by then."""
+    """A node's last successful fencing. `asked` holds the ids of other clients' operations pending at that time."""
 
     by: FenceOp
     at: float  #: by the clock of `FenceOp.heard_at`
-    limit: float  #: seconds for which controllers may ask for it in vain
+    limit: float  # seconds for which it also satisfies controllers' later requests
     asked: frozenset[str]
 
 
 class Needless:
-    """Follows the fencings that succeed and the signs of life."""
+    """Tracks successful fencing and node rejoins to recognize redundant requests."""
 
     def __init__(self, ring: Ring, history: History) -> None:
         self._ring = ring
@@ -50,14 +50,14 @@ class Needless:
         self._quorate = True
 
     def note(self, op: FenceOp, now: float) -> FenceOp:
-        """Mark a new operation with how its target is now. `on` may give a node that still runs its disks back."""
+        """Record the target's current state in a new operation. Unfencing invalidates its earlier fencing."""
         op.heard_at = now
         if op.action == "on":
             self._fenced.pop(op.target.lower(), None)
         return self._ring.note(op)
 
     def fenced(self, op: FenceOp, now: float, *, member: bool) -> None:
-        """The node was switched off for this operation, as a device says. It may have been back before the answer."""
+        """Record a successful fencing, unless the target may have returned before the result arrived."""
         name = op.target.lower()
         self._fenced.pop(name, None)
         pending = [other for other in self._history.ops.values() if other.pending and other.target.lower() == name]
@@ -68,7 +68,7 @@ class Needless:
         self._fenced[name] = _Fenced(op, now, _OF_A_MEMBER if member else _OF_A_REMOTE_NODE, asked)
 
     def heard(self, nodes: Iterable[str], resumed: Collection[str]) -> None:
-        """The fencers of these nodes are there again, some as the processes that had left."""
+        """Forget the earlier fencing of nodes whose fencer rejoined, and count restarts of those not `resumed`."""
         names = {node.lower() for node in nodes}
         for name in names:
             self._fenced.pop(name, None)
@@ -78,11 +78,11 @@ class Needless:
                 op.rejoins += 1
 
     def _open(self) -> Iterator[FenceOp]:
-        """Also those whose end their owner knows, and has not heard from the group yet."""
+        """Yield the incomplete operations, including those whose result broadcast has not returned yet."""
         return (op for op in self._history.ops.values() if not op.completed)
 
     def quorum(self, quorate: bool) -> None:
-        """Without it nodes may serve among others, and we do not hear of that."""
+        """Forget earlier fencing on quorum loss, because its targets may rejoin another partition unnoticed."""
         self._quorate = quorate
         if not quorate:
             self._fenced.clear()
@@ -90,7 +90,7 @@ class Needless:
                 op.outvoted = True
 
     def outcome(self, op: FenceOp) -> Outcome | None:
-        """How an operation ends that need not be carried out, None for all others."""
+        """Return the outcome of a redundant operation, or None if it must be executed."""
         if op.action == "on" or op.arrival is None:
             return None
         arrival, controller = self._ring.arrival(op.target), op.by_controller

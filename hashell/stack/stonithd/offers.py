@@ -1,7 +1,4 @@
-"""What a fencer answers to an owner's query: the devices it has for the target. Pure.
-
-See docs/reference/daemons.md 5.3.
-"""
+"""The fence devices that a peer offers for a target in its query reply (docs/reference/daemons.md 5.3). Pure."""
 
 from __future__ import annotations
 
@@ -15,10 +12,10 @@ from hashell.stack.stonithd.device import Support
 
 @dataclass(frozen=True)
 class Offer:
-    """One device a peer offers: its own timeout (None = the request's) and the longest delay, by action.
+    """A device offered by a peer, with its timeout (None for the request's) and maximum delay per action.
 
-    `barred` are the actions this peer may not or cannot carry out on the target; a device that `unfences` has to carry
-    out `on` before the target can work.
+    `barred` are the actions that the peer may not or cannot run on the target. A device that `unfences` must run `on`
+    before the target can start resources.
     """
 
     id: str
@@ -31,7 +28,7 @@ class Offer:
 
 
 def read_offers(answer: etree._Element, action: str) -> dict[str, Offer]:
-    """The devices of an answer to a query for `action`, by id."""
+    """Parse the devices in the reply to a query for `action`, keyed by id."""
     found = {}
     for item in answer.iter("st_device_id"):
         if ident := item.get("id"):

@@ -1,7 +1,7 @@
-"""The fencing operations of a fencer, from a client's request to the answers. Pure.
+"""The life cycle of fencing operations, from a client's request to the replies. Pure.
 
-An operation that we own is driven by `owner.py`. Everybody closes it with the owner's broadcast, ourselves too. Whoever
-asks for what is in flight already waits for the same end.
+`owner.py` advances the operations that this fencer owns. Every fencer, including the owner, closes an operation on the
+owner's broadcast. Duplicate requests wait for the result of the operation in progress.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from hashell.stack.wire.stonithd.operation import A_HUMAN, NO_DEVICE, FenceOp, O
 
 
 class Operations:
-    """What a fencer knows of operations, and what they need: the ring, the devices, the clients."""
+    """Base class of the fencer: its operations, and the membership, device and client state that they use."""
 
     def __init__(self, local: str, told: Mapping[str, int | None]) -> None:
         self.local = local
@@ -50,7 +50,7 @@ class Operations:
         self._members: list[str] = []
         self._clients = Callers()
         self._drives: dict[str, Drive] = {}
-        self._calls: dict[str, list[Call]] = {}  #: by operation id: who waits for its end
+        self._calls: dict[str, list[Call]] = {}  # by operation id: the client calls awaiting its result
         self._duplicates: dict[str, list[str]] = {}
         self._relayed: dict[str, str] = {}  #: by operation id: the peer that is to own it, until it does
         self._timeouts: dict[str, int] = {}  #: by operation id: the seconds that its owner announced last
@@ -64,7 +64,7 @@ class Operations:
         return ReplyClient(call.client, call.request_id, element, bool(call.options & CallOption.SYNC))
 
     def _carry_out(self, op: FenceOp, call: Call) -> list[Effect]:
-        """Own an operation that a client has asked for, or have another fencer own it."""
+        """Start a client's operation as its owner, or relay it to a peer if this node is to be fenced."""
         data = find_data(call.element, "st_target")
         if data is None:
             return []
@@ -74,9 +74,9 @@ class Operations:
         return self._own(op, call.element, data, "")
 
     def _answers_too(self, twin: FenceOp, op: FenceOp) -> bool:
-        """Whether a new request may wait for the end of one that is in flight, and perhaps carried out long ago.
+        """Return whether a new request may share the result of pending `twin`, whose device may have run long ago.
 
-        That of another controller is looked at again then; a user has no such second chance.
+        Another controller's request is re-evaluated when `twin` ends, but a user's is not.
         """
         if twin.client_id != op.client_id:
             return op.by_controller or not self._ring.may_have_come_since(twin)
@@ -84,26 +84,27 @@ class Operations:
         return drive is not None and owner.lost_by(drive, self._ring)
 
     def _relay(self, op: FenceOp, command: etree._Element, data: etree._Element, to: str) -> list[Effect]:
-        """Have another fencer own the fencing of this node."""
+        """Ask another fencer to coordinate the fencing of this node."""
         self._relayed[op.id] = to
         message = messages.relay(op, command, data, DEFAULT_TIMEOUT)
         return [LogLine("notice", f"{op.action} of this node is relayed to {to}"), SendPeer(message, to)]
 
     def _in_charge_of(self, op: FenceOp) -> str:
-        """The fencer that has to end an operation. One that was relayed is unknown to all others until it asks them."""
+        """Return the node responsible for finishing an operation: its relay recipient, if any, or its origin."""
         return self._relayed.get(op.id, op.origin)
 
     def _goes_on(self, op: FenceOp) -> bool:
-        """Whether a pending operation outlasts the word of a peer that has given it up: that one may have been away.
+        """Return whether an operation stays pending although a peer, which may have been away, has abandoned it.
 
-        The owner alone decides that. Who has followed the operation waits for it, if it is known to tell the end.
+        Only the owner decides that. A fencer that saw the request waits for an owner that is known to report the
+        result.
         """
         if op.origin == self.local:
             return not op.outvoted
         return op.arrival is not None and bool(self._marks.of(op.origin).mark)
 
     def _own(self, op: FenceOp, command: etree._Element, data: etree._Element, relay: str) -> list[Effect]:
-        """data: the part of the command that names the target."""
+        """Start coordinating an operation; `data` is the part of the command that names the target."""
         timeout = integer_of(data, "st_timeout") or integer_of(command, "st_timeout") or DEFAULT_TIMEOUT
         delay = integer_of(data, "st_delay", integer_of(command, "st_delay"))
         call = {"st_callid": command.get("st_callid") or "0", "st_callopt": command.get("st_callopt") or "0"}
@@ -122,7 +123,7 @@ class Operations:
         return [drive for drive in self._drives.values() if drive.op.target.lower() == target.lower()]
 
     def _drive(self, drive: Drive, effects: list[Effect]) -> list[Effect]:
-        """After each step of an owned operation: pass on a new timeout to the clients that wait."""
+        """Add notifications of any new timeout to the effects of an owned operation's step."""
         if drive.tell is None:
             return effects
         drive.life = self._ring.life(drive.op)
@@ -162,7 +163,7 @@ class Operations:
         return effects
 
     def _finish(self, op: FenceOp, wall: float) -> list[Effect]:
-        """An operation has ended, everywhere: answer, tell, and close its duplicates."""
+        """Close a finished operation: log it, reply to and notify clients, and resolve its duplicates."""
         op.completed = wall
         self._relayed.pop(op.id, None)
         self._timeouts.pop(op.id, None)
@@ -187,7 +188,10 @@ class Operations:
         return effects + self._end_duplicates(op)
 
     def _news(self, op: FenceOp) -> etree._Element:
-        """What clients are told of an end, with what we know of the target's life. No ring tells of a remote node."""
+        """Build the client notification for a result, including whether the target may have rejoined since.
+
+        A remote node always may have, because membership events do not cover it.
+        """
         told, remote = messages.describe_fence(op, result=False), not self._execution.is_member(op.target)
         if op.target.lower() == self.local.lower():
             reset = op.action == "reboot" or op.delegate.lower() == op.target.lower()  # as by its watchdog
@@ -196,16 +200,16 @@ class Operations:
             elif reset and self._ring.is_before_our_time(op):
                 told.set(CAME_SINCE, "true")
         elif op.delegate != A_HUMAN and (remote or self._ring.may_have_come_since(op)):
-            # If the whole node came since, no clock is needed; we may have read the request late.
+            # If the whole node restarted, omit the time, because we may have read the request late.
             whole = op.rejoins and not self._marks.of(op.target).respawned
             told.set(BACK_SINCE, "0" if whole else str(int(op.heard_at)))
         return told
 
     def _end_duplicates(self, op: FenceOp) -> list[Effect]:
-        """Tell whoever asked for the same how it ended, or carry out his request by itself.
+        """Give a finished operation's result to its duplicates, or execute them separately.
 
-        A controller may have asked because of a later loss, of which we have not heard yet: its request ends as
-        needless if there was none. A user means it, also when the cluster's own request was needless.
+        Another controller's request may be for a later loss not yet seen here, and ends as redundant if there was none.
+        A user's request is executed even if the cluster's own was redundant.
         """
         effects: list[Effect] = []
         for ident in self._duplicates.pop(op.id, []):

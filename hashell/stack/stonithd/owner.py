@@ -37,7 +37,7 @@ from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, Outcome, S
 
 
 def begin(drive: Drive) -> list[Effect]:
-    """Ask all peers."""
+    """Start an operation by querying all fencers for capable devices."""
     op = drive.op
     drive.level = min(drive.levels, default=0)
     drive.phase = _first_phase(drive)
@@ -57,7 +57,7 @@ def begin(drive: Drive) -> list[Effect]:
 
 
 def answered(drive: Drive, host: str, answer: etree._Element) -> list[Effect]:
-    """A peer's reply to the query."""
+    """Record a peer's query reply, and proceed if enough devices are known."""
     if host in drive.answers:
         return []
     drive.answers[host] = PeerAnswer(host, read_offers(answer, drive.op.action))
@@ -70,7 +70,7 @@ def answered(drive: Drive, host: str, answer: etree._Element) -> list[Effect]:
 
 
 def query_over(drive: Drive) -> list[Effect]:
-    """The time for answers is over: use what is there."""
+    """Proceed with the replies received so far when the query times out."""
     drive.all_in = drive.overdue = True
     if not drive.started:
         return _start(drive)
@@ -78,7 +78,7 @@ def query_over(drive: Drive) -> list[Effect]:
 
 
 def executed(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
-    """The peer that was told to do it has ended."""
+    """Handle the result of a delegated action, and continue with the next device, peer or level."""
     if drive.resetting and _is_target(drive, host):
         return resetting.answered(drive, host, outcome) + _advance(drive)
     if host != drive.peer:
@@ -86,7 +86,7 @@ def executed(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
     effects: list[Effect] = [CancelTimer(f"op:peer:{drive.op.id}")]
     drive.answers[host].tried.append((drive.phase, drive.device))
     drive.peer = ""
-    drive.op.delegate = host  # of a failure as well: who tried last
+    drive.op.delegate = host  # on failure too: the last peer that tried
     if outcome == ALREADY and not drive.done:
         return effects + end(drive, outcome)
     if outcome.ok:
@@ -107,14 +107,14 @@ def total_timeout_over(drive: Drive, timed_out: Outcome) -> list[Effect]:
 
 
 def pause_over(drive: Drive, *, has_watchdog: bool) -> list[Effect]:
-    """A target that is to reset itself has had its moment to say what it is."""
+    """Resume self-fencing after giving the target's fencer time to announce its identity and watchdog."""
     if not drive.resetting or drive.op.outcome is not None:
         return []
     return resetting.tell_again(drive, has_watchdog=has_watchdog) + _advance(drive)
 
 
 def peer_lost(drive: Drive, host: str) -> list[Effect]:
-    """A peer is gone: do not wait for it. The target going away is no news about the operation on it."""
+    """Stop waiting for a departed peer. The target's own departure does not prove that it was fenced."""
     if host in drive.expected and host not in drive.answers:
         drive.expected.remove(host)
         _count(drive)
@@ -129,11 +129,10 @@ def peer_lost(drive: Drive, host: str) -> list[Effect]:
 
 
 def lost_by(drive: Drive, ring: Ring) -> bool:
-    """Whether the target was lost by this very fencing, so that its end also answers a client that asks once more.
+    """Return whether this operation covers the target's current absence, so a repeated request can share it.
 
-    It has left the ring since the order was given and has not come back: nothing runs there after the order was carried
-    out. Else the loss may be a later one, which nobody has fenced yet. An order that is still to be given covers every
-    loss until then.
+    It does if the target left after the action was delegated and has not returned. Otherwise the loss may be a later,
+    unfenced one. An operation that has not started yet covers every earlier loss.
     """
     if not drive.started:
         return True
@@ -160,7 +159,7 @@ def _phases(drive: Drive, level: list[str]) -> tuple[str, ...]:
 
 
 def _is_epilogue(drive: Drive) -> bool:
-    """Whether the node is off already, and only switched on again."""
+    """Return whether a split reboot is in its `on` phase, so the target is already fenced."""
     return drive.phase == "on" and drive.op.action == "reboot"
 
 
@@ -183,7 +182,7 @@ def _start(drive: Drive) -> list[Effect]:
 
 
 def _next_step(drive: Drive) -> str | None:
-    """The device that is to be used now, None when this phase is complete."""
+    """Return the next device to use, or None if the phase is complete."""
     steps = drive.steps
     while drive.position < len(steps) and (drive.phase, steps[drive.position]) in drive.done:
         drive.position += 1
@@ -191,7 +190,7 @@ def _next_step(drive: Drive) -> str | None:
 
 
 def _choose(drive: Drive, device: str) -> PeerAnswer | None:
-    """The best peer that has not been tried for the device."""
+    """Return the best peer not yet tried for the device, or None."""
 
     def fits(answer: PeerAnswer, verified: bool | None) -> bool:
         if (drive.phase, device) in answer.tried:
@@ -213,7 +212,7 @@ def _choose(drive: Drive, device: str) -> PeerAnswer | None:
 
 
 def _advance(drive: Drive) -> list[Effect]:
-    """Have the next step done, or go to the next level, or end it."""
+    """Delegate the next action, fall back to another level, or end the operation."""
     if drive.resetting:
         return []
     if not drive.done and (outcome := drive.needless()) is not None:
@@ -233,7 +232,7 @@ def _advance(drive: Drive) -> list[Effect]:
         if not drive.all_in:
             return []
         if _is_epilogue(drive):
-            drive.position += 1  # the node is off already: an `on` that nobody can do does not count
+            drive.position += 1  # the node is already off, so skip an `on` that no peer can run
         elif not _change_level(drive):
             if drive.fences_itself and drive.phase != "on":
                 return resetting.begin(drive)
@@ -251,7 +250,7 @@ def _failure(drive: Drive) -> Outcome:
 
 
 def _change_level(drive: Drive) -> bool:
-    """Go to the next level that somebody can begin, behind the last to the first; False when there is none."""
+    """Switch to the next level that a peer can start, wrapping around; return False if there is none."""
     before = drive.level, drive.position, drive.phase
     for number in [n for n in drive.levels if n > drive.level] + [n for n in drive.levels if n <= drive.level]:
         drive.level, drive.position = number, 0
@@ -283,7 +282,7 @@ def _requested_delay(drive: Drive, offers: list[Offer]) -> int:
 
 
 def _order(drive: Drive, chosen: PeerAnswer, device: str) -> list[Effect]:
-    """Tell the chosen peer to do it."""
+    """Delegate the current action to the chosen peer, and start its timeouts."""
     op = drive.op
     drive.peer, drive.device = chosen.host, device
     if drive.reset_seconds and _is_target(drive, chosen.host) and _has_watchdog_only(chosen):
@@ -312,7 +311,7 @@ def _has_watchdog_only(answer: PeerAnswer) -> bool:
 
 
 def _whole_time(drive: Drive) -> float:
-    """Seconds that all devices of all levels may take together."""
+    """Return the total timeout in seconds for all devices of all levels."""
     offers = [offer for answer in drive.answers.values() for offer in answer.offers.values()]
     calls = [(device, phase) for level in drive.levels.values() for phase in _phases(drive, level) for device in level]
     if drive.op.action == "on":

@@ -1,6 +1,6 @@
-"""Which nodes may use a fencing device. Pure.
+"""Determining which nodes may use a fence device. Pure.
 
-The policy engine's location stage alone decides that (docs/reference/daemons.md 5.1): the device need not run there.
+Only the scheduler's location stage matters (docs/reference/daemons.md 5.1): the device need not be started there.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def users_of_devices(cib: etree._Element, wall: float) -> dict[str, set[str]]:
-    """For each device the nodes whose fencers may use it at `wall` (epoch seconds). The CIB becomes ours."""
+    """Map each fence device to the nodes that may use it at `wall` (epoch seconds). Modifies `cib`."""
     ws, leaves = located(cib, wall)
     users: dict[str, set[str]] = {}
     for leaf in leaves:
@@ -28,8 +28,8 @@ def users_of_devices(cib: etree._Element, wall: float) -> dict[str, set[str]]:
 
 
 def located(cib: etree._Element, wall: float) -> tuple[WorkingSet, list[Resource]]:
-    """The devices, which know their nodes afterwards. The CIB becomes ours."""
-    # The policy engine is the greater part of this daemon's memory, and a cluster without fencing needs none of it.
+    """Run the scheduler's location stage, and return its working set and the fence devices. Modifies `cib`."""
+    # Imported late: the scheduler is most of this daemon's memory, and is not needed without fence devices.
     from hashell.stack.pengine import new_working_set, run
     from hashell.stack.pengine.unpack.upgrade import upgrade
 
@@ -41,7 +41,7 @@ def located(cib: etree._Element, wall: float) -> tuple[WorkingSet, list[Resource
 
 
 def place(rsc: Resource, name: str) -> Node | None:
-    """The node of that name, if it may use the device: None when that is switched off or banned there."""
+    """Return the named node if it may use the device, or None if the device is disabled or banned there."""
     if (rsc.meta.get("target-role") or "").lower() == "stopped":
         return None
     if rsc.parent is not None and rsc.parent.group is not None:
@@ -54,5 +54,5 @@ def place(rsc: Resource, name: str) -> Node | None:
 
 
 def device_id(rsc: Resource) -> str:
-    """The instances of a clone are one device."""
+    """Return a resource's fence device id, which all instances of a clone share."""
     return base_name(rsc.id)

@@ -1,10 +1,11 @@
-"""Running agents for devices: queue and limit of each device, start delays, retries. Pure.
+"""Per-device queues for fence agent runs, with concurrency limits, start delays and retries. Pure.
 
-Rules (docs/reference/daemons.md 5.1): at most `pcmk_action_limit` actions of a device run at once, the others
-wait in order, monitors after all others: a node that is to be fenced holds up its services until then. A monitor that
-others wait for is ended after some seconds, and run anew afterwards. A failed try that was no timeout is repeated after
-one second, as often as `pcmk_ACTION_retries` says, while less than 70 % of the timeout has passed; the next try has
-what is left of it. A start delay runs from the request, and holds up only monitors.
+At most `pcmk_action_limit` actions of a device run at once (docs/reference/daemons.md 5.1). The rest wait in order,
+with monitors last, because recovery waits for fencing. A monitor that blocks other actions is killed after a few
+seconds and rerun later. A start delay counts from the request and blocks only monitors.
+
+A failure other than a timeout is retried after one second, up to `pcmk_ACTION_retries` attempts, while less than 70 %
+of the timeout has passed. The retry gets the remaining time.
 """
 
 from __future__ import annotations
@@ -19,14 +20,14 @@ from hashell.stack.effects import CancelTimer, Effect, KillRun, LogLine, RunAgen
 from hashell.stack.stonithd.device import Device
 
 RETRY_SECONDS = 1.0
-#: Seconds for which others wait for a monitor. Most are over by then, and not every device likes broken sessions.
+# Seconds for which a monitor may block other actions. Most finish by then, and some devices mishandle aborts.
 _PATIENCE = 3.0
 _RETRY_SHARE = 0.7
 _FINAL = (ExecStatus.TIMEOUT, ExecStatus.NOT_INSTALLED, ExecStatus.CANCELLED)
 _TARGET_IS_OFF = 2  #: the status action's answer, as good as 0
 
 Done = Callable[[FenceResult, float], list[Effect]]
-#: The result of an action that need not be carried out any more, None for one that has to be.
+# Returns a substitute result if the action has become redundant, otherwise None.
 NeedlessResult = Callable[[], FenceResult | None]
 
 
@@ -45,16 +46,16 @@ class Run:
     tries: int = 0
     begun: float | None = None
     delayed: bool = False
-    yields: bool = False  #: it does not begin yet, as something more urgent may come
+    yields: bool = False  # deferred in case a more urgent action arrives
 
     @property
     def is_look(self) -> bool:
-        """Does it only find out if the device works?"""
+        """Whether this run is a device monitor."""
         return self.action == "monitor"
 
 
 class RunQueue:
-    """All runs of one fencer."""
+    """The queued and active fence agent runs of all devices."""
 
     def __init__(self) -> None:
         self._next = 0
@@ -75,9 +76,9 @@ class RunQueue:
         needless: NeedlessResult = lambda: None,
         yields: float = 0.0,
     ) -> list[Effect]:
-        """Queue an action; `done(result, now)` is called once with its end and gives further effects.
+        """Queue an action. `done(result, now)` is called once when it finishes, and returns further effects.
 
-        For `yields` seconds everything else that is to be done with the device goes first.
+        The action waits `yields` seconds to let the device's other actions go first.
         """
         contended = self._is_contended(device)
         self._next += 1
@@ -103,7 +104,7 @@ class RunQueue:
         return sum(run.device.id == device_id for run in self._active.values())
 
     def look_over(self, ident: int) -> list[Effect]:
-        """Others have waited for a monitor for long enough."""
+        """Kill a monitor that still blocks other actions after its grace period."""
         run = self._active.get(ident)
         if run is None or not self._is_contended(run.device):
             return []
@@ -120,7 +121,7 @@ class RunQueue:
         return effects
 
     def _next_of(self, device_id: str) -> Run | None:
-        """What may begin now."""
+        """Return the device's next run that may start now, or None."""
         waiting = self._waiting.get(device_id, [])
         run = min((r for r in waiting if not r.yields and not r.delayed), key=lambda r: r.is_look, default=None)
         if run is None:
@@ -140,7 +141,7 @@ class RunQueue:
         return [RunAgent(run.id, AgentJob(agent, run.device.id, run.action, left, params=options))]
 
     def timer(self, ident: int, now: float) -> list[Effect]:
-        """A start delay or the pause before a retry is over, or a run need not yield any longer."""
+        """Resume a run whose start delay, retry delay or yield period has ended."""
         if (active := self._active.get(ident)) is not None:
             return self._try(active, now)
         for device_id, queue in self._waiting.items():
@@ -151,7 +152,7 @@ class RunQueue:
         return []
 
     def finished(self, ident: int, result: FenceResult, now: float) -> list[Effect]:
-        """An agent has ended."""
+        """Handle an agent's exit by retrying, requeuing or completing its run."""
         run = self._active.get(ident)
         if run is None:
             return []
@@ -170,7 +171,7 @@ class RunQueue:
         return effects + self._advance(run.device.id, now)
 
     def _put_back(self, run: Run, now: float) -> list[Effect]:
-        """Have a monitor run again, after what waits."""
+        """Requeue a monitor behind the waiting actions."""
         del self._active[run.id]
         run.begun, run.tries = None, 0
         self._waiting.setdefault(run.device.id, []).append(run)

@@ -1,4 +1,4 @@
-"""Devices and levels that clients register with the fencer, beside the configuration (docs/reference/ipc.md 3.5)."""
+"""Registration of fence devices and levels by clients, outside the CIB (docs/reference/ipc.md 3.5)."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _UNKNOWN = 76
 
 @dataclass
 class Registered:
-    """How it went, and the name under which others are told of it, '' for nothing to tell."""
+    """The result of a registration request. `name` is reported to subscribers; '' means no notification."""
 
     outcome: Outcome
     name: str = ""
@@ -26,7 +26,7 @@ class Registered:
 
 
 def change_devices(table: DeviceTable, element: etree._Element, now: float) -> Registered:
-    """A client registers a device, or takes it back."""
+    """Register or remove a fence device at a client's request."""
     data = find_data(element, "id")
     ident = (data.get("id") or "") if data is not None else ""
     agent = (data.get("agent") or "") if data is not None else ""
@@ -41,7 +41,7 @@ def change_devices(table: DeviceTable, element: etree._Element, now: float) -> R
 
 
 def change_levels(topology: Topology, element: etree._Element) -> Registered:
-    """The same of a fencing level."""
+    """Add or remove a fencing level at a client's request."""
     data = next(element.iter("fencing-level"), None)
     level = read_level(data) if data is not None else None
     if level is None:

@@ -20,7 +20,7 @@ from hashell.stack.stonithd.selffencing import DEVICE
 from hashell.stack.wire.stonithd import messages
 from hashell.stack.wire.stonithd.operation import NO_DEVICE, SUCCESS, Outcome
 
-#: How often a fencer of ours that lacks its watchdog is told to use it, a second apart: it may just have been started.
+# Retries, a second apart, if a hashell target reports no watchdog. Its fencer may have only just started.
 _ORDERS = 5
 _PERHAPS_NOT_RESET = Outcome(ExecStatus.ERROR, 1, "The node is back, and perhaps was not reset")
 _STILL_MEMBER = Outcome(ExecStatus.TIMEOUT, 1, "The node did not reset itself: it is still a cluster member")
@@ -28,7 +28,7 @@ _NO_QUORUM = Outcome(ExecStatus.ERROR, 1, "Watchdog fencing needs quorum: the no
 
 
 def begin(drive: Drive) -> list[Effect]:
-    """Tell the target to reset itself, and wait for as long as its watchdog takes if it does not hear that."""
+    """Ask the target to reset itself, and wait for its watchdog in case the request does not arrive."""
     op, seconds = drive.op, drive.reset_seconds
     drive.resetting = True
     order = command_for(drive, drive.phase, round(seconds), 0, DEVICE)
@@ -49,14 +49,14 @@ def start_wait(drive: Drive) -> list[Effect]:
 
 
 def answered(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
-    """The target, by the name `host`, has answered the order."""
+    """Handle the reply of the target, `host`, to the self-fencing request."""
     if outcome == ANEW:
         return _started_anew(drive)
     return [] if outcome.ok else _not_reset(drive, host, outcome)
 
 
 def target_back(drive: Drive, *, resumed: bool) -> list[Effect]:
-    """The fencer of a target that was to be reset is there again."""
+    """Handle the return of the target's fencer during the wait for its watchdog."""
     if not drive.resetting:
         return []
     if resumed:
@@ -69,13 +69,13 @@ def target_back(drive: Drive, *, resumed: bool) -> list[Effect]:
 
 
 def target_greeted(drive: Drive, fencer: Process) -> list[Effect]:
-    """The end is told at once if that is all that was waited for: the node is about to be given services."""
+    """End the wait as soon as the returned target proves that it rebooted, before it receives resources."""
     anew = not fencer.mark or fencer.came_after(drive.mark)
     return _started_anew(drive) if drive.resetting and drive.returns and anew else []
 
 
 def tell_again(drive: Drive, *, has_watchdog: bool) -> list[Effect]:
-    """The target has had its moment. Its silence proves nothing unless it has told of a watchdog."""
+    """Repeat the self-fencing request if the target announced a watchdog. Without one, waiting proves nothing."""
     if drive.returns > 1:
         return end(drive, _PERHAPS_NOT_RESET)
     return begin(drive) if has_watchdog else _not_reset(drive, drive.op.target, NO_DEVICE)
@@ -94,17 +94,17 @@ def reset_over(drive: Drive, *, member: bool, quorate: bool) -> list[Effect]:
 def _started_anew(drive: Drive) -> list[Effect]:
     if drive.peer:
         drive.op.delegate = drive.op.target
-        return end(drive, SUCCESS)  # it has done as it was told
+        return end(drive, SUCCESS)  # it reset itself as requested
     return end(drive, _PERHAPS_NOT_RESET)
 
 
 def _pause(drive: Drive) -> list[Effect]:
-    """Give the target's fencer a moment to say what it is, and to find its watchdog."""
+    """Give the target's fencer a second to announce its identity and find its watchdog."""
     return [CancelTimer(f"op:reset:{drive.op.id}"), SetTimer(f"op:again:{drive.op.id}", 1.0)]
 
 
 def _not_reset(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
-    """The target says that it cannot."""
+    """Retry or abandon self-fencing after the target reported that it cannot reset itself."""
     if drive.mark and outcome == NO_DEVICE and drive.refusals < _ORDERS:
         drive.refusals += 1
         return _pause(drive)

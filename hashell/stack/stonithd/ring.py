@@ -1,4 +1,4 @@
-"""What a fencer knows of the ring: who is in it, and whether a node was started anew since. Pure."""
+"""The fencer's view of cluster membership, used to detect that a target has restarted. Pure."""
 
 from __future__ import annotations
 
@@ -9,18 +9,18 @@ from hashell.stack.wire.stonithd.operation import FenceOp
 
 
 class Ring:
-    """Nodes by name, in any case of letters. The ring's news and those of the fencers' group come in any order."""
+    """Tracks cluster members by case-insensitive name. Membership and process group events may come in any order."""
 
     def __init__(self) -> None:
-        self._here: frozenset[str] | None = None  #: None before the first news
+        self._here: frozenset[str] | None = None  # None before the first membership update
         self._numbers = itertools.count(1)
         self._arrivals: dict[str, int] = {}
-        self._left: dict[str, int] = {}  #: the arrival of each node whose fencer has left, as it was then
-        self._parted: set[str] = set()  #: whose fencer has ever left us, or we it
-        self._resumed: set[str] = set()  #: whose fencer has told it before the ring did
+        self._left: dict[str, int] = {}  # each node's arrival number when its fencer left
+        self._parted: set[str] = set()  # nodes whose fencer has ever been separated from this one
+        self._resumed: set[str] = set()  # resumed in the process group ahead of the membership update
 
     def hear(self, nodes: Iterable[str]) -> None:
-        """All nodes that are in the ring now, whether a fencer runs there or not."""
+        """Update the cluster members, with or without a fencer, and number the new arrivals."""
         here = frozenset(name.lower() for name in nodes)
         for name in sorted(here - self._here - self._resumed) if self._here is not None else ():
             self._arrivals[name] = next(self._numbers)
@@ -32,7 +32,7 @@ class Ring:
         self._parted.add(node.lower())
 
     def resumed(self, node: str) -> None:
-        """The node's fencer is back, and is the process that left a moment ago: the node was not started anew."""
+        """Restore a node's arrival number, because the same fencer process returned and so it did not restart."""
         name = node.lower()
         if name in self._left:
             self._arrivals[name] = self._left.pop(name)
@@ -40,7 +40,7 @@ class Ring:
                 self._resumed.add(name)
 
     def note(self, op: FenceOp) -> FenceOp:
-        """Mark a new operation with how its target is now."""
+        """Record the target's current arrival number and membership in a new operation."""
         op.arrival, op.lost = self.arrival(op.target), self._here is not None and op.target not in self
         return op
 
@@ -48,19 +48,23 @@ class Ring:
         return node.lower() in (self._here or ())
 
     def may_have_come_since(self, op: FenceOp) -> bool:
-        """Was its target started anew since it was asked for? Who has not heard that cannot rule it out, and the ring
-        does not miss a node that is back at once."""
+        """Return whether the target may have restarted since the request, or this fencer missed the request.
+
+        Fencer rejoins count too, because a very fast restart causes no membership change.
+        """
         return bool(op.rejoins) or op.arrival != self.arrival(op.target)
 
     def life(self, op: FenceOp) -> tuple[int, int]:
-        """The same twice says that neither the ring nor the fencers have seen its target come between."""
+        """Return a value that changes whenever the target rejoins the cluster or the fencers' group."""
         return self.arrival(op.target), op.rejoins
 
     def is_before_our_time(self, op: FenceOp) -> bool:
-        """Was it asked for before we first met its owner? We have not heard that, and cannot have missed it since."""
+        """Return whether the operation was requested before this fencer first met its owner.
+
+        That holds if the request was not seen here and the two have never been separated since.
+        """
         return op.arrival is None and op.origin.lower() not in self._parted
 
     def arrival(self, node: str) -> int:
-        """The number of the arrival that the node's life began with: the same twice says that it was not started anew
-        between. 0 when it never came since we listen."""
+        """Return the sequence number of the node's last join, which changes if it restarts; 0 if no join was seen."""
         return self._arrivals.get(node.lower(), 0)

@@ -1,12 +1,13 @@
-"""Nodes that fence themselves: which they are, and how long it takes until that is certain. Pure.
+"""Watchdog self-fencing: which nodes support it, and how long to wait for their reset. Pure.
 
-Rules (docs/reference/sbd.md 5.2, and ours): a watchdog resets a node that hangs or is without the majority. If nobody
-can fence such a node, the others wait (docs/internals/timing.md) and take it for reset. Pacemaker believes that of
-every node, as it runs nowhere without sbd while the option is set. Our fencers tell each other instead whether it is
-true, with the message by which they greet: a node that says no is not taken for reset, nor one of which nobody knows.
-A fencer that comes later hears from the others what lost nodes had said, and each keeps it for the time after its own
-end: all may be started anew while a node is away. Of what they kept, a no counts for all: nobody knows whose memory is
-the latest. Where Pacemaker's fencers are among the members, a node without a watchdog must leave.
+A watchdog resets a node that hangs or loses quorum (docs/reference/sbd.md 5.2). If no device can fence such a node, the
+others wait (docs/internals/timing.md) and then consider it reset. Pacemaker assumes this of every node, because it
+refuses to run without sbd while the option is set. hashell's fencers announce their watchdog instead, and a node whose
+watchdog is absent or unknown is never considered reset.
+
+Fencers pass lost nodes' announcements on to new peers and save them, because all may restart while a node is away. A
+saved "no watchdog" overrides other saved values, because their ages are unknown. If Pacemaker fencers are present, a
+node without a watchdog must leave.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ from hashell.stack.wire.stonithd.messages import RESETS_IN
 from hashell.stack.wire.stonithd.operation import NO_DEVICE, Outcome
 
 AGENT, DEVICE = WATCHDOG_AGENT, WATCHDOG_DEVICE
-#: Of the device that each such node has for itself. No program stands behind it.
+# Metadata of the built-in watchdog device, which has no agent executable.
 METADATA = AgentMetadata(
     name=AGENT,
     actions=(
@@ -36,36 +37,35 @@ METADATA = AgentMetadata(
         *(Action(name=name) for name in ("monitor", "list", "status", "metadata")),
     ),
 )
-#: Marks what a fencer had to keep for the one that tells it now, and only that a node has no watchdog.
+# Marks an entry that comes from the sender's saved state. Only "no watchdog" is shared this way.
 _KEPT = "kept"
-#: Seconds for which a node may lack its watchdog beside Pacemaker's: sbd may just be started.
+# Seconds for which a node may lack a watchdog among Pacemaker nodes, because sbd may still be starting.
 _PATIENCE = 10.0
 
 
 @dataclass(frozen=True, slots=True)
 class MustLeave(Effect):
-    """End, and the node with us: others would take it for reset while its services run."""
+    """Stop this node, because peers would wrongly assume that it self-fences when lost."""
 
 
 @dataclass(frozen=True, slots=True)
 class KeepTold(Effect):
-    """Keep this for the fencer that comes after us: by node the milliseconds until its reset, 0 for never, and None for
-    the fencers that do not say it."""
+    """Save each node's watchdog timeout for the next fencer: in ms, 0 for no watchdog, None if not announced."""
 
     told: Mapping[str, int | None]
 
 
 class SelfFencing:
-    """What the fencer of `local` knows of that. `before` is what the one before it had to keep."""
+    """The nodes' watchdog state as known on node `local`. `before` is the state that the previous fencer saved."""
 
     def __init__(self, local: str, before: Mapping[str, int | None]) -> None:
         self.local = local
         self._before = dict(before)
-        self.waiting_ms = 0  #: of the option; 0 = nobody is believed to fence himself
-        self.have_watchdog = False  #: the cluster says that there are such nodes
-        self.only: frozenset[str] | None = None  #: the nodes that do, if the configuration names them
+        self.waiting_ms = 0  # stonith-watchdog-timeout; 0 disables self-fencing
+        self.have_watchdog = False  # the `have-watchdog` cluster property
+        self.only: frozenset[str] | None = None  # the self-fencing nodes, if the configuration lists them
         self.resets_in = 0  #: the milliseconds after which this node is reset, 0 for never
-        self._told: dict[str, int | None] = {}  #: the same of the others; None of fencers that do not say it
+        self._told: dict[str, int | None] = {}  # the same for peers; None if not announced
         self._unguarded_since: float | None = None
         self._detections: dict[float, float] = {}  #: by detection time, until when a lost node may still need it
 
@@ -78,7 +78,7 @@ class SelfFencing:
         self._detections = {**former, ring.detection: inf}
 
     def greeting(self) -> etree._Element:
-        """What tells the other fencers that we are here, and what they have to know."""
+        """Build the message that announces this fencer and the watchdog timeouts it knows."""
         poke = etree.Element("stonith_command", t=messages.TYPE, st_op="poke")
         poke.set(RESETS_IN, str(self.resets_in))
         for name, resets_in in self._told.items():
@@ -105,20 +105,22 @@ class SelfFencing:
         return {**self._before, **self._told}
 
     def device(self) -> DeviceSpec | None:
-        """The device by which this node fences itself when others ask it to."""
+        """Return the watchdog device through which this node fences itself on request, or None."""
         active = self.waiting_ms and self.resets_in and (self.only is None or self.local.lower() in self.only)
         return DeviceSpec(DEVICE, AGENT, {"pcmk_host_list": self.local}) if active else None
 
     def seconds(self, target: str) -> float:
-        """How long to wait until a node that fences itself has certainly been reset; 0 if none is to."""
+        """Return the seconds after which the target has certainly self-fenced, or 0 if self-fencing is disabled."""
         # Pacemaker announces no timeout. Assume ours, as Pacemaker does for a negative option.
         told = self._known.get(target.lower()) or self.resets_in
         detection = max(self._detections, default=0.0)
         return compute_self_fencing_wait(self.waiting_ms / 1000, told / 1000, detection) if self.waiting_ms else 0.0
 
     def does(self, target: str, *, member: bool) -> tuple[bool, Outcome | None]:
-        """Does a node certainly fence itself, and if one might be expected to: why not. Of a remote node nobody has
-        heard it."""
+        """Return whether the target certainly self-fences and, if it should but may not, a failure with the reason.
+
+        Remote nodes never qualify, because they announce no watchdog.
+        """
         if not self.waiting_ms or not member or (self.only is not None and target.lower() not in self.only):
             return False, None
         known = self._known
@@ -129,9 +131,10 @@ class SelfFencing:
         return False, replace(NO_DEVICE, reason=f"{why} {target}")
 
     def must_leave(self, members: Collection[str], now: float, *, guarded: bool) -> bool:
-        """Would others take this node for reset that lives on? `guarded`: sbd runs here, or we keep the watchdog.
+        """Return whether this node must stop because Pacemaker peers would wrongly assume that it self-fences.
 
-        Fencers of our older releases say nothing of watchdogs either, but a cluster of those says that it has none.
+        `guarded` means that sbd or hashell feeds the watchdog. Older hashell fencers announce no watchdog either, but
+        their clusters have `have-watchdog=false`.
         """
         others = any(name.lower() in self._told and self._told[name.lower()] is None for name in members)
         in_time = guarded and self.resets_in <= self.waiting_ms

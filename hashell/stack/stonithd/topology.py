@@ -15,8 +15,10 @@ MAX_LEVEL = 9
 
 @dataclass(frozen=True)
 class LevelKey:
-    """Whom a level is for. `kind` is `target` (a name), `pattern` (an extended regular expression) or `attribute`
-    (`value` is `name=value`)."""
+    """The target of a fencing level.
+
+    `kind` is `target` (a node name), `pattern` (an extended regular expression) or `attribute` (`name=value`).
+    """
 
     kind: str
     value: str
@@ -34,7 +36,7 @@ class LevelKey:
 
 
 class Topology:
-    """All levels. `attributes` of nodes (by lower-case name) serve the levels keyed by an attribute."""
+    """The fencing topology. `attributes` holds node attributes, by lower-case node name, for matching targets."""
 
     def __init__(self) -> None:
         self._levels: dict[LevelKey, dict[int, list[str]]] = {}
@@ -42,7 +44,7 @@ class Topology:
         self.attributes: dict[str, Mapping[str, str]] = {}
 
     def add(self, key: LevelKey, index: int, devices: list[str]) -> bool:
-        """Add devices to a level, 1 to 9, behind those it has; False when it cannot be one."""
+        """Append devices to level `index` (1 to 9); return False if the level is invalid."""
         if not 1 <= index <= MAX_LEVEL or not key.value or not devices:
             return False
         level = self._levels.setdefault(key, {}).setdefault(index, [])
@@ -58,7 +60,7 @@ class Topology:
             self._levels.pop(key, None)
 
     def replace_cib(self, wanted: list[tuple[LevelKey, int, list[str]]]) -> None:
-        """The levels of the CIB: when they have changed they hold alone, and what clients have added is gone."""
+        """Replace all levels, including those added by clients, if the CIB's levels have changed."""
         if wanted != self._configured:
             self._configured = wanted
             self._levels.clear()
@@ -66,9 +68,9 @@ class Topology:
                 self.add(key, index, devices)
 
     def levels_for(self, node: str) -> dict[int, list[str]]:
-        """Levels of a node by number, ascending; a level for its name wins over a pattern, that over an attribute.
+        """Return a node's levels in ascending order, matching by name first, then by pattern, then by attribute.
 
-        Names of nodes are the same in any case, but levels for the name as it is written come first.
+        Names are case-insensitive, but an exact match is preferred.
         """
         attributes = self.attributes.get(node.lower(), {})
         if exact := self._levels.get(LevelKey("target", node)):
@@ -81,7 +83,7 @@ class Topology:
 
 
 def read_level(element: etree._Element) -> tuple[LevelKey, int, list[str]] | None:
-    """Key, index and devices of a `<fencing-level>`; None when it has no target."""
+    """Return the key, index and devices of a `<fencing-level>`, or None if it has no target."""
     get = element.get
     if target := get("target"):
         key = LevelKey("target", target)

@@ -1,9 +1,9 @@
-"""The scheduler daemon: the policy engine behind the IPC name `pengine`, in a process of its own.
+"""The scheduler daemon, which serves the IPC endpoint `pengine`.
 
-A request carries the whole CIB, the answer the transition graph and where the input was saved
-(docs/reference/ipc.md 3.7). Computing happens in a thread, one input at a time, so that new clients are answered
-meanwhile. A client that asks again has a newer CIB: what it asked before is not computed any more, or its answer not
-sent. Who asks what might happen (standing orders) is turned away while anybody waits for a transition.
+A request carries the whole CIB, and the reply carries the transition graph and the path of the saved input
+(docs/reference/ipc.md 3.7). Inputs are computed one at a time in a thread, so the daemon stays responsive. A client's
+new request supersedes its previous one. Background requests, such as for failover plans, are declined while a real
+transition is pending.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from hashell.stack.wire.pacemaker.server import Client, Request
 
 log = logging.getLogger("schedulerd")
 
-#: Seconds until a node that starts has nothing more urgent to do.
+# Seconds to delay the warm-up, so that it does not compete with node start-up.
 _AT_LEISURE = 5.0
 _LEVELS = {Severity.ERROR: logging.ERROR, Severity.WARNING: logging.WARNING, Severity.NOTE: logging.INFO}
 
@@ -47,7 +47,7 @@ class SchedulerDaemon(Daemon[None]):
         self._store = InputStore(settings.pengine_dir)
         self._busy = asyncio.Lock()
         self._newest: dict[Client, etree._Element] = {}  #: the last request of each client that wants an answer
-        self._considered: etree._Element | None = None  #: the last request about what might happen
+        self._considered: etree._Element | None = None  # the latest background request
         self._runs = 0
         self._saving: asyncio.Task[None] | None = None  #: the writing of the last input
 
@@ -56,7 +56,7 @@ class SchedulerDaemon(Daemon[None]):
         self.tasks.start(self._warm_up())
 
     async def _warm_up(self) -> None:
-        """Load the policy engine before it is needed: the first question to a new DC's comes when a node was lost."""
+        """Load the scheduler in advance, because a new DC's first request usually comes during a failover."""
         await asyncio.sleep(_AT_LEISURE)
         async with self._busy:
             await asyncio.to_thread(_schedule, empty_cib(), time.time(), 0)
@@ -86,7 +86,7 @@ class SchedulerDaemon(Daemon[None]):
                 return
             answer, made = await self._compute(message, cib)
             self._answer(client, message, answer)
-            # A cluster that has to act does not wait for the disk, nor does its next question.
+            # Neither the transition nor the next request should wait for the disk.
             self._saving = self.tasks.start(asyncio.to_thread(self._store.write, cib, made))
 
     def _answer(self, client: Client, message: etree._Element, answer: etree._Element) -> None:
@@ -98,9 +98,9 @@ class SchedulerDaemon(Daemon[None]):
             client.event(answer)
 
     async def _compute(self, message: etree._Element, cib: etree._Element) -> tuple[etree._Element, int]:
-        """The reply to a request, and when it was computed, epoch seconds.
+        """Run the scheduler, and return the reply and the time of the run in epoch seconds.
 
-        One without a graph when the policy engine fails, for the controller to try again.
+        If the scheduler fails, the reply has no graph and the controller retries.
         """
         self._runs += 1
         now = time.time()
@@ -126,7 +126,7 @@ class SchedulerDaemon(Daemon[None]):
         return answer, int(now)
 
     async def _consider(self, client: Client, message: etree._Element, cib: etree._Element) -> None:
-        """Answer what might happen: it is nobody's transition, leaves no trace, and keeps no other question waiting."""
+        """Answer a background request without saving its input, or reply without a graph if real requests wait."""
         graph: etree._Element | None = None
         self._considered = message
         if not self._newest:
@@ -141,7 +141,7 @@ class SchedulerDaemon(Daemon[None]):
 
 
 def _schedule(cib: etree._Element, now: float, number: int) -> tuple[Schedule, etree._Element | None]:
-    """Run the policy engine on a copy of the input; with the graph."""
+    """Run the scheduler on a copy of the CIB, and return its result and transition graph."""
     moment = local_now(int(now), time.localtime(now).tm_gmtoff)
     newest = copy_tree(cib)
     upgrade(newest)
@@ -151,7 +151,7 @@ def _schedule(cib: etree._Element, now: float, number: int) -> tuple[Schedule, e
 
 
 def _series(result: Schedule) -> str:
-    """The series of saved inputs that a result belongs to."""
+    """Return the file series for a result's input: pe-error, pe-warn or pe-input."""
     worst = {message.severity for message in result.messages}
     if Severity.ERROR in worst:
         return "pe-error"
@@ -159,5 +159,5 @@ def _series(result: Schedule) -> str:
 
 
 async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
-    """Serve until told to stop; the exit code."""
+    """Run the scheduler daemon until `stop` is set, and return the exit code."""
     return await SchedulerDaemon(settings, stop).run()

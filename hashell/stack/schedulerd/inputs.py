@@ -1,6 +1,6 @@
-"""The files that keep what the scheduler was asked: `pe-input-N.bz2`, `pe-warn-N.bz2`, `pe-error-N.bz2`.
+"""Saved scheduler inputs: `pe-input-N.bz2`, `pe-warn-N.bz2` and `pe-error-N.bz2`.
 
-A series has a maximum and wraps; `SERIES.last` holds the next number. The same input twice is saved once
+Each series wraps at its maximum, and `SERIES.last` holds the next number. Identical consecutive inputs are saved once
 (docs/reference/ipc.md 3.7).
 """
 
@@ -22,23 +22,23 @@ log = logging.getLogger(__name__)
 
 #: Files kept by default: -1 all, 0 none.
 DEFAULTS = {"pe-error": -1, "pe-warn": 5000, "pe-input": 4000}
-#: An input has all of the CIB: where access rules bind members of the cluster's group, they must not read it here.
+# An input contains the whole CIB, so the cluster's group must not read it when ACLs are enabled.
 _MODE, _PRIVATE = 0o640, 0o600
 
 
 class InputStore:
-    """Saves inputs below `folder`: first `reserve` a place for one, then, when there is time, `write` it."""
+    """Saves scheduler inputs in a directory, in two steps: `reserve` a file name, and `write` the file later."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         self._last_digest = ""
         self._last_name = ""
-        self._counted = ("", 0)  #: the series that the reserved place is in, and the number after it
+        self._counted = ("", 0)  # series of the reserved file, and its next number
 
     def reserve(self, cib: etree._Element, series: str, limit: int) -> str:
-        """Where an input of a series of at most `limit` files is going to be, or is already.
+        """Return the path for an input in a series of at most `limit` files, or '' if it will not be saved.
 
-        '' when it could not or should not be saved. The same input at another time is still the same input.
+        An input that differs from the previous one only in its date gets the same path.
         """
         self._counted = ("", 0)
         if limit == 0:
@@ -57,7 +57,7 @@ class InputStore:
         return self._last_name
 
     def write(self, cib: etree._Element, made: int = 0) -> None:
-        """Put an input into the place reserved for it, unless it is there. `made`, epoch seconds, is noted in it."""
+        """Write an input to its reserved path unless it is already saved, with `made` as its `execution-date`."""
         series, following = self._counted
         if not series:
             return

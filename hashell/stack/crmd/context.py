@@ -95,7 +95,7 @@ class Context:
         """Adopt the feature set that the CIB or the DC specifies."""
         kept = kept_feature_set(told)
         if kept != self.kept:
-            self.log("notice", f"the cluster keeps to feature set {kept}")
+            self.log("notice", f"cluster feature set is now {kept}")
             self.kept = kept
 
     def fit(self, element: etree._Element) -> None:

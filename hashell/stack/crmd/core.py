@@ -217,7 +217,7 @@ class Controller(StateMachine):
         elif renewed and touches(diff, "status"):
             self.ctx.emit(AttrdRefresh())
         if self.ctx.is_dc and (renewed and self._status_replaced(notification, diff) or self._forgot_members(diff)):
-            self.ctx.log("notice", "nodes or their states were replaced by somebody else: joining anew")
+            self.ctx.log("notice", "node entries or states in the CIB were replaced or removed; rejoining all nodes")
             self.ctx.raise_input("ELECTION")
         return self._finish()
 
@@ -290,7 +290,7 @@ class Controller(StateMachine):
         if ok and action != "on":
             late = late or FencingTiming()
             if late.is_outdated(self.ctx.peers.get(target) or self.ctx.remote(target), self.fencing.began):
-                self.ctx.log("info", f"{target} may have been back before its fencing was told: that does not count")
+                self.ctx.log("info", f"ignoring late fencing result for {target}: the node may have rejoined since")
             else:
                 self.hosting.fenced(target)
                 self.fencing.notice(target, action, origin, late)
@@ -357,7 +357,9 @@ class Controller(StateMachine):
         self._turn(now)
         if self.ctx.state not in (State.STA, State.STO, State.TER):
             level = "warning" if seconds >= _LONG_PAUSE else "debug"
-            self.ctx.log(level, f"did not run for {seconds:.1f} s: nothing is begun until the ring was heard")
+            self.ctx.log(
+                level, f"controller paused for {seconds:.1f} s; delaying actions until membership is confirmed"
+            )
             self.ctx.extend_deadlines(seconds)
             self.router.hold()
         return self._finish()
@@ -403,7 +405,7 @@ class Controller(StateMachine):
             BELATED_TIMER: self.belated.due,
             QUIET_TIMER: self.preparation.quiet,
             QUORUM_TIMER: lambda: self.te.restart("Quorum gained"),
-            INHERITED_TIMER: lambda: self.te.restart("No result of an earlier stop"),
+            INHERITED_TIMER: lambda: self.te.restart("Timed out waiting for an earlier stop"),
             RECHECK_TIMER: lambda: self.te.restart("Recheck while actions are held back"),
             REMOTE_BATCH_TIMER: self.te.check_remote_batch,
             SLOW_REMOTES_TIMER: self.te.check_slow_remotes,
@@ -411,8 +413,8 @@ class Controller(StateMachine):
 
     def _give_up_requests(self) -> None:
         if overdue := self.ctx.overdue():
-            more = f", nor were {len(overdue) - 1} more" if len(overdue) > 1 else ""
-            self.ctx.log("warning", f"CIB request {overdue[0][0]} was not answered in time{more}")
+            more = f" (and {len(overdue) - 1} more)" if len(overdue) > 1 else ""
+            self.ctx.log("warning", f"CIB request {overdue[0][0]} timed out{more}")
         for call_id, callback in overdue:
             self._answered(callback, call_id, _TIMED_OUT, None)
         self.scheduling.resume_after_updates()

@@ -261,7 +261,9 @@ class ControllerDaemon(Daemon[Controller]):
         if verdict is Verdict.GRANTED:
             super().message(sender, element)
         else:
-            log.warning("user %s of %s may not ask for %s", user, sender.name, element.get("crm_task"))
+            log.warning(
+                "permission denied: user %s on %s may not request %s", user, sender.name, element.get("crm_task")
+            )
             self.perform(self.core.refuse(sender.name, element, self.now()))
 
     def peers(self, members: list[Peer], joined: list[Peer], left: list[Peer]) -> None:
@@ -311,5 +313,5 @@ async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
     try:
         return await ControllerDaemon(settings, stop).run()
     except (IpcError, LrmdError, TimeoutError) as error:
-        log.error("cannot go on: %s", error)
+        log.error("cannot communicate with a local cluster daemon, exiting: %s", error)
         return int(ExitCode.DISCONNECT)

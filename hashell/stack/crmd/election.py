@@ -107,7 +107,7 @@ class Membership:
         here = {peer.node_id for peer in self.ctx.peers.all() if peer.member}
         before, self.ctx.silent = self.ctx.counted_silent, frozenset(nodes) - here
         if self.ctx.is_dc and self.ctx.counted_silent - before:
-            self.te.restart("Lost nodes are silent")
+            self.te.restart("Fencing leases of lost nodes expired")
 
     def vote(self, sender: str, message: etree._Element) -> None:
         """Process a vote or no-vote, deferring it until the quorum service lists the sender as a member.

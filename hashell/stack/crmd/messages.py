@@ -171,7 +171,7 @@ class Router:
         event = _INPUTS.get((task, system))
         missing = [name for name in _REQUIRED.get(task, ()) if not message.get(name)]
         if event is not None and missing:
-            self.ctx.log("warning", f"ignored {task} of {message.get('src')}: no {missing[0]} in it")
+            self.ctx.log("warning", f"ignored {task} from {message.get('src')}: {missing[0]} is missing")
         elif event is not None:
             self.ctx.raise_input(event, message)
         elif system in ("dc", "crmd", "lrmd", ""):
@@ -179,7 +179,7 @@ class Router:
             if handler is not None:
                 handler(message)
             else:
-                self.ctx.log("debug", f"ignored {task} from {message.get('src')}: unknown here")
+                self.ctx.log("debug", f"ignored {task} from {message.get('src')}: unknown request type")
         else:
             self._response(message, system)
 
@@ -244,15 +244,15 @@ class Router:
     def _ordered_to_stop(self, message: etree._Element) -> None:
         sender = message.get("src", "")
         if self.ctx.dc is None or sender.lower() != self.ctx.dc.lower():
-            self.ctx.log("error", f"ignored shutdown order of {sender}: our DC is {self.ctx.dc}")
+            self.ctx.log("error", f"ignored shutdown order from {sender}: the DC is {self.ctx.dc}")
             return
         if not self.ctx.shutting_down:
-            self.ctx.log("warning", f"ignored shutdown order of {sender}: this node does not want to stop")
+            self.ctx.log("warning", f"ignored shutdown order from {sender}: this node did not request shutdown")
             self.ctx.emit(AttrdUpdate(self.ctx.name, ((SHUTDOWN, None),)))
             return
         if self.lease_recovery.put_off:
             # Resources that are still stopping were reported as stopped. The DC repeats the order after the join.
-            self.ctx.log("notice", "this node goes when it has put down what was taken from it")
+            self.ctx.log("notice", "delaying shutdown until the resources whose fencing lease expired have stopped")
             return
         if self.ctx.is_dc:  # our own order: exit when the transition ends
             self.te.graph.abort(0, Completion.SHUTDOWN, "local shutdown")
@@ -279,7 +279,7 @@ class Router:
     def still_held(self) -> None:
         """Resend the membership check if it is still unanswered."""
         if self.ctx.held:
-            self.ctx.log("warning", f"the ring was not heard for {_HOLD_AGAIN:.0f} s: asking again")
+            self.ctx.log("warning", f"membership was not confirmed within {_HOLD_AGAIN:.0f} s; retrying")
             self._ask_the_ring(self.ctx.held)  # any copy that comes back will do
 
     def _release(self) -> None:
@@ -311,9 +311,9 @@ class Router:
         if peer is None and name in self.ctx.remotes:
             self.ctx.remotes.forget(name)
         if peer is None or peer.active:
-            self.ctx.log("info", f"nothing to forget of node {name or wanted}")
+            self.ctx.log("info", f"not removing node {name or wanted} from the peer cache: it is unknown or active")
             return
-        self.ctx.log("notice", f"forgetting node {peer.name}")
+        self.ctx.log("notice", f"removing node {peer.name} from the peer cache")
         self.ctx.peers.forget(peer.name)
         self.fencing.failures.pop(peer.name, None)
 

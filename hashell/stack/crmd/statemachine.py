@@ -248,7 +248,7 @@ class StateMachine:
         }
 
     def _recover(self) -> None:
-        self.ctx.log("error", "leaving after an error, to be started anew")
+        self.ctx.log("error", "exiting after an error; the supervisor will restart the controller")
         self.ctx.emit(Exit(1))
 
     def _leave_executor(self) -> None:
@@ -342,9 +342,13 @@ class StateMachine:
         self.election.check_invariants()
         self.te.check_invariants()
         assert not self.ctx.inputs or self.exited, "inputs left undrained"
-        assert not self.ctx.is_dc or self.ctx.dc in (None, self.ctx.name), "DC of two names"
+        assert not self.ctx.is_dc or self.ctx.dc in (None, self.ctx.name), (
+            "this node is DC but records another node as DC"
+        )
         dc_states = (State.INT, State.FIN, State.PE, State.TE, State.IDLE)
-        assert self.ctx.state not in dc_states or self.ctx.is_dc or self.exited, f"{self.ctx.state}, but no DC"
+        assert self.ctx.state not in dc_states or self.ctx.is_dc or self.exited, (
+            f"state is {self.ctx.state}, but this node is not DC"
+        )
 
 
 def _nothing(_: Any) -> None:

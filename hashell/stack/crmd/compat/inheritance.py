@@ -102,7 +102,7 @@ class Inheritance:
         if self._looks is None and not self._known:
             left = self._executor.registered.keys() & {*self._executor.active(), *self._executor.untouched()}
             if self._executor.unprobed() or left:
-                self.ctx.log("notice", "this node goes when the DC knows what an earlier controller has left here")
+                self.ctx.log("notice", "delaying shutdown until the DC has probed the previous controller's resources")
                 self._looks = _LOOKS
                 self.ctx.emit(SetTimer(INHERITANCE_TIMER, _LOOK))
             else:

@@ -49,5 +49,5 @@ class Rejoining:
             self._announce()
 
     def _announce(self) -> None:
-        self._ctx.log("notice", f"{self._ctx.dc} may take this node for fenced: joining anew")
+        self._ctx.log("notice", f"DC {self._ctx.dc} may consider this node fenced; rejoining")
         self._joiner.announce()

@@ -56,8 +56,8 @@ class AttributesConnection:
                 return
             except IpcError as error:
                 if self._client.connected:
-                    raise  # rejected; a retry would be too
-                log.info("the attribute manager went away with a request: %s", error)
+                    raise  # rejected, so retrying is pointless
+                log.info("the attribute manager disconnected during a request, retrying: %s", error)
             except TimeoutError:
                 log.warning("the attribute manager has not answered for %d seconds: asking again", _ANSWER)
                 await self._client.close()

@@ -96,7 +96,7 @@ class ExecutorConnection:
         try:
             found = parse(await self._client.metadata(agent))
         except (*FAILURES, etree.XMLSyntaxError, ValueError) as error:
-            log.info("no metadata of %s: %s", agent, error)
+            log.info("cannot read the metadata of agent %s: %s", agent, error)
         self._on_metadata(agent, found)
 
     async def close(self) -> None:

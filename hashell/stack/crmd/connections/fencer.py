@@ -57,7 +57,7 @@ class FencerConnection:
                 self._ready.set()
                 await gone.wait()
             except FAILURES as error:
-                log.debug("fencer: %s", error)
+                log.debug("cannot connect to the fencer: %s", error)
             self._ready.clear()
             self._client = None
             with contextlib.suppress(*FAILURES):

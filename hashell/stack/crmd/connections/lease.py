@@ -65,7 +65,10 @@ class LeaseConnection:
             async with asyncio.timeout(_PATIENCE):
                 await cmap.set(_FENCED, CmapType.U8, 1)
         except (*FAILURES, CorosyncError, CodecError) as error:
-            log.warning("this node's addresses speak until its ring has ended: %s", error or "no answer in time")
+            log.warning(
+                "cannot block virtual IPs; they stay active until the membership daemon exits: %s",
+                error or "no answer in time",
+            )
 
     def _changed(self, change: Notify) -> None:
         """Reread the lease state after a cmap change.
@@ -100,7 +103,7 @@ class LeaseConnection:
                 self._failed = False
             except (*FAILURES, CorosyncError, CodecError) as error:
                 if not self._failed:
-                    log.warning("what the ring says of leases cannot be read: %s", error or "no answer in time")
+                    log.warning("cannot read the fencing lease state: %s", error or "no answer in time")
                 self._failed = True
                 state, silent = "", frozenset()
                 await self._disconnect()

@@ -55,7 +55,7 @@ class _Session:
             while (message := await self.requests.get()) is not None:
                 await self._pass_on(message)
         except (IpcError, TimeoutError) as error:
-            log.info("a program on a remote node is disconnected: %s", error)
+            log.info("closing the proxied connection of a client on a remote node: %s", error)
             self.end()
         finally:
             await self._client.close()

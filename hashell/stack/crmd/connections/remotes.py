@@ -109,7 +109,7 @@ class _Link(ExecutorCalls):
             self._refuse(str(error), hopeless=False)
         else:
             if integer_of(answer, "lrmd_rc") or not answer.get("lrmd_clientid"):
-                self._refuse(f"{asked.address} port {port} is no remote node of this protocol", hopeless=True)
+                self._refuse(f"{asked.address} port {port} is not a compatible remote node", hopeless=True)
             elif not self._ended:
                 self._registered = True
                 start_state = answer.get("node_start_state") or ""

@@ -60,7 +60,7 @@ class SchedulerConnection:
                 await self._ipc.connect(self._patience)
             self._ipc.send(message)
         except FAILURES as error:
-            log.warning("scheduler: %s", error)
+            log.warning("cannot send a request to the scheduler: %s", error)
             ipc = self._ipc
             self._lost()
             if ipc is not None:

@@ -36,7 +36,7 @@ class Worker:
             try:
                 await job()
             except FAILURES as error:
-                log.warning("request failed: %s", error)
+                log.warning("request to another cluster daemon failed: %s", error)
             except Exception as error:
                 internal_error(error, "a request to another daemon failed")
             finally:

@@ -92,7 +92,7 @@ class LocalExecutor(NodeExecutor):
             return False
         under_way = list(self.state.operations_of(op.resource))
         if under_way and not under_way[-1][1].removed and _same_start(under_way[-1][1], op):
-            self.ctx.log("info", f"{op.key} is under way already: the DC gets its result")
+            self.ctx.log("info", f"{op.key} is already in progress; its result will be reported to the DC")
             self._taken_over[under_way[-1][0]] = op.transition_key
             return True
         # Once it is monitored, the DC may have newer information than the last start.
@@ -110,7 +110,7 @@ class LocalExecutor(NodeExecutor):
         last = resource.last
         if last is None or last.failed or not is_done(last):
             return False
-        self.ctx.log("info", f"{op.key} was done before the DC ordered it: it is told so")
+        self.ctx.log("info", f"{op.key} completed before the DC requested it; reporting that result")
         resource.last = replace(last, transition_key=op.transition_key)
         self._write(resource, resource.last, "controld_update_resource_history")
         return True

@@ -75,7 +75,7 @@ class NodeExecutor:
         target = next(request.iterchildren("primitive"), None) if request is not None else None
         task = message.get("crm_task", "")
         if request is None or target is None or not target.get("id"):
-            self.ctx.log("error", f"ignored {task} from {message.get('src')}: no resource in it")
+            self.ctx.log("error", f"ignored {task} from {message.get('src')}: the request names no resource")
             return
         asker = Asker(message.get("src") or self.ctx.name, message.get("crm_sys_from", "crmd"))
         op = requested(request, target)
@@ -88,7 +88,7 @@ class NodeExecutor:
         elif op.action:
             self._execute(target, op, asker)
         else:
-            self.ctx.log("error", f"ignored {task} from {asker.host}: no operation in it")
+            self.ctx.log("error", f"ignored {task} from {asker.host}: the request names no operation")
 
     def refuse_deletion(self, message: etree._Element) -> None:
         """Reply to a cleanup request with a permission error."""

@@ -41,7 +41,7 @@ TIMER = "lease_recovery"
 _DOUBT = 0.5
 # States of this node's lease, if leases are enabled.
 HELD, MUTED = "held", "muted"
-_SILENT = "silent since the node was left out of the ring"
+_SILENT = "traffic blocked since the node was excluded from the membership"
 
 
 class LeaseRecovery:
@@ -119,7 +119,7 @@ class LeaseRecovery:
             probed = done.action == "monitor" and not done.interval_ms and done.result.rc == OcfCode.OK
             if probed and token is not None and resource is not None:
                 if done.resource in self._taken:
-                    self.ctx.log("notice", f"{done.resource} runs here since before an absence: putting it down")
+                    self.ctx.log("notice", f"stopping {done.resource}: it was started before the fencing lease expired")
                     self._found[done.resource] = done
                     self._put_down(resource, self.lrm.state.running[token])
                     return
@@ -146,9 +146,9 @@ class LeaseRecovery:
             if resource.id in active and resource.id not in taken and _is_address(resource.agent, resource.parameters):
                 self.lrm.call_failed(resource, _SILENT)
         if rc:
-            self.ctx.log("error", f"what the lease covers could not be read (error {rc}): nothing is put down")
+            self.ctx.log("error", f"cannot read the lease-covered resources (CIB error {rc}); not stopping any")
         if self._waiting:
-            self.ctx.log("notice", f"mute after an absence: putting down {', '.join(self._waiting)}")
+            self.ctx.log("notice", f"fencing lease expired: stopping {', '.join(self._waiting)}")
         self._next()
 
     def _chosen_again(self, _rc: int, cib: etree._Element | None) -> None:
@@ -158,7 +158,7 @@ class LeaseRecovery:
             more = [id for id in reversed(self._read(cib)) if id not in self._taken]
             self._taken, begun = self._taken.union(more), set(self.lrm.state.begun())
             if mute := [id for id in more if id in begun and id not in self._waiting]:
-                self.ctx.log("notice", f"taken over during an absence: putting down {', '.join(mute)}")
+                self.ctx.log("notice", f"stopping {', '.join(mute)}: taken over while this node was away")
                 self._waiting += mute
                 for id in mute:
                     self.lrm.stop_watching(id)

@@ -113,7 +113,7 @@ class FailoverPlanner:
             return
         self.ctx.questions.learn(root)
         if (size := histories(root)) > MOST:
-            self.ctx.log("info", f"no standing orders: {size} histories are too many")
+            self.ctx.log("info", f"not precomputing failover plans: too many resource histories ({size})")
             self._rested = self.ctx.now + _LATER
             return
         cib = taken_out(root)
@@ -151,7 +151,7 @@ class FailoverPlanner:
         cost = self.ctx.now - current.asked_at
         self._paid = max(self._paid, self.ctx.now) + cost / _SHARE
         if element is None or cost > _LONGEST:
-            self.ctx.log("info", f"no standing orders yet: the scheduler is busy ({cost:.1f} s)")
+            self.ctx.log("info", f"failover planning postponed: the scheduler is busy ({cost:.1f} s)")
             self._rested = self.ctx.now + _AGAIN
             self.settle()
             return True

@@ -87,7 +87,7 @@ class FailoverRunner:
             self._loss, self.unserved = _Loss(node_ids[0], version, at), node_ids[0]
         if self._loss and self._known and self._known.basis.version != version:
             self.ctx.log(
-                "info", f"standing orders are for version {self._known.basis.version} of the CIB, not {version}"
+                "info", f"failover plans are for version {self._known.basis.version} of the CIB, not {version}"
             )
         self.look()
 
@@ -148,13 +148,13 @@ class FailoverRunner:
         if not own:
             return
         if self.ctx.held or self.ctx.shutting_down or self.ctx.state in _BARRED:
-            self.ctx.log("notice", f"standing orders are not carried out in {self.ctx.state}")
+            self.ctx.log("notice", f"not running the failover plan in state {self.ctx.state}")
             return
         peer = self.ctx.peers.by_id(str(node_id))
         names = ", ".join(order.resource for order in own)
         lost = peer.name if peer else f"node {node_id}"
         event = EventId.FAILOVER_STARTED.create(node=lost, resources=" ".join(order.resource for order in own))
-        self.ctx.log("notice", f"standing orders for the loss of {lost}: {self.ctx.name} starts {names}", event)
+        self.ctx.log("notice", f"failover plan for the loss of {lost}: {self.ctx.name} starts {names}", event)
         self._waiting, self._begun, self._done = own, {}, set()
         self._begin_next()
 

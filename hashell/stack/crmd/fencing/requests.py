@@ -64,14 +64,14 @@ class Fencing:
         """
         remote = self.ctx.remote(action.node)
         if remote is not None and remote.unused:
-            self.ctx.log("notice", f"{action.node} is not fenced: nobody was connected to it, so nothing runs there")
+            self.ctx.log("notice", f"not fencing {action.node}: the remote node is known to run no resources")
         if action.kind == "pseudo_event" or (remote is not None and (remote.double or remote.unused)):
             self._write_remote(action.node)
             self._confirm(action)
             return
         if earlier := self._under_way(action):
             action.asked_at, self._asked[earlier] = self._asked[earlier].asked_at, action
-            self.ctx.log("info", f"fencing of {action.node} is under way since an earlier transition")
+            self.ctx.log("info", f"fencing of {action.node} is already in progress from an earlier transition")
             return
         token = self.ctx.next_token()
         self._asked[token], action.asked_at = action, self.ctx.now
@@ -124,7 +124,7 @@ class Fencing:
             return
         if action.removes_node and self._lost_again(action.node, action.asked_at):
             self.ctx.log(
-                "warning", f"{action.node} was back before its fencing was answered: the loss since is another"
+                "warning", f"not recording the fencing of {action.node}: it has since rejoined and been lost again"
             )
         elif action.removes_node:
             self._record(action.node, action.asked_at, action.node_id)
@@ -243,7 +243,7 @@ class Fencing:
         rejoins = self.ctx.state is State.NDC and not panics
         taken_back = came_since and (rejoins or all(peer.make == OURS for peer in others))
         if taken_back or (younger and not self._active()):
-            self.ctx.log("info", f"fencing ({action}) by {origin} was that of our former life")
+            self.ctx.log("info", f"ignoring fencing ({action}) by {origin}: it was requested before this node rejoined")
             return
         self.ctx.log("critical", f"we were fenced ({action}) by {origin}")
         self.ctx.emit(FallSilent())
@@ -274,7 +274,7 @@ class Fencing:
         """
         peer = self.ctx.peers.get(target)
         if self._is_back(target, since):
-            self.ctx.log("info", f"node {target} is back from its fencing")
+            self.ctx.log("info", f"node {target} has already rejoined after being fenced")
             return
         self.te.fenced(target)
         self._expect_down(target)
@@ -290,7 +290,7 @@ class Fencing:
     def _identified(self, target: str, rc: int, node: etree._Element | None) -> None:
         """Record the fencing of an unseen node, using the id of its `<node>` or connection resource in the CIB."""
         if rc or node is None:
-            self.ctx.log("warning", f"node {target} was fenced, but this cluster has none of that name")
+            self.ctx.log("warning", f"node {target} was fenced, but is not in this cluster's configuration")
         else:
             self._write_unmet(target, node.get("id", ""))
 
@@ -326,7 +326,7 @@ class Fencing:
             if not rc or tries <= 1:
                 self.unwritten.pop(name, None)
                 return
-            self.ctx.log("error", f"that {name} was fenced could not be written (CIB error {rc}): trying again")
+            self.ctx.log("error", f"cannot record the fencing of {name} (CIB error {rc}); retrying")
             self.unwritten[name] = partial(self._store, kept, tries - 1)
             self.ctx.emit(SetTimer(RECORD_TIMER, _AGAIN))
 

@@ -45,7 +45,9 @@ class Joiner:
         """Accept a DC's join offer, and reply with a join request that carries the local CIB version."""
         dc, feature_set = message.get("src", ""), message.get("crm_feature_set")
         if not compatible(feature_set, self.ctx.feature_set):
-            self.ctx.log("critical", f"cannot join: DC {dc} has feature set {feature_set}, we {self.ctx.feature_set}")
+            self.ctx.log(
+                "critical", f"cannot join: DC {dc} has feature set {feature_set}, this node has {self.ctx.feature_set}"
+            )
             self.ctx.emit(Exit(100))
             return
         if self.ctx.is_dc and dc != self.ctx.name:
@@ -95,11 +97,11 @@ class Joiner:
         """Handle the DC's join reply: confirm with the resource history if accepted, otherwise exit."""
         dc = message.get("src", "")
         if message.get("join_ack_nack") != "true":
-            self.ctx.log("critical", f"DC {dc} refused us")
+            self.ctx.log("critical", f"cannot join: DC {dc} rejected this node; see the DC's log for the reason")
             self.ctx.emit(Exit(100))
             return
         if self.ctx.dc != dc:
-            self.ctx.log("info", f"ignored join answer of {dc}: our DC is {self.ctx.dc}")
+            self.ctx.log("info", f"ignored join reply from {dc}: the DC is {self.ctx.dc}")
             return
         if (remotes := message.find("nodes")) is not None:
             self.ctx.remotes.learn(remotes, self.ctx.now)

@@ -136,10 +136,10 @@ class DcJoin:
         if not peer.active:
             return "it is not an active member"
         if generation is None:
-            return "it told nothing of its configuration"
+            return "its join request has no CIB version"
         feature_set = message.get("crm_feature_set")
         if not compatible(self.ctx.kept, feature_set):
-            return f"feature set {feature_set} does not go with {self.ctx.kept}"
+            return f"feature set {feature_set} is incompatible with {self.ctx.kept}"
         better = self.best is None or _version(generation) > self.best
         if better and not _schema_known(generation.get("validate-with")):
             return f"schema {generation.get('validate-with')} is not known here"
@@ -185,7 +185,7 @@ class DcJoin:
         spread_by, self._spreads = self._spreads, ""
         if spread_by and self.ctx.peers.count(JoinPhase.CONFIRMED):
             # Only the nodes joining in this round upload their histories, and those of the others were overwritten.
-            self.ctx.log("notice", f"join {self.join_id}: {spread_by} need not know what runs elsewhere: joining anew")
+            self.ctx.log("notice", f"join {self.join_id}: the CIB of {spread_by} may lack history; rejoining all nodes")
             self.ctx.raise_input("ELECTION_DC")
             return
         self._status_call = self.ctx.cib("cib_query", "status", None, 0, self._status_read)
@@ -270,7 +270,7 @@ class DcJoin:
             carry_over(known, state)
         peer.was_down = False
         if message.get(PUTS_OFF) == "1":
-            self.ctx.log("info", f"node {peer.name} joins later: it still stops what was taken from it")
+            self.ctx.log("info", f"node {peer.name} deferred its join: it is stopping resources whose lease expired")
             set_phase(peer, JoinPhase.NONE)
             peer.expected = "pending"
         else:

@@ -32,7 +32,7 @@ from hashell.stack.effects import CancelTimer, SetTimer
 TIMER = "remote:"
 _AGAIN, _LEFT, _LOOK = "again", "left", "look"
 # Seconds: timeout of a connection attempt, delay before the next, and minimum time left to make another.
-_ATTEMPT, _PAUSE, _WORTH_IT = 10.0, 1.0, 3.0
+_ATTEMPT, _PAUSE, _MIN_TIME_FOR_RETRY = 10.0, 1.0, 3.0
 # Initial and maximum seconds between port checks of an unreachable node.
 _LOOKS = 2.0, 30.0
 # Seconds within which a remote node reports that another cluster node has connected.
@@ -240,7 +240,8 @@ class Connection:
                 return
             if busy or op.action == "migrate_from":
                 self.ctx.log(
-                    "warning", f"{self.name} has services at {last}: these are stopped before it is {self.place}"
+                    "warning",
+                    f"{self.name} still has resources at {last}; stopping them before connecting to {self.place}",
                 )
                 self._former = True
                 address, _, port = last.rpartition(" port ")
@@ -263,7 +264,7 @@ class Connection:
             self._open()
 
     def _object(self, reason: str) -> None:
-        self.ctx.log("error", f"{self.name} is not connected: {reason}")
+        self.ctx.log("error", f"cannot connect to {self.name}: {reason}")
         self.phase = Phase.DOWN
         self._home.no_machine(self)
         self._end(OcfCode.INVALID_PARAM, ExecStatus.ERROR, reason)
@@ -306,7 +307,7 @@ class Connection:
         """Retry a failed connection attempt, or fail the start if it is `hopeless` or out of time."""
         if number != self._number or self.phase is not Phase.CONNECTING:
             return
-        if not hopeless and self._rest() > _WORTH_IT:
+        if not hopeless and self._rest() > _MIN_TIME_FOR_RETRY:
             self.ctx.emit(SetTimer(self._timer(_AGAIN), _PAUSE))
             return
         self.phase = Phase.DOWN
@@ -372,7 +373,7 @@ class Connection:
         if self.phase is not Phase.UP:
             return
         if not self._may_move:
-            self.break_off("somebody else has connected to it")
+            self.break_off("another client has connected to it")
             return
         self.phase = Phase.MOVED
         if self._current is not None and self._current.operation.action == "stop":

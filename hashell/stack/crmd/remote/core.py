@@ -366,7 +366,7 @@ class Hosting:
     def wants_to_stop(self, node: str) -> None:
         """Handle a remote node's shutdown request by moving its resources away, unless it is in maintenance mode."""
         if node.lower() in self._maintained:
-            self.ctx.log("notice", f"{node} stops in maintenance mode: what runs there goes on")
+            self.ctx.log("notice", f"{node} is shutting down in maintenance mode; its resources keep running")
             self._released[node.lower()] = None
             self.ctx.emit(AnswerRemoteStop(node, wait=False))
             return

@@ -112,7 +112,7 @@ class RemoteExecutor(NodeExecutor):
         if self.connected:
             super()._execute(target, op, asker)
             return
-        self.ctx.log("warning", f"{op.key} on {self.node} is not possible: there is no connection")
+        self.ctx.log("warning", f"cannot run {op.key} on {self.node}: the remote node is not connected")
         op.result = OperationResult(1, ExecStatus.NOT_CONNECTED, _NOT_CONNECTED)
         self.ack(op, asker)
 

@@ -59,7 +59,7 @@ def drop_unrequested_shutdowns(ctx: Context, cib: etree._Element) -> None:
         peer = ctx.peers.get(state.get("uname", ""))
         if peer is None or not peer.active or peer.leaving or pair.get("value") == "0":
             continue
-        ctx.log("warning", f"{peer.name} is marked to stop, but does not want to: the mark is removed")
+        ctx.log("warning", f"clearing the shutdown attribute of {peer.name}: the node did not request shutdown")
         pair.set("value", "0")
         ctx.emit(AttrdUpdate(peer.name, ((SHUTDOWN, None),)))
 
@@ -109,7 +109,7 @@ def nodes_with_maintenance(cib: etree._Element) -> set[str]:
 def clear_orphan_failures(ctx: Context, cib: etree._Element) -> None:
     """Clear the fail counts of deleted resources."""
     for node, resource in find_orphan_failures(cib):
-        ctx.log("notice", f"{resource} is not configured any more: its failures on {node} are forgotten")
+        ctx.log("notice", f"clearing the failures of deleted resource {resource} on {node}")
         ctx.emit(AttrdClearFailures(node, resource, remote=ctx.remote(node) is not None))
 
 

@@ -188,7 +188,7 @@ class Scheduling:
     def scheduled(self, reference: str, graph: etree._Element | None, source: str) -> None:
         """Handle the scheduler's reply, unless a newer request has superseded it."""
         if reference != self._awaited or self.ctx.state is not State.PE:
-            self.ctx.log("debug", f"dropped answer {reference}: overtaken")
+            self.ctx.log("debug", f"ignored superseded scheduler reply {reference}")
             return
         answer = self._usable(graph, source)
         if self._first is not None:  # without a reply, possibly dependent actions wait, but fencing does not
@@ -203,7 +203,7 @@ class Scheduling:
 
     def _usable(self, graph: etree._Element | None, source: str) -> Transition | None:
         if graph is None:
-            self.ctx.log("error", "the scheduler gave no transition; it will be asked again")
+            self.ctx.log("error", "the scheduler returned no transition graph; retrying")
             return None
         try:
             return unpack(graph, source)
@@ -228,7 +228,7 @@ class Scheduling:
             transition.abort(0, Completion.RESTART, "A deleted bundle was stopped")
         for peer in self.ctx.peers.active():
             if peer.name in unheard and peer.phase is JoinPhase.CONFIRMED:
-                self.ctx.log("notice", f"nobody knows what {peer.name} has begun by order: it joins anew")
+                self.ctx.log("notice", f"rejoining {peer.name} to learn which failover starts it has begun")
                 peer.phase = JoinPhase.NONE
                 self.ctx.raise_input("NODE_JOIN")
 

@@ -80,7 +80,7 @@ class TransitionEngine:
         `unstarted` are resources whose start is left to the next transition. `second` is the scheduler's result for
         `InheritedOperations.dependency_input`.
         """
-        assert self.graph.complete, "a transition would overtake another"
+        assert self.graph.complete, "the previous transition is not complete"
         self.graph, self._unstarted = graph, unstarted
         go_ahead(graph, len(self.ctx.peers.active()) + len(self.ctx.remotes))
         probe_first(graph)
@@ -111,7 +111,7 @@ class TransitionEngine:
         """Stop waiting for the stops that nodes will report in the join they were just offered."""
         if not self.graph.complete:
             for action in self.holds.inherited.stops_reported_at_join(self.graph):
-                self._hold_back(action, "its node to tell of it at the join")
+                self._hold_back(action, "its node to report it when joining")
             self.advance()
 
     def _hold_back(self, action: Action, cause: str) -> None:
@@ -133,7 +133,7 @@ class TransitionEngine:
         if not self.active or self.ctx.state in _DEAF_STATES:
             return
         if self.graph.complete:
-            self.ctx.log("info", f"computing anew: {reason}")
+            self.ctx.log("info", f"requesting a new transition: {reason}")
             self.ctx.raise_input("PE_CALC", reason)
             return
         if self.graph.abort_priority < priority:
@@ -391,7 +391,7 @@ class TransitionEngine:
         """Abort the transition if it is waiting only for unresponsive remote nodes."""
         if self.slow_remotes.give_up() and not self.graph.complete:
             if all(map(self.slow_remotes.is_late, self.graph.pending())):
-                self.graph.abort(INFINITY, Completion.RESTART, "Remote nodes do not come")
+                self.graph.abort(INFINITY, Completion.RESTART, "Remote nodes are not responding")
             self.advance()
 
     def _take_in(self) -> None:
@@ -411,7 +411,9 @@ class TransitionEngine:
         assert not self._advancing, "the graph is being walked between two inputs"
         self.graph.check_invariants()
         for action in self.graph.actions.values():
-            assert action.executed or not action.confirmed or action.failed, f"{action.key} confirmed unasked"
+            assert action.executed or not action.confirmed or action.failed, (
+                f"{action.key} was confirmed without being executed"
+            )
 
 
 def _with_key(element: etree._Element, key: str) -> etree._Element:

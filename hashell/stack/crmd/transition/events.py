@@ -98,7 +98,7 @@ class Results:
         """Postpone a refused start and its dependents only. A full abort each time would starve long transitions."""
         self.te.graph.put_off = True
         self.te.graph.fail(action)
-        self.te.graph.abort(0, Completion.RESTART, "Start put off")
+        self.te.graph.abort(0, Completion.RESTART, "Start postponed")
         self.te.advance()
 
     def _note_result(self, action: Action, good: bool) -> None:

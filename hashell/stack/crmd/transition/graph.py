@@ -362,10 +362,12 @@ class Transition:
     def check_invariants(self) -> None:
         """Raise AssertionError if the cached counters disagree with the actions' states."""
         pending = {number for number, action in self.actions.items() if action.executed and not action.confirmed}
-        assert pending == set(self._pending), "actions are pending that nobody waits for, or the reverse"
+        assert pending == set(self._pending), "the pending set does not match the actions' states"
         for synapse in self.synapses:
             met = sum(number in self.actions and self.actions[number].confirmed for number in synapse.inputs)
-            assert synapse.missing == len(synapse.inputs) - met, f"synapse {synapse.id} waits for the wrong number"
+            assert synapse.missing == len(synapse.inputs) - met, (
+                f"synapse {synapse.id} has a wrong count of missing inputs"
+            )
 
 
 def unpack(element: etree._Element, source: str = "") -> Transition:

@@ -57,10 +57,10 @@ class Interlocks:
                 self.current.append(Hold(WaitReason.INHERITED_ACTION, Expiry.PROCEED, period, node, inherited, key))
         held = [(action, "an action from before a join") for action in inherited]
         names = " and ".join(node.name for node in self._pending_nodes)
-        joining = f"{names} to join or to leave the ring, as the role may be there"
+        joining = f"{names} to join or leave the cluster, as the resource may be promoted there"
         held += [(action, joining) for action in unsafe_promotions(graph, self._pending_nodes)]
         ends = premature(graph, [action for action, _ in held], self._failed) if held else ()
-        return held + [(action, "what it makes way for") for action in ends]
+        return held + [(action, "the held start or promotion that replaces it") for action in ends]
 
     def _hold_for_node(self, graph: Transition, node: PendingNode) -> Hold:
         """Return the hold for a pending node, which ends in fencing if `node-pending-timeout` applies."""

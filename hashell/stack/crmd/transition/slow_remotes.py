@@ -77,7 +77,7 @@ class SlowRemotes:
             self._late |= {start.action.resource_id: start for start in late}
             self._awaited = []
             names = " ".join(start.action.resource_id for start in late)
-            self._ctx.log("notice", f"not waiting for {names} any longer: connecting goes on")
+            self._ctx.log("notice", f"no longer waiting for {names}; connection attempts continue in the background")
             return True
         if late:
             self._ctx.emit(SetTimer(TIMER, _PATIENCE))

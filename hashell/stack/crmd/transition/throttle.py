@@ -60,10 +60,10 @@ class NodeLoad:
     def in_words(self) -> str:
         """Describe the job limit for the node's log, so that a throttled start does not appear to be lost."""
         if self.jobs() == self.limit:
-            return f"operations that this node is given at once: {self.limit}"
+            return f"this node runs up to {self.limit} operations in parallel"
         return (
-            f"operations that this node is given at once: {self.jobs()} of {self.limit}, as it is busy; "
-            "for more, lower its load or raise the property load-threshold"
+            f"high load: parallel operations limited to {self.jobs()} of {self.limit}; reduce the load or raise the "
+            "load-threshold property"
         )
 
 

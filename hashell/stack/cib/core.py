@@ -1,12 +1,12 @@
 """The CIB manager of one node, without any I/O.
 
-Rules of the house (docs/reference/daemons.md 2):
+Design (docs/reference/daemons.md 2):
 
 - A modifying request is broadcast as it is and applied by every node, the sender too, when it comes back in the
   group's total order. So all copies stay equal down to attribute order, and no diff ever travels between nodes.
-- The node a client spoke to answers it from its own processing of the broadcast. The reply to a change of the
+- The client's own node replies from its own processing of the broadcast. The reply to a change of the
   configuration or of a ticket waits until the change is safe (`commits.py`).
-- The primary (set by the local controller) asks all for their digest five seconds after the last change and sends
+- The primary (set by the local controller) requests all digests five seconds after the last change and sends
   its whole CIB to a node that differs. It does not order the writes: the group does.
 - `self.document` belongs to the core, which changes its status section in place: take a `snapshot()` to keep it.
   The configuration of a document is never changed; a new configuration is a new document.
@@ -17,13 +17,13 @@ Input methods, all returning effects in the order in which they are to be carrie
     client_request(client_id, request_id, element, now)                 `register`, `cib_notify` or an operation
     client_closed(client_id, now)
     peer_message(sender, element, now)      from the group in total order, our own messages included
-    peers(names, now, fallen)               active members of the group, ourselves among them; who left the ring
+    peers(names, now, fallen)               active members of the group, including us; nodes that left the cluster
     quorum(reachable, configured, is_quorate=...)   the quorum service's view
     disk_written(serial, error)             a WriteDisk has ended
-    timer(name, now)                        a SetTimer of ours has run out
-    shutdown(now)                           leave in order; ends with Exit
+    timer(name, now)                        a timer has expired
+    shutdown(now)                           stop gracefully; ends with Exit
 
-Effects besides those that every core may ask for: KeepDiscarded, NotifyClients, WriteDisk.
+Effects specific to this core: KeepDiscarded, NotifyClients, WriteDisk.
 """
 
 from __future__ import annotations
@@ -375,7 +375,7 @@ class CibCore:
             return []
         self.primary = primary
         self._ping_valid = False
-        word = "now" if primary else "no more"
+        word = "now" if primary else "no longer"
         return [LogLine("info", f"{self.node} is {word} the primary CIB manager"), *self._outrank_departed()]
 
     def _modify(self, element: etree._Element, ours: bool, now: float) -> list[Effect]:
@@ -401,8 +401,8 @@ class CibCore:
             self._patch_digest_at = now
         if outcome.rc == Rc.OK and not request.options & CallOption.DRYRUN:
             if outcome.patch is not None and element.get("cib_update") == "true":
-                versions = f"{CibVersion.of(outcome.document)} for {CibVersion.of(self.document)}"
-                effects.append(LogLine("info", f"the CIB of {request.source} takes the place of ours: {versions}"))
+                versions = f"{CibVersion.of(self.document)} -> {CibVersion.of(outcome.document)}"
+                effects.append(LogLine("info", f"replaced the local CIB with that of {request.source}: {versions}"))
             if request.is_update and request.brings_whole:
                 self.meetings.taken(CibVersion.of(outcome.document), CibVersion.of(self.document))
             effects += self._activate(element, request, outcome)
@@ -411,7 +411,7 @@ class CibCore:
             level, why = ("warning", outcome.reason) if outcome.reason else ("info", rc_text(outcome.rc))
             effects.append(LogLine(level, f"{text}: {why} ({outcome.rc})"))
             if request.damaged:
-                text = f"what {request.source} sent of the CIB does not have the digest that it says, and is not taken"
+                text = f"rejected CIB data from {request.source}: digest mismatch"
                 effects.append(LogLine("warning", text))
         quiet = CallOption.DRYRUN | CallOption.INHIBIT_NOTIFY | CallOption.TRANSACTION
         if outcome.patch is not None and not request.options & quiet:
@@ -560,7 +560,7 @@ class CibCore:
             return []
         self._diffs_to_ignore = _IGNORED_DIFFS
         return [
-            LogLine("notice", "asking the peers for their CIB: ours does not fit theirs"),
+            LogLine("notice", "the local CIB is out of sync; requesting a full copy from the peers"),
             SendPeer(messages.resync_request(self.node), None),
         ]
 
@@ -572,7 +572,7 @@ class CibCore:
             return []
         self.meetings.is_newer(sender, theirs)
         self._transfers.newer_known(theirs)
-        effects: list[Effect] = [LogLine("info", f"the CIB of {sender} is newer than ours: {theirs} for {ours}")]
+        effects: list[Effect] = [LogLine("info", f"the CIB of {sender} is newer: {theirs} there, {ours} here")]
         now = CibVersion.of(self.document)
         if now[:2] >= theirs[:2]:  # by changes that came before this message
             self.document = messages.with_version(self.snapshot(), ours)

@@ -124,7 +124,10 @@ class CibDaemon(Daemon[CibCore]):
                 super().request(client, request)
                 return
             self.log.warning(
-                "%r: user %s asks for what takes too long: %s", client, client.user, quoted(expressions[0])
+                "%r: refused an XPath expression from user %s that takes too long: %s",
+                client,
+                client.user,
+                quoted(expressions[0]),
             )
             self._answer(client, request, Rc.EINVAL)
         finally:

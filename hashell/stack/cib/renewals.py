@@ -68,7 +68,7 @@ class Renewals:
         renewal.attempts -= 1
         if not renewal.attempts:
             self.forget(peer)
-            return [LogLine("warning", f"{peer} does not take our CIB")]
+            return [LogLine("warning", f"cannot synchronize the CIB to {peer}: it keeps rejecting our copy as older")]
         patch = patchset.create(shallow(cib), messages.with_version(shallow(cib), renewal.above))
         request = messages.command("cib_apply_diff", data=patch)
         request.set(messages.LIFTED_FOR, peer)

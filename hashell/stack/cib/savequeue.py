@@ -84,7 +84,7 @@ class DiskWriter:
         if not (failed and self._failing):
             report(notes)
         if self._failing and not failed:
-            log.log(log_level("notice"), "version %s of the CIB is written: the disk takes it again", version)
+            log.log(log_level("notice"), "wrote version %s of the CIB to disk after earlier failures", version)
         self._failing = failed
         return not failed
 

@@ -88,7 +88,7 @@ class CibNotWritten(CibFileDiagnostic):
     code: ClassVar[str] = "H315"
     exit_code: ClassVar[ExitCode] = ExitCode.CANTCREAT
     says = "the configuration could not be written to {file}: {reason}"
-    helps = "make room or mend the permissions; it is tried again every few seconds"
+    helps = "free disk space or fix the permissions; the write is retried every few seconds"
 
 
 class CibDiscarded(CibFileDiagnostic):
@@ -193,15 +193,15 @@ class Untouched:
         return os.stat(self._folder / name).st_ctime
 
     def write_new(self, name: str, data: bytes, mode: int) -> None:
-        raise OSError(errno.EROFS, "only looked at")
+        raise OSError(errno.EROFS, "the CIB directory was opened read-only")
 
     def link(self, old: str, new: str) -> None:
-        raise OSError(errno.EROFS, "only looked at")
+        raise OSError(errno.EROFS, "the CIB directory was opened read-only")
 
     rename = link
 
     def remove(self, name: str) -> None:
-        raise OSError(errno.EROFS, "only looked at")
+        raise OSError(errno.EROFS, "the CIB directory was opened read-only")
 
     def sync(self) -> None:
         return
@@ -227,7 +227,7 @@ class CibStorage:
         if document is None:
             document, source = self._backup(notes)
         if document is None:
-            notes.append(CibStartsEmpty(file=self._where or "the CIB folder"))
+            notes.append(CibStartsEmpty(file=self._where or "the CIB directory"))
             document = empty_cib(schema)
             document.set("crm_feature_set", of_schema(schema))
         _prepare(document)
@@ -288,7 +288,9 @@ class CibStorage:
                 version = CibVersion.of(document)
                 notes.append(CibBackupUsed(file=self._path(name), version=str(version)))
                 return document, name
-            notes.append(CibBackupUnusable(file=self._path(name), reason=reason or "its digest does not fit"))
+            notes.append(
+                CibBackupUnusable(file=self._path(name), reason=reason or "its digest does not match its signature")
+            )
         return None, _LIVE
 
     def _age(self, name: str) -> tuple[int, float, str]:
@@ -355,7 +357,7 @@ class CibStorage:
             self._files.write_new("cib.tmp.xml", text, 0o600)
             self._files.write_new("cib.tmp.sig", digest_v1(written).encode(), 0o600)
             if self._files.read("cib.tmp.xml") != text:
-                raise OSError(5, "what was read back is not what was written")
+                raise OSError(5, "verification failed: the file differs from the data written")
             self._files.rename("cib.tmp.xml", _LIVE)
             self._files.rename("cib.tmp.sig", _SIGNATURE)
             self._files.sync()
@@ -444,7 +446,7 @@ def _parse(data: bytes) -> tuple[etree._Element | None, str]:
     except etree.XMLSyntaxError as error:
         return None, f"line {error.lineno}: {error.msg}"
     if document.tag != "cib":
-        return None, f"it holds a <{document.tag}>"
+        return None, f"its root element is <{document.tag}>, not <cib>"
     if reason := fault(document):
         return None, reason
     return document, ""

@@ -56,7 +56,7 @@ async def affordable(cib: etree._Element, expressions: list[str]) -> bool:
     try:
         pid = os.fork()
     except OSError as error:
-        log.warning("expressions of guests cannot be tried now: %s", error.strerror)
+        log.warning("cannot fork to check an unprivileged client's XPath expression: %s", error.strerror)
         return False
     if pid == 0:
         code = 1

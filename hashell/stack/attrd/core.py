@@ -1,17 +1,17 @@
 """The attribute manager of one node, without any I/O.
 
-Rules of the house (docs/reference/daemons.md 4):
+Design (docs/reference/daemons.md 4):
 
 - An update of a local client is broadcast and takes effect when it comes back, on every node alike. A value lives
-  in memory on all nodes; one elected *writer* brings changed values into the CIB, one transaction an attribute.
-- Dampening holds a write back until the value has been quiet for that long.
-- A node is right about itself: who tells us another value for our own node is told ours.
+  in memory on all nodes; one elected *writer* writes changed values to the CIB, one transaction per attribute.
+- Dampening delays a write until the value has been stable for that long.
+- Each node is authoritative for its own values, and corrects a peer that syncs different ones.
 - The writer sends all values when a node joins. When it is lost the others elect a new one, which sends all
   values to all and writes them all. The values of a node that leaves are forgotten.
-- A deletion that was meant for a lost node may reach the CIB when the node is back, and so may values of its
-  former life. Its controller sees that and asks for a `refresh` with the node's name. A writer whose write has
+- A deletion that was meant for a lost node may reach the CIB when the node is back, as may values from before
+  its restart. Its controller sees that and asks for a `refresh` with the node's name. A writer whose write has
   outlasted the absence of a node tells that node, which alone knows whether the value is still its own.
-- A list of values is old when it arrives: updates may stand between its making and its delivery. Its sender therefore
+- A sync message can be stale on arrival, because updates may be delivered ahead of it. Its sender therefore
   notes what changed meanwhile and, seeing its own list come back, sends those values after it.
 
 Input methods, all returning effects in order; `now` is seconds since 1970:
@@ -23,7 +23,7 @@ Input methods, all returning effects in order; `now` is seconds since 1970:
     peers(members, now)                     active members as (name, node id), ourselves among them
     cib_connected(now)                      the CIB manager can be written to (again)
     cib_reply(call_id, rc, output, now)     the answer to an AskCib
-    timer(name, now)                        a SetTimer of ours has run out
+    timer(name, now)                        a timer has expired
 """
 
 from __future__ import annotations
@@ -145,10 +145,10 @@ class AttrdCore:
                 if name not in part.attrib:
                     part.set(str(name), element.get(name) or "")
             if len(part.get("attr_value", "")) > _LONGEST_VALUE:
-                text = f"refused an update: a value may have {_LONGEST_VALUE} characters"
+                text = f"refused an update: the value is longer than {_LONGEST_VALUE} characters"
                 return [LogLine("warning", text), AckClient(ack.client_id, ack.request_id, ExitCode.INVALID_PARAM)]
             if part.get("task") not in _UPDATES:
-                problems.append(LogLine("error", f"ignored {quoted(part.get('task', ''))} among updates"))
+                problems.append(LogLine("error", f"ignored task {quoted(part.get('task', ''))} in a batch of updates"))
             elif part.get("attr_regex") or part.get("attr_name"):
                 updates += to_broadcast(part, self.table, self.node, self._ids())
             else:
@@ -169,7 +169,7 @@ class AttrdCore:
             values = (v for a in self.table for v in a.values.values() if v.node_id == wanted)
             host = host or next((value.host for value in values), None)
             if host is None:
-                return [ack, LogLine("info", f"no values are known of node {wanted}")]
+                return [ack, LogLine("info", f"not purging node {wanted}: it has no known attributes")]
             element.set("attr_host", host)
         return [ack, self._send(element)]
 
@@ -194,7 +194,7 @@ class AttrdCore:
         self._drop_host(name)
         was_writer = self.writer == name
         self.election.peer_lost(name, was_owner=was_writer)
-        effects: list[Effect] = [LogLine("info", f"forgot the attributes of {name}, which left")]
+        effects: list[Effect] = [LogLine("info", f"removed the attributes of {name}, which left")]
         effects += [AckClient(c, r, ExitCode.INDETERMINATE) for c, r in self._waitlist.peer_lost(name)]
         if was_writer:
             self.writer = None
@@ -239,10 +239,13 @@ class AttrdCore:
         if sender == self.node or element.get("attr_writer") != _WRITER:
             return []
         if self._is_writer():
-            return [LogLine("notice", f"{sender} writes attributes as well: electing anew"), *self._start_election(now)]
+            return [
+                LogLine("notice", f"{sender} also claims to be the writer; starting an election"),
+                *self._start_election(now),
+            ]
         if self.writer != sender:
             self.writer = sender
-            return [LogLine("info", f"{sender} writes the attributes")]
+            return [LogLine("info", f"{sender} is the attribute writer")]
         return []
 
     def _update_message(self, sender: str, element: etree._Element, now: float) -> list[Effect]:
@@ -268,7 +271,7 @@ class AttrdCore:
         attribute = self.table.get(name)
         if attribute is None:
             if task == "update-delay":
-                return [LogLine("error", f"there is no attribute {name} whose dampening could change")]
+                return [LogLine("error", f"cannot change the dampening of attribute {name}: it does not exist")]
             attribute = self.table.make(name, part)
         # ACLs apply to the user who last changed the attribute, not to its creator.
         attribute.user = part.get("attr_user") or outer.get("attr_user") or attribute.user
@@ -384,7 +387,7 @@ class AttrdCore:
                 result.append(effect)
             elif effect.outcome is Outcome.WON:
                 self.writer = self.node
-                result.append(LogLine("notice", f"{self.node} now writes the attributes"))
+                result.append(LogLine("notice", f"{self.node} is now the attribute writer"))
                 result.append(self._send_list(messages.sync_response(list(self.table))))
                 result += self._write_all()
             elif effect.outcome is Outcome.CHALLENGE:
@@ -457,7 +460,7 @@ class AttrdCore:
         back = [host for host in attribute.forgotten() if host in self.members]
         effects: list[Effect] = [self._send(messages.leftover(attribute), host) for host in back]
         if rc == Rc.EACCES:
-            text = f"access rules do not let {attribute.user} have the attribute {attribute.name} in the CIB"
+            text = f"cannot write attribute {attribute.name} to the CIB: ACLs deny it to user {attribute.user}"
             effects.append(LogLine("warning", text))
         elif rc:
             attribute.changed = attribute.waiting = True

@@ -104,7 +104,7 @@ class AttrdDaemon(Daemon[AttrdCore]):
                 return
             except CibError as error:
                 if error.rc != Rc.ENXIO:
-                    log.warning("our old transient attributes could not be had: %s", error)
+                    log.warning("cannot recover or clear this node's old transient attributes: %s", error)
                 if not (self.settings.resumes and (tries := tries - 1)):
                     return
                 await asyncio.sleep(resuming.PAUSE)

@@ -140,7 +140,7 @@ class Election:
         """Declare this node the winner when its election times out."""
         if self.state is not ElectionState.IN_PROGRESS:
             return []
-        return [LogLine("warning", "election timed out: taking the office"), *self._win()]
+        return [LogLine("warning", "election timed out: declaring this node the winner"), *self._win()]
 
     def peer_lost(self, name: str, *, was_owner: bool) -> None:
         """Forget a departed peer's vote, and end dampening if it was the leader or the last node we conceded to.

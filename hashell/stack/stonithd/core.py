@@ -1,11 +1,11 @@
-"""The fencer without I/O: what clients and peers ask, the operations, the devices of this node.
+"""The fencer's state machine: client and peer requests, fencing operations and local devices. No I/O.
 
 Rules: docs/reference/daemons.md 5; docs/reference/ipc.md 3.5. In short:
 
 - A fencing operation has one owner, the fencer whose client asked for it; a node's request to fence itself is
   relayed to another one. The same request while one is in flight becomes its duplicate and gets its result.
 - Every fencer records operations it hears of (the owner's query) and closes them with the owner's broadcast, which
-  the owner receives like everybody else: only then are clients answered and told.
+  the owner receives too. Only then do clients get their replies and notifications.
 - A peer that is told to fence uses the named device, or its capable devices one after the other.
 
 Theory of operation: `operations.py` has the operations from the request to the answers, `owner.py` drives those that we
@@ -211,7 +211,7 @@ class Fencer(Operations):
         if twin is not None and self._answers_too(twin, op):
             op.state = State.DUPLICATE
             self._duplicates.setdefault(twin.id, []).append(op.id)
-            log = LogLine("notice", f"{action} of {target} is in flight already, its result will be taken")
+            log = LogLine("notice", f"{action} of {target} is already in progress; merging the duplicate request")
             return [log, *self._extend_duplicates(twin.id, [op.id])]
         return self._carry_out(op, call)
 
@@ -465,6 +465,6 @@ class Fencer(Operations):
             assert ident == drive.op.id and ident in self.history.ops
             assert not drive.peer or drive.started
         for ident in self._calls:
-            assert ident in self.history.ops, "a client waits for an operation that nobody knows"
+            assert ident in self.history.ops, "a client waits for an unknown operation"
         for first in self._duplicates:
             assert first in self.history.ops

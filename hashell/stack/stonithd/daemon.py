@@ -57,11 +57,11 @@ class NoWatchdog(Diagnostic):
     code: ClassVar[str] = "H551"
     exit_code: ClassVar[ExitCode] = ExitCode.FATAL
     says = (
-        "this node has to leave: stonith-watchdog-timeout is set, so Pacemaker on the other nodes would take it for "
-        "reset when it is lost, and no watchdog resets it by then"
+        "this node must leave the cluster: stonith-watchdog-timeout is set, so Pacemaker nodes would assume that it "
+        "self-fences when lost, but no watchdog would reset it in time"
     )
     helps = (
-        "have sbd run here, or give the machine a watchdog (modprobe softdog); or fence otherwise: "
+        "run sbd on this node or load a watchdog driver (modprobe softdog); or use another fencing method: "
         "crm_attribute --delete --name stonith-watchdog-timeout"
     )
 
@@ -151,7 +151,7 @@ class FencerDaemon(Daemon[Fencer]):
             self._rebuild = asyncio.get_running_loop().call_soon(self._configure)
 
     def _cib_lost(self) -> None:
-        self.log.warning("the CIB manager has gone away")
+        self.log.warning("lost the connection to the CIB manager")
 
     def _configure(self) -> None:
         self._rebuild = None
@@ -161,7 +161,7 @@ class FencerDaemon(Daemon[Fencer]):
         try:
             found = read_configuration(cib, self.core.local, time.time())
         except Exception:
-            self.log.exception("fencing is configured in a way that cannot be read; what was known stays")
+            self.log.exception("cannot read the fencing configuration; keeping the previous one")
             return
         self.perform(self.core.configure(found, time.monotonic()))
 
@@ -231,7 +231,7 @@ class FencerDaemon(Daemon[Fencer]):
 
     def _reset_ourselves(self, run: int, action: str) -> None:
         if action in FENCING_ACTIONS:
-            self.log.critical("the cluster has this node fenced: it resets itself")
+            self.log.critical("the cluster requested fencing of this node; resetting it now")
             self.end(ExitCode.PANIC)
         else:
             self.perform(self.core.agent_ended(run, FenceResult(0, ExecStatus.DONE), self.now()))
@@ -246,7 +246,7 @@ class FencerDaemon(Daemon[Fencer]):
         except HashellError as error:
             self.log.warning("%s", error)
         except Exception:  # a broken agent or an invalid agent name must not terminate the fencer
-            self.log.exception("no metadata of %s", agent)
+            self.log.exception("cannot read the metadata of agent %s", agent)
         self.perform(self.core.metadata(agent, meta, self.now()))
 
 

@@ -239,7 +239,7 @@ class DeviceTable:
                 text = f"fence device {device.id} cannot list its targets: {result.reason}"
                 return [LogLine("warning", text), *self._check(search, device, then)]
             else:
-                text = f"fence device {device.id} cannot list its targets, the old list stays: {result.reason}"
+                text = f"fence device {device.id} cannot list its targets, keeping the previous list: {result.reason}"
                 effects.append(LogLine("warning", text))
             return effects + self._decide(search, device, device.names(search.target), then)
 

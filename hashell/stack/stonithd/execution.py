@@ -124,7 +124,7 @@ class Execution:
         def done(result: FenceResult, now: float) -> list[Effect]:
             log: list[Effect] = []
             if result.ok and result.stderr.strip():
-                log.append(LogLine("warning", f"{device.id} says: {result.stderr.strip()[-500:]}"))
+                log.append(LogLine("warning", f"stderr of fence device {device.id}: {result.stderr.strip()[-500:]}"))
             then = _later(at, now)
             whole = action != "on" and not command.get("st_device_id")
             if op is not None and whole and result.ok and result.reason != ALREADY.reason:

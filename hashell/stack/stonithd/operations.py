@@ -176,7 +176,7 @@ class Operations:
             self.history.drop(op)
             event = EventId.FENCING_CANCELLED.create(node=op.target) if outcome == BACK else None
             log = LogLine(
-                "notice", f"{op.target} is not fenced for {op.client_name}@{op.origin}: {outcome.reason}", event
+                "notice", f"not fencing {op.target} for {op.client_name}@{op.origin}: {outcome.reason}", event
             )
             return [*effects, log, *self._answer_op(op), *self._end_duplicates(op)]
         word = "succeeded" if outcome.ok else f"failed ({outcome.why})"

@@ -1,10 +1,10 @@
-"""How the owner of a fencing operation brings it to its end: ask all peers, choose, have it done, choose again. Pure.
+"""Coordination of a fencing operation by its owner: query the peers, delegate, and retry on failure. Pure.
 
 Rules (docs/reference/daemons.md 5.3):
 
 - All active fencers are asked which devices they have for the target. Without levels the operation starts as soon as
   a peer that is not the target offers a verified device, else when all have answered or 1.2 x timeout is over. With
-  levels it starts when every device of every level is offered by somebody else than the target, else likewise.
+  levels it starts when every device of every level is offered by a node other than the target, else likewise.
 - Choice: a peer that is not the target with a verified device; after all answers one with an unverified device; at
   last the target itself (not for `on`). Among equals the one with more devices, then the one that answered first.
 - A peer that fails, does not answer in time or leaves is not asked again for that device.
@@ -14,7 +14,7 @@ Rules (docs/reference/daemons.md 5.3):
   left out for a device that lacks it or whose reboot is configured as `off`, and for one that unfences: that gives a
   node its disks back, which is for the controller to ask when the node has joined.
 - `on` is complete when every device that unfences the node has done so: some can on the node itself only.
-- A node that nobody can fence may fence itself (`resetting.py`).
+- A node that no peer can fence may fence itself (`resetting.py`).
 - The requested delay holds for the first device of the first level only. Every device adds its own delay, unless the
   requested one is -1. Each agent has its own timeout, which excludes delays; the owner's timers include them.
 """
@@ -295,7 +295,7 @@ def _order(drive: Drive, chosen: PeerAnswer, device: str) -> list[Effect]:
         command.set(messages.CONTINUES, "true")
     # A peer that chooses its devices waits for the requested delay before each of them.
     limit = TIMEOUT_SHARE * sum(max(delay, 0) + _device_time(drive, offer, drive.phase) for offer in offers)
-    effects: list[Effect] = [LogLine("notice", f"{_what(drive)} is asked of {chosen.host}")]
+    effects: list[Effect] = [LogLine("notice", f"requesting that {chosen.host} perform {_what(drive)}")]
     if not drive.levels:
         drive.tell = round(limit)
     elif not drive.limited:

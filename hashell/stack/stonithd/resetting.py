@@ -35,7 +35,7 @@ def begin(drive: Drive) -> list[Effect]:
     if drive.mark:
         order.set(messages.MARK, drive.mark)
     return [
-        LogLine("notice", f"nobody else can fence {op.target}: its watchdog resets it within {ceil(seconds)} s"),
+        LogLine("notice", f"no peer can fence {op.target}: waiting {ceil(seconds)} s for its watchdog to reset it"),
         SendPeer(order, op.target),
         CancelTimer(f"op:total:{op.id}"),  # it was computed for the devices, and may be shorter than this wait
         *start_wait(drive),
@@ -60,7 +60,7 @@ def target_back(drive: Drive, *, resumed: bool) -> list[Effect]:
     if not drive.resetting:
         return []
     if resumed:
-        log = LogLine("notice", f"{drive.op.target} is back: unless it was started anew, it is to reset itself")
+        log = LogLine("notice", f"{drive.op.target} rejoined, possibly without a reboot; repeating the reset request")
         return [log, *begin(drive)]
     if drive.peer and drive.mark:
         drive.returns += 1
@@ -112,5 +112,5 @@ def _not_reset(drive: Drive, host: str, outcome: Outcome) -> list[Effect]:
     drive.peer, drive.last = "", outcome
     if host in drive.answers:
         drive.answers[host].offers.clear()
-    log = LogLine("warning", f"{host} does not reset itself: {outcome.why}")
+    log = LogLine("warning", f"{host} cannot self-fence: {outcome.why}")
     return [log, CancelTimer(f"op:reset:{drive.op.id}")]

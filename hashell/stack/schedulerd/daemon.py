@@ -91,7 +91,7 @@ class SchedulerDaemon(Daemon[None]):
 
     def _answer(self, client: Client, message: etree._Element, answer: etree._Element) -> None:
         if self._newest.get(client) is not message:
-            log.debug("a newer request of %r makes an answer useless", client)
+            log.debug("dropped a reply to %r: superseded by a newer request", client)
             return
         del self._newest[client]
         if client.connected:
@@ -114,7 +114,7 @@ class SchedulerDaemon(Daemon[None]):
                 remedy = note.remedy()
                 log.log(_LEVELS[note.severity], "%s%s", note.text(), f" ({remedy})" if remedy else "")
         except Exception:
-            log.exception("the policy engine failed on an input, which is saved")
+            log.exception("the scheduler failed; saving its input in the pe-error series")
         if self._saving is not None:
             await self._saving
         path = await asyncio.to_thread(self._store.reserve, cib, series, limit)
@@ -135,7 +135,7 @@ class SchedulerDaemon(Daemon[None]):
                     try:
                         _, graph = await asyncio.to_thread(_schedule, cib, time.time(), 0)
                     except Exception:
-                        log.exception("the policy engine failed on what might happen")
+                        log.exception("the scheduler failed on a background request")
         if client.connected:
             client.event(envelope.reply(message, graph, origin="handle_pecalc_request"))
 

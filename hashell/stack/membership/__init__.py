@@ -1,1 +1,1 @@
-"""The ring: totem, its transports, the services that live on it, and corosync.conf."""
+"""The Corosync-compatible membership daemon: the Totem protocol, its transports and the services on top of it."""

@@ -1,4 +1,4 @@
-"""The clocks of this process, for telling why it did not run."""
+"""Clock and CPU scheduler readings, used to find out why this process stalled."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ _SCHEDSTAT = "/proc/self/schedstat"
 
 
 def read_clocks(steady: float) -> Clocks:
-    """`steady` is the running loop's time in seconds."""
+    """Return the current clock readings. `steady` is the event loop's time in seconds."""
     ran = time.process_time()
     waited = 0.0
     try:
-        with open(_SCHEDSTAT, "rb", buffering=0) as file:  # ten times a second: a Path takes several times as long
+        with open(_SCHEDSTAT, "rb", buffering=0) as file:  # called ten times a second; Path is much slower
             waited = int(file.read(64).split()[1]) / 1e9
     except (OSError, IndexError, ValueError):
-        # A kernel without these statistics: a wait for the processor is then taken for a stop.
+        # Without these kernel statistics, waiting for a CPU is reported as a stopped process.
         pass
     return Clocks(steady, time.clock_gettime(time.CLOCK_BOOTTIME), waited, ran)

@@ -1,7 +1,7 @@
-"""One node of a ring without any I/O: totem, packing, synchronisation and the services that live on it.
+"""The I/O-free core of the membership daemon: Totem, message packing, synchronisation and services.
 
-`RingNode` is driven by a daemon on real sockets and by the simulation in virtual time. Every input returns the
-effects to be carried out, in order; see the class for both lists.
+The daemon drives `RingNode` with real sockets, and simulations drive it in virtual time. Every input returns the
+effects to execute, in order. The class docstring lists the inputs and effects.
 """
 
 from __future__ import annotations
@@ -34,14 +34,14 @@ from hashell.stack.membership.votequorum.arithmetic import VoteConfig
 from hashell.stack.membership.votequorum.core import VoteQuorum
 from hashell.stack.wire.corosync.layout import HEADER, CodecError, CsError, Message
 
-KNOWN_MESSAGES = 8  #: no service has more kinds; others are not counted
+KNOWN_MESSAGES = 8  # upper bound on message types per service; higher ids are not counted
 _TIMER_VOTES = "votequorum."
 _TIMER_CFG = "cfg."
 _TIMER_SILENCE = "silence"
 
 
 class Listener(Protocol):
-    """A service that gets messages from the ring, those of its `messages`."""
+    """A service that receives the ring messages whose types are listed in `messages`."""
 
     service_id: int
     messages: tuple[type[Message], ...]
@@ -51,7 +51,7 @@ class Listener(Protocol):
 
 @dataclass(frozen=True)
 class RingConfig:
-    """What a node has to know. `votes` None = no quorum provider: always quorate."""
+    """The Totem and quorum settings of one node. Without a quorum provider (`votes` is None) it is always quorate."""
 
     totem: TotemConfig
     votes: VoteConfig | None = None
@@ -61,7 +61,7 @@ class RingConfig:
 
     @classmethod
     def simple(cls, node_id: int, members: tuple[int, ...], token_ms: int = 1000, **votes: Any) -> RingConfig:
-        """A ring of `members` with one vote each and corosync's defaults."""
+        """Return a configuration for `members` with one vote each and Corosync's defaults."""
         totem = TotemConfig.derive(node_id, members, token_ms)
         return cls(totem, VoteConfig(node_id, expected=len(members), node_count=len(members), **votes))
 
@@ -105,13 +105,13 @@ class RingNode:
         self._held: list[bytes] = []
         self._held_bytes = 0
         self._in_sync_step = False
-        self._trans: tuple[int, ...] = ()  #: who came with us from the last ring that the services know
+        self._trans: tuple[int, ...] = ()  # members carried over from the last ring reported to the services
         self.told_silence = 0.0
         self._brisk = False
         self._token = 0.0
         self._silent_until = 0.0
-        self.parted = 0.0  #: when the last token of the ring before came
-        self._untold: tuple[tuple[int, ...], RingId] | None = None  #: members of a new ring
+        self.parted = 0.0  # arrival time of the previous ring's last token
+        self._untold: tuple[tuple[int, ...], RingId] | None = None  # new ring not yet reported to the services
         self.sent: dict[int, int] = {}  #: service messages by id
         self.heard: dict[int, int] = {}
         self.totem = Totem(config.totem, self, ring_seq, self._out)
@@ -132,7 +132,7 @@ class RingNode:
     # ----------------------------------------------------------------- inputs
 
     def start(self, now: float) -> list[Effect]:
-        """Begin to look for others; the transport must be ready."""
+        """Start discovering other nodes. The transport must be ready."""
         self.totem.start(now)
         self._in_sync_step = True
         if self.votes:
@@ -141,13 +141,13 @@ class RingNode:
         return self._take()
 
     def packet(self, data: bytes, source: object, now: float) -> list[Effect]:
-        """One datagram from the ring. Raises totem.packets.PacketError, without effect, for garbage."""
+        """Process one datagram. A malformed one raises totem.packets.PacketError and changes nothing."""
         self._now = now
         self.totem.packet(data, now)
         return self._take()
 
     def refused(self, nodeid: int) -> list[Effect]:
-        """The machine of a node answered that nobody listens there."""
+        """Handle an ICMP port-unreachable error from a node, which means that its daemon is not running."""
         self.totem.refused(nodeid)
         return self._take()
 
@@ -159,7 +159,7 @@ class RingNode:
         elif name.startswith(_TIMER_CFG):
             self.cfg.timer(name)
         elif name == _TIMER_SILENCE:
-            # A ring that is gone meanwhile is never told; the next one is.
+            # If the ring has dissolved in the meantime, skip it and report the next one.
             if self.totem.state is State.OPERATIONAL:
                 self._tell()
         else:
@@ -167,7 +167,7 @@ class RingNode:
         return self._take()
 
     def leave(self, now: float) -> list[Effect]:
-        """Goodbye to the ring; nothing is accepted afterwards."""
+        """Announce that this node leaves the ring. No input is accepted afterwards."""
         self.totem.leave()
         return self._take()
 
@@ -202,13 +202,13 @@ class RingNode:
             self.votes.reload(config.votes)
 
     def hasten(self, brisk: bool) -> None:
-        """Leases are in use, or are not any more: the ring's times follow."""
+        """Switch to the faster Totem timers that fencing leases need, or back to the normal ones."""
         if brisk != self._brisk:
             self._brisk = brisk
             self._set_pace()
 
     def choose_token(self, seconds: float) -> None:
-        """The members have agreed upon a token timeout; 0 = that of corosync.conf."""
+        """Apply the token timeout that the members agreed on. 0 selects the value in corosync.conf."""
         self._token = seconds
         self._set_pace()
 
@@ -219,7 +219,7 @@ class RingNode:
 
     @property
     def timing(self) -> TotemConfig:
-        """The ring's times while no leases are in use."""
+        """The Totem timing that applies when fencing leases are not in use."""
         totem = self.config.totem
         return totem.with_token(self._token) if self._token else totem
 
@@ -234,7 +234,7 @@ class RingNode:
 
     @property
     def silence(self) -> float:
-        """Seconds after the last token of the old ring before which nobody here acts upon a loss."""
+        """The delay before a lost node is reported locally, in seconds after the old ring's last token."""
         return max(self.totem.config.silence, self.told_silence) if self._brisk else 0.0
 
     @property
@@ -243,16 +243,16 @@ class RingNode:
 
     @property
     def synchronising(self) -> bool:
-        """True from a new ring (and from the start) until its services are synchronised."""
+        """True at startup and after each membership change, until the services have synchronised."""
         return self.packer.synchronising
 
     def room(self) -> bool:
-        """May clients send? False while too much waits for the ring."""
+        """Return whether the send queue has room for another client message."""
         queued = len(self.totem.new_queue) * self.packer.net_mtu
         return queued + self.packer.waiting_bytes + self._held_bytes < QUEUE_BYTES - MAX_MESSAGE
 
     def check_invariants(self) -> None:
-        """Raise AssertionError where any part contradicts itself."""
+        """Raise AssertionError if the state of any component is inconsistent."""
         self.totem.check_invariants()
         self.cpg.check_invariants()
         if self.votes:
@@ -260,7 +260,7 @@ class RingNode:
         assert self.quorum.ring == NO_RING or self.node_id in self.quorum.members
 
     def call(self, function: Callable[[], Any]) -> list[Effect]:
-        """Run a change on one of the services and hand out what it asks for."""
+        """Run `function`, which modifies a service, and return the resulting effects."""
         function()
         self.sync.poke()
         return self._take()
@@ -290,8 +290,8 @@ class RingNode:
         self.packer.forget(left)
         self.parted = self.totem.ring_seen
         if self._untold:
-            # The services know the ring before: who was lost since and came back is new to them, and so is its next
-            # loss. Else a node that comes and goes would keep all others waiting.
+            # The services still have the previous membership. A node that was lost and has returned since then counts
+            # as new, and losing it again does not extend the delay. Otherwise a flapping node would block all others.
             members, left = (tuple(x for x in nodes if x in self._trans) for nodes in (members, left))
         self._trans = members
         if any(x not in self.totem.leave_list for x in left):
@@ -312,14 +312,17 @@ class RingNode:
     # -------------------------------------------------------------- internals
 
     def _is_gathered(self, members: tuple[int, ...]) -> bool:
-        """Is this a majority that has not come together from one ring? Then a member that has lost its memory may have
-        been with somebody else until just now, whose loss nobody here would notice."""
+        """Return whether `members` is a majority although no majority came from a single previous ring.
+
+        In that case a restarted member may until just now have shared a ring with another node, whose loss no current
+        member would notice.
+        """
         configured = len(self.config.totem.members)
         rings = [ring for ring in self.totem.origins if ring != NO_RING]
         return 2 * len(members) > configured >= 2 * max(map(rings.count, rings), default=0)
 
     def _tell(self) -> None:
-        """The services learn of the new ring."""
+        """Report the pending new ring to the services and start their synchronisation."""
         if self._untold is None:
             return
         (members, ring), self._untold = self._untold, None
@@ -336,7 +339,7 @@ class RingNode:
             raise Refused(CsError.TRY_AGAIN)
 
     def _sync_call(self, function: Callable[..., Any], *args: Any) -> None:
-        """Messages caused by a synchronisation step go out at once, all others wait until it is over."""
+        """Run a synchronisation step. Its messages are sent at once; others are held until synchronisation ends."""
         before, self._in_sync_step = self._in_sync_step, True
         function(*args)
         self._in_sync_step = before
@@ -356,7 +359,7 @@ class RingNode:
         self.totem.want_token()
 
     def _park_unsent(self) -> None:
-        """From here on the second stream is in use, until this ring is synchronised."""
+        """Switch the packer to the synchronisation stream until this ring is synchronised."""
         self.packer.synchronising = True
 
     def _sync_finished(self) -> None:

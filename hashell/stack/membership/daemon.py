@@ -1,4 +1,4 @@
-"""The ring daemon of one node: corosync.conf in, a RingNode on sockets, and the five local services."""
+"""The membership daemon's entry point: loads corosync.conf, then runs a RingNode and its five IPC services."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ log = logging.getLogger("membership")
 
 
 def read_conf(settings: NodeSettings) -> Conf:
-    """The node's corosync.conf. Raises HashellError when it cannot be read or has errors."""
+    """Parse corosync.conf and uidgid.d. Raises HashellError if a file is unreadable or invalid."""
     path = settings.corosync_conf
     try:
         content = read_text(path)
@@ -50,7 +50,7 @@ def read_conf(settings: NodeSettings) -> Conf:
 
 
 def resolve(conf: Conf, nodes: list[ConfNode], names: Names) -> dict[int, tuple[str, ...]]:
-    """Numeric addresses of every node, in the order of its links. Raises HashellError for a name that has none."""
+    """Return each node's numeric addresses in link order. Raises HashellError if a name does not resolve."""
     numbers = link_numbers(conf, nodes)
     return {
         node.nodeid: tuple(_resolve(conf, node, number, name, names) for number, name in zip(numbers, node.addresses))
@@ -74,7 +74,7 @@ def _resolve(conf: Conf, node: ConfNode, link: int, name: str, names: Names) -> 
 
 
 def read_key(settings: NodeSettings, conf: Conf) -> bytes:
-    """The ring's key, b"" where packets are in clear. Raises HashellError."""
+    """Return the cluster's authkey, or b"" if packets are not authenticated. Raises HashellError."""
     if crypto_names(conf)[1] == "none":
         return b""
     inline = conf.text("totem.key")
@@ -95,7 +95,7 @@ def read_key(settings: NodeSettings, conf: Conf) -> bytes:
 
 
 def is_local(address: str, names: Names) -> bool:
-    """Can a socket be bound to this address or name here?"""
+    """Return whether a socket on this host can bind to the address or host name."""
     try:
         family, kind, _, _, where = socket.getaddrinfo(names.address(address), 0, type=socket.SOCK_DGRAM)[0]
         with socket.socket(family, kind) as probe:
@@ -106,7 +106,7 @@ def is_local(address: str, names: Names) -> bool:
 
 
 def load(settings: NodeSettings, names: Names) -> RingFacts:
-    """Everything that follows from the file for this node. Raises HashellError and NamesUnknown."""
+    """Load this node's effective configuration from corosync.conf. Raises HashellError or NamesUnknown."""
     conf = read_conf(settings)
     barriers = RingStorage(settings.ring_dir, local_node(settings, conf, names).nodeid)
     loaded = _derive(settings, conf, barriers.expected_votes(), names)
@@ -116,14 +116,14 @@ def load(settings: NodeSettings, names: Names) -> RingFacts:
 
 
 def check_conf(settings: NodeSettings) -> list[Diagnostic]:
-    """What there is to say about corosync.conf before the node starts. Raises HashellError."""
+    """Validate corosync.conf before the node starts and return its warnings. Raises HashellError."""
     conf = read_conf(settings)
     _derive(settings, conf, 0, Names())
     return list(conf.warnings)
 
 
 def local_node(settings: NodeSettings, conf: Conf, names: Names) -> ConfNode:
-    """The node of this machine. Raises HashellError."""
+    """Return the nodelist entry of this host. Raises HashellError."""
     nodes, host = required_nodes(conf), os.uname().nodename
     return find_local(conf, nodes, settings.name, host, lambda address: is_local(address, names))
 
@@ -144,7 +144,7 @@ def _derive(settings: NodeSettings, conf: Conf, barrier: int, names: Names) -> R
 
 
 def ring_host(settings: NodeSettings) -> RingHost:
-    """The node of corosync.conf with its services, not started. Raises HashellError."""
+    """Create the RingHost and its services from corosync.conf, without starting them. Raises HashellError."""
     names = Names()
     host = RingHost(settings, lambda: load(settings, names), names)
     host.serve([LeaseHolder(host), TokenKeeper(host), *local_services(host)])
@@ -152,9 +152,9 @@ def ring_host(settings: NodeSettings) -> RingHost:
 
 
 async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
-    """Run the ring until `stop` is set or the ring ends it; returns the exit code.
+    """Run the daemon until `stop` is set or the node shuts itself down, and return the exit code.
 
-    Raises HashellError when it cannot start.
+    Raises HashellError if it cannot start.
     """
     try:
         host = ring_host(settings)
@@ -169,7 +169,7 @@ async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
         real_time = chosen.get("sched_rr", "yes") == "yes"
         log.info("scheduling: %s", raise_priority(real_time, chosen.get("priority", "max")))
         log.info("memory: %s", lock_memory())
-    # How late it was without its priority, and while it loaded everything, says nothing of what is to come.
+    # Scheduling latency during startup, before the priority was raised, is not representative.
     host.stalls.lateness = Lateness()
     log.info("ring daemon of node %d (%s) is up", host.node.node_id, host.facts.local.label)
     waiting = [asyncio.ensure_future(e.wait()) for e in (stop, host.stopping)]

@@ -1,4 +1,4 @@
-"""What follows from corosync.conf: the effective constants of the ring and of the votes.
+"""The effective Totem and votequorum settings derived from corosync.conf.
 
 See docs/reference/totem.md 5.6, 6.2.
 """
@@ -39,15 +39,15 @@ _CONSTANTS = {
     "miss_count_const": 5,
 }
 
-MOST = 0xFFFFFFFF  #: what a number on the wire and in cmap can be
+MOST = 0xFFFFFFFF  # largest value that fits on the wire and in cmap
 
-#: the services that this ring has, by their numbers
+# the implemented Corosync services, by service id
 SERVICES = {0: "cmap", 1: "cfg", 2: "cpg", 3: "quorum", 5: "votequorum"}
 
 
 @dataclass(frozen=True, slots=True)
 class RingFacts:
-    """All that a daemon needs from the file for one node."""
+    """One node's effective configuration, derived from corosync.conf."""
 
     local: ConfNode
     nodes: tuple[ConfNode, ...]
@@ -55,7 +55,7 @@ class RingFacts:
     transport: str
     port: int
     block_unlisted: bool
-    keys: Mapping[str, CmapValue]  #: of cmap: those of the file, and what a running node adds
+    keys: Mapping[str, CmapValue]  # cmap keys from the file, plus runtime keys
     knet: KnetConfig | None = None
 
     @property
@@ -65,10 +65,10 @@ class RingFacts:
 
 
 def milliseconds(conf: Conf, node_count: int) -> dict[str, int]:
-    """Effective totem values; times in ms. Raises HashellError for one below its bound."""
+    """Return the effective Totem settings, with times in ms. Raises HashellError if one is out of range."""
     values = {key: conf.number(f"totem.{key}", default) for key, default in _CONSTANTS.items()}
     for key in ("window_size", "max_messages"):
-        values[key] = values[key] or _CONSTANTS[key]  # with Corosync 0 is the default, too
+        values[key] = values[key] or _CONSTANTS[key]  # as in Corosync, 0 selects the default
     base = conf.number("totem.token", 3000)
     values["token"] = base + max(0, node_count - 2) * values["token_coefficient"] if node_count > 2 else base
     const = values["token_retransmits_before_loss_const"]
@@ -104,7 +104,10 @@ def milliseconds(conf: Conf, node_count: int) -> dict[str, int]:
 
 
 def short_times(conf: Conf, nodes: Sequence[ConfNode]) -> list[Diagnostic]:
-    """Warnings of times that suit us, but not a Corosync in the ring. Raises HashellError as `milliseconds` does."""
+    """Return warnings for timeouts that work with hashell but are too short for a Corosync member.
+
+    Raises HashellError if a Totem setting is out of range.
+    """
     found: list[Diagnostic] = []
     values = milliseconds(conf, len(nodes))
     least = least_consensus(values["token"], len(nodes))
@@ -120,7 +123,7 @@ def short_times(conf: Conf, nodes: Sequence[ConfNode]) -> list[Diagnostic]:
 
 
 def check_totem(conf: Conf) -> None:
-    """The rules on the totem section as a whole. Raises HashellError."""
+    """Validate the version, transport and crypto settings of the totem section. Raises HashellError."""
     errors: list[Diagnostic] = []
 
     def rule(key: str, problem: str, advice: str) -> None:
@@ -147,7 +150,7 @@ def check_totem(conf: Conf) -> None:
 
 
 def _device_patience(conf: Conf) -> float:
-    """For how long the quorum device may keep a new ring waiting, in seconds."""
+    """Return how many seconds the quorum device may delay the synchronisation of a new ring."""
     return conf.number("quorum.device.sync_timeout", 30000) / 1000 if conf.has("quorum.device.model") else 0.0
 
 
@@ -178,7 +181,7 @@ def totem_config(conf: Conf, node_id: int, members: tuple[int, ...]) -> TotemCon
 
 
 def vote_config(conf: Conf, local: ConfNode, nodes: list[ConfNode], barrier: int = 0) -> VoteConfig | None:
-    """The quorum section, None without a provider. Raises HashellError for contradictions."""
+    """Return the votequorum settings, or None without a quorum provider. Raises HashellError if they conflict."""
     provider = conf.text("quorum.provider")
     if not provider:
         return None
@@ -231,7 +234,7 @@ _NOT_SHOWN = ("netmtu", "token_coefficient")
 
 
 def _runtime_keys(conf: Conf, facts_nodes: list[ConfNode], local: ConfNode) -> dict[str, CmapValue]:
-    """The keys a running node adds to those of the file: effective values and what others look for (6.4)."""
+    """Return the cmap keys added at runtime: effective values and keys that clients expect (section 6.4)."""
     effective = milliseconds(conf, len(facts_nodes))
     prefix = "runtime.config.totem."
     keys = {f"{prefix}{k}": number(CmapType.U32, v) for k, v in effective.items() if k not in _NOT_SHOWN}
@@ -246,7 +249,7 @@ def _runtime_keys(conf: Conf, facts_nodes: list[ConfNode], local: ConfNode) -> d
         ("knet_pmtud_interval", CmapType.U32, 30),
     ):
         value = min(MOST, conf.number(f"totem.{key}", default_number))
-        # Corosync reads them all without a sign and keeps this one with it.
+        # Corosync parses all of these as unsigned, but stores the compression level as signed.
         keys[prefix + key] = number(kind, (value + 2**31) % 2**32 - 2**31 if kind is CmapType.I32 else value)
     for index, link in enumerate(link_numbers(conf, facts_nodes)):
         interval, timeout = ping_times(conf, link, effective["token"])
@@ -264,7 +267,7 @@ def _runtime_keys(conf: Conf, facts_nodes: list[ConfNode], local: ConfNode) -> d
 
 
 def ring_facts(conf: Conf, nodes: list[ConfNode], local: ConfNode, barrier: int = 0) -> RingFacts:
-    """Everything one node needs. Raises HashellError for rules that are broken."""
+    """Build the effective configuration of node `local`. Raises HashellError if it is invalid."""
     check_totem(conf)
     members = tuple(sorted(n.nodeid for n in nodes))
     config = RingConfig(

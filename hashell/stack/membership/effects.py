@@ -1,6 +1,6 @@
-"""What a RingNode asks of the world around it, beside the timers and log lines of `hashell.stack.effects`.
+"""The effects that a RingNode returns, in addition to the timers and log lines of `hashell.stack.effects`.
 
-`client` is the number the caller gave to one IPC connection; the core never looks behind it.
+`client` is an opaque number that the caller assigned to an IPC connection.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from hashell.stack.wire.corosync.cpg import Address
 
 
 class Refused(Exception):
-    """A client's request that is answered with a cs_error_t (docs/reference/ipc.md 4.1) instead of being done."""
+    """A client request was rejected with a cs_error_t (docs/reference/ipc.md 4.1)."""
 
     def __init__(self, code: int) -> None:
         super().__init__(f"refused with cs_error {code}")
@@ -37,13 +37,16 @@ class StoreRingId(Effect):
 
 @dataclass(frozen=True, slots=True)
 class FlushSockets(Effect):
-    """This process was stopped for a while: throw away what waits in the receive sockets."""
+    """Discard the packets that queued up in the receive sockets while this process was paused."""
 
 
 @dataclass(frozen=True, slots=True)
 class DeliverCpg(Effect):
-    """An agreed message for these local clients. Fragments of one client message have fragment 1 first,
-    2 continued, 3 last and `total` the whole length; fragment 0 is a whole message."""
+    """Deliver a totally ordered CPG message to these local clients.
+
+    `fragment` is 0 for a whole message, otherwise 1 (first), 2 (continued) or 3 (last), with the full length in
+    `total`.
+    """
 
     clients: tuple[int, ...]
     group: bytes
@@ -67,7 +70,7 @@ class CpgConfchg(Effect):
 
 @dataclass(frozen=True, slots=True)
 class CpgTotemConfchg(Effect):
-    """A new ring, for clients that asked for it."""
+    """Notify subscribed CPG clients of a new ring membership."""
 
     clients: tuple[int, ...]
     ring: tuple[int, int]
@@ -76,7 +79,7 @@ class CpgTotemConfchg(Effect):
 
 @dataclass(frozen=True, slots=True)
 class NodelistChanged(Effect):
-    """Quorum service: the members of the ring whose synchronisation reached the quorum service."""
+    """Quorum service: report the members of a new ring during its synchronisation."""
 
     ring: tuple[int, int]
     members: tuple[int, ...]
@@ -86,7 +89,7 @@ class NodelistChanged(Effect):
 
 @dataclass(frozen=True, slots=True)
 class QuorumChanged(Effect):
-    """Quorum service: the verdict after a synchronisation, or whenever it turns."""
+    """Quorum service: report the quorum state, after each synchronisation and whenever it changes."""
 
     quorate: bool
     ring: tuple[int, int]
@@ -103,7 +106,7 @@ class VotesNodelist(Effect):
 
 @dataclass(frozen=True, slots=True)
 class VotesChanged(Effect):
-    """Votequorum: verdict and all known nodes as (nodeid, state): 1 member, 2 dead, 3 leaving."""
+    """Votequorum: the quorum state and all known nodes as (nodeid, state): 1 member, 2 dead, 3 leaving."""
 
     quorate: bool
     nodes: tuple[tuple[int, int], ...]
@@ -125,7 +128,7 @@ class StoreExpectedVotes(Effect):
 
 @dataclass(frozen=True, slots=True)
 class SyncState(Effect):
-    """Synchronisation began (True) or is complete (False): clients are to wait meanwhile."""
+    """Synchronisation has started (True) or finished (False). Clients must wait while it runs."""
 
     running: bool
 
@@ -151,7 +154,7 @@ class ReloadConfig(Effect):
 
 @dataclass(frozen=True, slots=True)
 class ChangeKey(Effect):
-    """cfg: phase 1 = seal packets with the new key from now on, 2 = forget the old one."""
+    """cfg: rotate the authkey. Phase 1 starts sending with the new key; phase 2 discards the old one."""
 
     phase: int
 
@@ -174,4 +177,4 @@ class ShutdownReply(Effect):
 
 @dataclass(frozen=True, slots=True)
 class Die(Effect):
-    """End this process at once, without leaving the ring."""
+    """Exit immediately, without sending a leave message."""

@@ -1,4 +1,4 @@
-"""What carries a RingNode on a real machine: packets, timers, stable storage and its configuration."""
+"""The I/O runtime of a RingNode: sockets, timers, stable storage and configuration reloads."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ log = logging.getLogger("membership")
 
 
 class LocalService(Protocol):
-    """What a host has to know of a service for local clients."""
+    """The interface through which RingHost starts and stops a service and passes effects to it."""
 
     effects: tuple[type[Effect], ...]
 
@@ -59,10 +59,10 @@ def _tell_all(wanting: Sequence[Callable[[Effect], None]], effect: Effect) -> No
 
 
 class RingHost:
-    """Carries out a node's effects. `stopping` is set, with `exit_code`, when the node is to end.
+    """Executes the effects of a RingNode. Sets `stopping` and `exit_code` when the daemon must exit.
 
-    `load` reads corosync.conf, now and for every reload, and raises HashellError for a file with errors. It has the
-    addresses from `names`.
+    `load` reads corosync.conf, at startup and on every reload, and raises HashellError if the file is invalid. It
+    resolves host names through `names`.
     """
 
     def __init__(self, settings: NodeSettings, load: Callable[[], RingFacts], names: Names) -> None:
@@ -91,15 +91,14 @@ class RingHost:
         self.node.cmap.replace_all(self.facts.keys, CONFIGURED)
         self.services: list[LocalService] = []
         self.after_packet: Callable[[], None] | None = None
-        #: Gets when it came, by the clock of leases and by the one that nobody slews.
+        # Called with the token's arrival time on the lease clock and on the unslewed clock.
         self.after_token: Callable[[float, float], None] | None = None
         self.every_beat: Callable[[], None] | None = None
         self.before_goodbye: Callable[[], Awaitable[None]] | None = None
         self._actions = self._action_table()
 
     def serve(self, services: Sequence[LocalService]) -> None:
-        """Have these services; they are started and closed with the node, and get the effects they want, each in this
-        order."""
+        """Register services that start and stop with the node. They receive their effects in the order given."""
         self.services += services
         for kind in {kind: None for service in services for kind in service.effects}:
             wanting = [service.effect for service in services if kind in service.effects]
@@ -138,7 +137,7 @@ class RingHost:
     # ------------------------------------------------------------------- life
 
     async def start(self) -> None:
-        """Open the ring socket and the local services, and look for others. Raises HashellError."""
+        """Open the transport and the local services, and start discovering other nodes. Raises HashellError."""
         self.transport.open()
         try:
             for service in self.services:
@@ -150,7 +149,7 @@ class RingHost:
         self.perform(self.node.start(self.now()))
 
     async def leave(self) -> None:
-        """Say goodbye to the ring and close everything."""
+        """Leave the ring gracefully, then close the services and the transport."""
         votes = self.node.votes
         if votes and votes.config.allow_downscale:
             self.perform(self.node.call(votes.announce_leaving))
@@ -158,7 +157,7 @@ class RingHost:
         if self.before_goodbye:
             await self.before_goodbye()
         self.perform(self.node.leave(self.now()))
-        with contextlib.suppress(OSError):  # more numbers than were used are taken already
+        with contextlib.suppress(OSError):  # harmless: a higher number is already reserved on disk
             self.storage.store_ring_seq(self.node.totem.token_ring_id_seq)
         await self.close()
 
@@ -194,7 +193,7 @@ class RingHost:
         self.transport.send(effect.dest, effect.data)
 
     def _watch(self) -> None:
-        """Notice when this process did not run, before any timer that is overdue because of it."""
+        """Check periodically for a stall of this process, so that it is detected before overdue timers fire."""
         due, all_clocks = self.stalls.beat(self.now())
         if all_clocks:
             self._notice_stall()
@@ -218,8 +217,8 @@ class RingHost:
         arrival = not_after_now(), steady_time()
         rotations = self.node.totem.rotations
         if self.timers.overdue("token"):
-            # A token that waited in the socket while this process did not run is one of a ring that is gone: with it
-            # this node would deliver messages to itself that no other will ever see.
+            # A token that sat in the socket during a stall belongs to a dissolved ring. Accepting it would deliver
+            # messages locally that no other node will ever see.
             self._notice_stall()
             self.timers.catch_up("token")
         if is_refused(self.settings, data):
@@ -245,7 +244,7 @@ class RingHost:
         self.perform(self.node.call(lambda: self.node.cmap.announce(name, new, old)))
 
     def _rejected(self, kind: str, source: str, text: str) -> None:
-        """A packet that has no effect but this count and, the first time of each kind and sender, a line."""
+        """Count a rejected packet, and log the first one of each kind from each sender."""
         count = self.garbage.get(kind, 0)
         self.garbage[kind] = count + 1
         self.rejections.record(source, kind, self.now())
@@ -268,10 +267,10 @@ class RingHost:
         self.node.cmap.put_number(f"runtime.votequorum.{key}", CmapType.U32 if wide else CmapType.U8, value)
 
     def reload(self) -> None:
-        """Read corosync.conf again; a file with errors changes nothing.
+        """Reload corosync.conf. An invalid file changes nothing.
 
-        All nodes do this at the same moment, and take a new key into use after that. So only a name that is new makes
-        a node do it later.
+        All nodes reload at the same moment and activate a new key afterwards, so the reload is deferred only when a new
+        host name must be resolved.
         """
         self._read_conf()
         if self._names.has_open_questions():
@@ -314,7 +313,7 @@ class RingHost:
         node.cmap.new_version(facts.config.config_version)
 
     def _without_kept(self, fresh: Mapping[str, CmapValue]) -> dict[str, CmapValue]:
-        """The keys of a file that is read again, with the old values of those that only a start changes."""
+        """Return the reloaded cmap keys, keeping the old values of settings that require a restart."""
         old, keys = self.node.cmap.values, dict(fresh)
         for key in sorted({*old, *fresh}):
             if is_kept(key) and old.get(key) != fresh.get(key):

@@ -1,4 +1,4 @@
-"""The lease of a ring daemon: the filter in this machine's kernel, its cards, the clocks, and the keys about it."""
+"""Connects the fencing lease protocol to this host's kernel filter, network interfaces, clocks and cmap keys."""
 
 from __future__ import annotations
 
@@ -23,19 +23,22 @@ from hashell.stack.membership.votequorum.arithmetic import VoteConfig
 from hashell.stack.wire.corosync.cmap import CmapType
 
 TICK = 0.1
-WANTED = "lease.wanted"  #: key by which the cluster's manager asks for leases
-ALONE = "lease.alone"  #: key by which it says that it goes on without quorum
-LISTED = "lease.addresses"  #: key with the floating addresses of a manager that does not tell when it starts them
-FENCED = "lease.fenced"  #: key by which the manager says that the others take this node for fenced
-_GOODBYE = 0.5  #: seconds that the others have to hear that nothing silences this node any more
+WANTED = "lease.wanted"  # cmap key: the resource manager requests leases
+ALONE = "lease.alone"  # cmap key: the resource manager keeps running resources without quorum
+LISTED = "lease.addresses"  # cmap key: the virtual IPs of a resource manager that does not report starting them
+FENCED = "lease.fenced"  # cmap key: the other nodes consider this node fenced
+_GOODBYE = 0.5  # seconds allowed at shutdown for announcing that this node has no lease any more
 _FEWEST = 3
-_MOVING = 10.0  #: seconds after which an address that nobody has is not on its way to another node
+_MOVING = 10.0  # seconds after which an unclaimed address no longer counts as moving to another node
 
 log = logging.getLogger("membership")
 
 
 def unsuited(votes: VoteConfig | None, nodes: int) -> str:
-    """Why a ring with this quorum can have no leases: they silence whoever is no majority. "" when it can."""
+    """Return why the quorum settings rule out fencing leases, or "" if they allow them.
+
+    Leases block every partition without a majority of the nodes, so such a partition must never be quorate.
+    """
     if votes is None:
         return "the ring has no quorum provider"
     if nodes < _FEWEST:
@@ -49,7 +52,10 @@ def unsuited(votes: VoteConfig | None, nodes: int) -> str:
 
 
 class LeaseHolder:
-    """A service of the ring's host, the first that hears of effects. It has no clients: what it knows is in cmap."""
+    """The RingHost service that maintains this node's fencing lease and publishes its state in cmap.
+
+    It has no clients, and receives effects before the other services.
+    """
 
     effects: tuple[type[Effect], ...] = RingLease.effects
 
@@ -59,11 +65,11 @@ class LeaseHolder:
         self._cards: CardKeeper | None = None
         self._failure = ""  #: why there is no filter
         self._timer: asyncio.TimerHandle | None = None
-        self._seen = (-1, -1)  #: changes of the addresses, and the epoch
-        self._old: list[str] = []  #: addresses started before this node was left out last
-        self._stale: list[str] = []  #: those of them for which it is mute
+        self._seen = (-1, -1)  # the filter's address change count and epoch at the last poll
+        self._old: list[str] = []  # addresses started before this node was last excluded from the membership
+        self._stale: list[str] = []  # the subset that is reported as blocked
         self._muteness = Muteness()
-        self._elsewhere: dict[str, float] = {}  #: addresses, and when another node had them last
+        self._elsewhere: dict[str, float] = {}  # when each address was last seen on another node
         config = host.node.config.totem
         self._timing = host.node.timing
         lease = Lease(host.node.node_id, config.members, compute_report_delay(self._timing.brisk().bridge))
@@ -72,7 +78,7 @@ class LeaseHolder:
     # ------------------------------------------------------------------- life
 
     async def start(self) -> None:
-        """Take over the filter that a former ring daemon has left. A new one is made when the cluster wants leases."""
+        """Adopt the filter left by a previous daemon. A new filter is created only once leases are requested."""
         if self.host.settings.embedded:
             self._failure = "an embedded node has no cards of its own"
         else:
@@ -83,14 +89,14 @@ class LeaseHolder:
         self._tick()
 
     def _open(self, get: Callable[[Path], Filter | None]) -> None:
-        """Whatever is in the way of it is the reason for having no lease."""
+        """Open the kernel filter with `get`. On failure, record the error as the reason for having no lease."""
         try:
             check_clock()
             self._filter = found = get(own_folder())
             if found is None:
                 return
             if found.deadline != OPEN:
-                # The daemon before us ended without a word: the others may count on the silence of what it left.
+                # The previous daemon did not release its lease, so other nodes may rely on its addresses being blocked.
                 self.ring.lease.closed = True
                 found.next_epoch()
                 found.deadline = 0
@@ -108,15 +114,17 @@ class LeaseHolder:
         if found is not None:
             if found.deadline == OPEN:
                 for address in filter(found.is_blocked, found.addresses()):
-                    found.drop_address(address)  # nobody would notice that a person puts it on a card
+                    found.drop_address(address)  # nothing would unblock it if the user configured it manually
             with contextlib.suppress(OSError):
                 await asyncio.to_thread(put_away, found)
 
     async def _release(self) -> None:
-        """Before the goodbye: once all have heard that nothing silences this node, its addresses may speak on, as they
-        do while the cluster is stopped in maintenance. If that takes too long, they fall silent. So do those that are
-        still here without maintenance: their manager has ended early, as it does when it is told that this node was
-        fenced, and the others believe that."""
+        """Release the lease before leaving the ring, so that virtual IPs survive a cluster stop in maintenance mode.
+
+        The addresses stay usable only if all members learn of the release in time; otherwise they are blocked.
+        Addresses still active outside maintenance mode are blocked too: their resource manager exited early, as it does
+        on learning that this node was fenced, and the other nodes rely on that fencing.
+        """
         if self._timer:
             self._timer.cancel()
         self.ring.refusal = "the ring daemon ends"
@@ -160,7 +168,8 @@ class LeaseHolder:
         if (timing := node.timing) != self._timing:
             self._timing = timing
             ring.lease.silence = compute_report_delay(timing.brisk().bridge)
-        # A voter has no manager that could ask, and the others have leases only once it has told them how it waits.
+        # A voter has no resource manager to request leases, but the other nodes get theirs only after it has announced
+        # its report delay.
         voter = self.host.facts.local.only_ring
         ring.wanted = voter or bool(node.cmap.number_of(WANTED))
         ring.alone = bool(node.cmap.number_of(ALONE))
@@ -181,7 +190,7 @@ class LeaseHolder:
         self._publish()
 
     def _had_elsewhere(self) -> tuple[str, ...]:
-        """The addresses that other nodes have, or have had until just now."""
+        """Return the virtual IPs that other nodes hold or held recently."""
         now = self.host.now()
         for terms in self.ring.lease.others.values():
             self._elsewhere.update(dict.fromkeys(terms.addresses, now))
@@ -189,7 +198,7 @@ class LeaseHolder:
         return tuple(sorted(self._elsewhere))
 
     def _look(self) -> None:
-        """Which addresses does the executor have under the filter now?"""
+        """Refresh the lists of started and blocked addresses from the kernel filter."""
         found = self._filter
         if found is not None and self._seen != (found.changes, found.epoch):
             self._seen = found.changes, found.epoch
@@ -206,7 +215,11 @@ class LeaseHolder:
             log.warning("this node was left out: %s silent here until started anew", ", ".join(self._stale))
 
     def _publish(self) -> None:
-        """`muted` is only who has something to put down; who is without a majority speaks again once there is one."""
+        """Publish the lease state in cmap.
+
+        `muted` means that a resource must be stopped. A node that only lacks a majority stays `held`, because its
+        traffic resumes when the majority returns.
+        """
         lease, cmap = self.ring.lease, self.host.node.cmap
         until = lease.until()
         if until is None:

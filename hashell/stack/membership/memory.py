@@ -1,7 +1,7 @@
-"""The ring daemon's memory stays in memory: a token that waits for a page from the disk looks like a dead node.
+"""Memory locking for the membership daemon: a token delayed by paging looks like a dead node.
 
-Corosync locks all that it could ever use. Here pages are locked as they are used, because this process is the fork of
-an image that all daemons share: locking the whole of it would copy the whole of it.
+Corosync locks its whole address space up front. hashell locks pages on first use, because this process is forked from
+an image that all daemons share, and locking all of it would copy all of it.
 """
 
 from __future__ import annotations
@@ -10,13 +10,13 @@ import ctypes
 import os
 import resource
 
-# Linux's numbers (asm-generic/mman.h).
+# mlockall() flags from asm-generic/mman.h.
 _CURRENT, _FUTURE, _ONFAULT = 1, 2, 4
-_CAP_IPC_LOCK = 14  #: the right to which no limit applies (linux/capability.h)
+_CAP_IPC_LOCK = 14  # exempts a process from RLIMIT_MEMLOCK (linux/capability.h)
 
 
 def lock_memory() -> str:
-    """Lock what this process has and will have; how that went, in words."""
+    """Lock the current and future pages of this process, and return the outcome as text for the log."""
     if not _unlimited():
         return "not locked, it can be swapped out: this process has a limit of locked memory"
     if ctypes.CDLL(None, use_errno=True).mlockall(_CURRENT | _FUTURE | _ONFAULT):
@@ -25,7 +25,7 @@ def lock_memory() -> str:
 
 
 def _unlimited() -> bool:
-    """May this process lock any amount? With a limit that it reaches later it would get no more memory at all."""
+    """Return whether this process may lock unlimited memory. Under a limit, later allocations could fail."""
     if resource.getrlimit(resource.RLIMIT_MEMLOCK)[0] == resource.RLIM_INFINITY:
         return True
     with open("/proc/self/status", encoding="utf-8", errors="replace") as status:

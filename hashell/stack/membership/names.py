@@ -1,8 +1,7 @@
-"""The addresses of the names in corosync.conf.
+"""Cached resolution of the host names in corosync.conf.
 
-A name server that is down keeps whoever asks waiting for half a minute, and the ring misses its token after a fraction
-of a second. So only a node that starts waits for answers. One that runs goes by those that it has, and asks beside the
-ring.
+A dead name server blocks a lookup for half a minute, while the token can time out in under a second. Lookups therefore
+block only at startup. A running node uses cached addresses and refreshes them in a thread.
 """
 
 from __future__ import annotations
@@ -13,19 +12,22 @@ from contextlib import suppress
 
 
 class NamesUnknown(Exception):
-    """Nobody has asked for one of these names yet: read the file again after `Names.ask`."""
+    """A host name has not been resolved yet. Reload the file after `Names.ask`."""
 
 
 class Names:
-    """`patient`: whoever wants an address waits for it."""
+    """A cache of host name lookups. While `patient` is true, lookups block instead of using the cache."""
 
     def __init__(self) -> None:
         self.patient = True
         self._found: dict[tuple[str, int], str | OSError | ValueError] = {}
-        self._wanted: dict[tuple[str, int], None] = {}  #: since the last question
+        self._wanted: dict[tuple[str, int], None] = {}  # names requested since the last refresh
 
     def address(self, name: str, family: int = socket.AF_UNSPEC) -> str:
-        """The first address of a name. Raises OSError or ValueError when it has none, and NamesUnknown."""
+        """Return the first address of `name`.
+
+        Raises OSError or ValueError if it does not resolve, and NamesUnknown if it has not been looked up yet.
+        """
         with suppress(OSError, ValueError):
             return _look_up(name, family, socket.AI_NUMERICHOST)
         key = name, family
@@ -40,12 +42,14 @@ class Names:
         return found
 
     def has_open_questions(self) -> bool:
-        """Has a name been wanted whose address may be another one by now?"""
+        """Return whether any name was requested since the last refresh, so that its address may be outdated."""
         return bool(self._wanted)
 
     async def ask(self) -> bool:
-        """Look up the names that were wanted. True if there is news; a name that is not found any more keeps its
-        address."""
+        """Resolve the requested names in a thread and return whether any result changed.
+
+        A name that no longer resolves keeps its cached address.
+        """
         wanted, self._wanted = list(self._wanted), {}
         answers = await asyncio.to_thread(lambda: {key: _answer(*key) for key in wanted})
         news = {key: new for key, new in answers.items() if isinstance(new, str) or key not in self._found}

@@ -1,10 +1,10 @@
-"""The ring daemon runs before everything else: a token that waits for a CPU looks like a dead node.
+"""Real-time scheduling for the membership daemon: a token delayed by CPU contention looks like a dead node.
 
-As with Corosync, `system.sched_rr` (yes unless it says no) asks for real-time scheduling and `system.priority` for its
-priority: max, min, or a nice value that is used without real-time scheduling.
+As in Corosync, `system.sched_rr` (default yes) enables real-time scheduling, and `system.priority` is max, min, or a
+nice value that applies without real-time scheduling.
 
-Who runs before everything else must not go on without a pause: the kernel would then stop all real-time processes of
-the machine for a while. So this one gives way when it does not sleep for half a second, and comes back later.
+If a real-time process never sleeps, the kernel throttles all real-time processes on the host. The daemon therefore
+drops to normal scheduling for a while after running for half a second without sleeping.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ import os
 import resource
 import signal
 
-SPIN = 0.5  #: seconds without any sleep, after which this process gives way
-HOPELESS = 5.0  #: the same where it does not even notice: the kernel ends it, and it is started anew
+SPIN = 0.5  # seconds without sleeping after which the process drops real-time scheduling
+HOPELESS = 5.0  # hard limit in seconds, if it does not react: the kernel kills it, and it is restarted
 _REST = 10.0
 _FIRST = -20
 
@@ -24,7 +24,7 @@ log = logging.getLogger(__name__)
 
 
 def raise_priority(sched_rr: bool, priority: str) -> str:
-    """Take the best scheduling that this process may have; which one it is now. A running loop is needed."""
+    """Apply the requested scheduling as far as permitted, and describe the result. Needs a running event loop."""
     if sched_rr:
         level = (os.sched_get_priority_min if priority == "min" else os.sched_get_priority_max)(os.SCHED_RR)
         try:
@@ -45,14 +45,14 @@ def _nice(value: int) -> None:
 
 
 class RealTime:
-    """Real-time scheduling at one level for as long as this process pauses now and then."""
+    """SCHED_RR scheduling at a fixed priority, suspended temporarily if the process runs too long without sleeping."""
 
     def __init__(self, level: int) -> None:
         self._level = level
         self._loop = asyncio.get_running_loop()
 
     def take(self) -> None:
-        """Raises OSError where it is not allowed."""
+        """Switch this process to SCHED_RR. Raises OSError if that is not permitted."""
         os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(self._level))
         signal.signal(signal.SIGXCPU, self._give_way)
         resource.setrlimit(resource.RLIMIT_RTTIME, (round(SPIN * 1e6), round(HOPELESS * 1e6)))

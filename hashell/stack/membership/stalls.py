@@ -1,8 +1,7 @@
-"""How long this process did not run, and why: nobody else is to blame for a token that waited for it (pure).
+"""Detection of stalls of this process, so that a token delayed here is not blamed on other nodes (no I/O).
 
-A clock that ought to strike every `TICK` seconds and strikes late shows a stall. The causes are told apart by what
-else went by meanwhile: time asleep (the machine was suspended), time in the queue for a CPU (others had it), or
-neither (the process itself was stopped, or a single step of it took so long).
+A stall shows as a late tick of a timer that should fire every `TICK` seconds. Other clocks identify the cause: the host
+was suspended, the process waited for a CPU, one of its own steps ran too long, or it was stopped.
 """
 
 from __future__ import annotations
@@ -12,9 +11,9 @@ from dataclasses import dataclass
 from hashell.stack.membership.lateness import Lateness
 
 TICK = 0.1
-BEATS = 10  #: in a tick
+BEATS = 10  # per tick
 BEAT = TICK / BEATS
-LEAST = 0.3  #: shorter ones are the everyday life of a busy machine
+LEAST = 0.3  # seconds; shorter delays are normal on a busy host
 
 SUSPENDED = "the machine was suspended"
 STARVED = "others had the processor"
@@ -24,7 +23,7 @@ BUSY = "one step of its own took so long"
 
 @dataclass(frozen=True, slots=True)
 class Clocks:
-    """Seconds of: a steady clock, the same with time asleep, our time in the queue for a CPU, our time on a CPU."""
+    """Clock readings in seconds: monotonic time, the same including suspend, run-queue wait time and CPU time."""
 
     steady: float
     boot: float
@@ -33,22 +32,22 @@ class Clocks:
 
 
 class Stalls:
-    """Every stall since the start; `count`, `last` and `longest` in seconds, `cause` of the last one."""
+    """Stall statistics since startup. `last` and `longest` are in seconds; `cause` refers to the last stall."""
 
     def __init__(self) -> None:
         self.count = 0
         self.last = self.longest = 0.0
         self.cause = ""
-        self.lateness = Lateness()  #: everyday delays included
+        self.lateness = Lateness()  # includes delays too short to count as stalls
         self._ended = 0.0
         self._due = 0.0
         self._beats = 0
         self._before: Clocks | None = None
 
     def beat(self, steady: float) -> tuple[float, bool]:
-        """Called when the last beat said so; when the next is due, and whether `tick` is due as well.
+        """Record how late the fast timer fired. Return its next deadline and whether `tick` is due as well.
 
-        A short stop of the process or of a virtual machine falls between two ticks more often than not.
+        Ticks alone would miss most short pauses of the process or its virtual machine.
         """
         late = steady - self._due if self._due else 0.0
         self.lateness.note(late, steady)
@@ -57,7 +56,7 @@ class Stalls:
         return self._due, self._beats % BEATS == 1
 
     def tick(self, clocks: Clocks) -> float:
-        """Called as nearly every TICK seconds as this process can; seconds it did not run, 0 for an everyday delay."""
+        """Return the seconds stalled since the previous call, or 0 for a normal delay. Call every TICK seconds."""
         before, self._before = self._before, clocks
         if before is None:
             return 0.0
@@ -82,7 +81,7 @@ class Stalls:
         return lost
 
     def since(self, steady: float) -> float:
-        """Seconds since the last stall ended; 0 if there was none."""
+        """Return the seconds since the last stall ended, or 0 if there was none."""
         return steady - self._ended if self.count else 0.0
 
     def check_invariants(self) -> None:

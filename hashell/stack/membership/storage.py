@@ -1,4 +1,4 @@
-"""The ring's stable storage: the ring sequence number, the expected-votes barrier, and the token timeout it needs.
+"""Persistent membership state: the ring sequence number, the expected-votes barrier and token timeout history.
 
 See docs/reference/totem.md 1.3, 5.6.
 """
@@ -11,7 +11,7 @@ from pathlib import Path
 from hashell.atomicfile import write_atomically
 from hashell.stack.membership.totem.variables import RING_MASK, older_ring
 
-#: Ring numbers that are taken at once. So a new ring waits for nobody's disk, just when a node was lost.
+# Ring sequence numbers reserved per write, so that forming a ring after a node failure does not wait for a disk.
 _AHEAD = 4096
 _RING = struct.Struct("<Q")
 _VOTES = struct.Struct("<I")
@@ -19,17 +19,17 @@ _MODE = 0o600
 
 
 class RingStorage:
-    """Files of one node in `folder`."""
+    """The membership state files of one node, in the directory `folder`."""
 
     def __init__(self, folder: Path, nodeid: int) -> None:
         self._ring = folder / f"ringid_{nodeid}"
         self._votes = folder / "ev_tracking"
         self._need = folder / f"token_{nodeid}"
-        self._taken: int | None = None  #: the next start begins behind this number
+        self._taken: int | None = None  # highest reserved number; the next start continues after it
         folder.mkdir(parents=True, exist_ok=True)
 
     def ring_seq(self) -> int:
-        """The stored sequence number; 0, and a fresh file, when there is none or it is damaged."""
+        """Return the stored ring sequence number. A missing or damaged file is reset to 0."""
         data = _read(self._ring)
         if len(data) != _RING.size:
             self.store_ring_seq(0)
@@ -37,17 +37,17 @@ class RingStorage:
         return int(_RING.unpack(data)[0])
 
     def take_ring_seq(self, seq: int) -> None:
-        """A ring with this number may form: no later start of this node may use it again."""
+        """Reserve a ring sequence number on disk, so that this node never reuses it after a restart."""
         if self._taken is None or not (seq == self._taken or older_ring(seq, self._taken)):
             self.store_ring_seq((seq + _AHEAD) & RING_MASK)
 
     def store_ring_seq(self, seq: int) -> None:
-        """The number of this node's last ring."""
+        """Write the ring sequence number to disk."""
         write_atomically(self._ring, _RING.pack(seq), mode=_MODE)
         self._taken = seq
 
     def token_need(self) -> str:
-        """What the node remembers of the token timeout that it needs."""
+        """Return the stored history of this node's required token timeout, or "" if there is none."""
         return _read(self._need).decode(errors="replace")
 
     def store_token_need(self, text: str) -> None:

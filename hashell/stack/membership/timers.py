@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 
 class LazyTimers:
-    """Fulfils SetTimer and CancelTimer; `fire(name)` is called at most `GRAIN` seconds late."""
+    """Implements the SetTimer and CancelTimer effects. `fire(name)` is called at most `GRAIN` seconds late."""
 
     GRAIN = 0.001
 
@@ -31,7 +31,7 @@ class LazyTimers:
         self._deadlines.pop(name, None)
 
     def overdue(self, name: str) -> bool:
-        """True when the timer ought to have fired already, as after a pause of this process."""
+        """Return whether the timer should already have fired, for example after a stall of this process."""
         deadline = self._deadlines.get(name)
         return deadline is not None and self._loop.time() > deadline + self.GRAIN
 

@@ -1,4 +1,4 @@
-"""Finds out which token timeout this node needs, remembers it over restarts, and tells clients which one holds."""
+"""Automatic token timeout: measures and stores this node's requirement, and publishes the agreed value in cmap."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from hashell.stack.membership.host import RingHost
 from hashell.stack.wire.corosync.cmap import CmapType
 
 WISH = "totem.hashell_token"
-ALARMS = "runtime.token.false_alarms"  #: within a day, of all members
+ALARMS = "runtime.token.false_alarms"  # total of all members over the last day
 _TICK = 1.0
 
 log = logging.getLogger("membership")
 
 
 class TokenKeeper:
-    """A service of the ring's host without clients. It does nothing unless corosync.conf says `hashell_token: auto`."""
+    """The RingHost service that tunes the token timeout if corosync.conf has `hashell_token: auto`."""
 
     effects: tuple[type[Effect], ...] = CommonToken.effects
 
@@ -36,7 +36,7 @@ class TokenKeeper:
         self._tasks = BackgroundTasks()
 
     async def start(self) -> None:
-        # What happens while the daemon loads everything says nothing of what is to come.
+        # Skip daemon startup, whose latency is not representative.
         self._timer = self.host.loop.call_later(_TICK, self._tick)
 
     async def close(self) -> None:
@@ -72,7 +72,7 @@ class TokenKeeper:
             self._need.false_alarm(token, time.time())
 
     def _remember(self, text: str) -> None:
-        """In a thread: the ring does not wait for a disk."""
+        """Save the token timeout history if it changed, in a thread so that the ring does not wait for the disk."""
         if text != self._written and not self._tasks:
             self._written = text
             self._tasks.start(asyncio.to_thread(self._write, text))

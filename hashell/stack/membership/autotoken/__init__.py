@@ -1,1 +1,1 @@
-"""One token timeout for all members of a ring, which the ring chooses itself."""
+"""Automatic selection of a token timeout that all members share."""

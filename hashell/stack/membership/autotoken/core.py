@@ -1,10 +1,10 @@
-"""Agrees upon one token timeout for all members, the highest that one of them needs (pure).
+"""Agreement on a common token timeout: the highest that any member requires (no I/O).
 
-Each member tells what it needs to a process group of its own. The ring delivers that in one order, so all members
-change at the same moment. Who says nothing goes by corosync.conf: a Corosync, or a node in whose file the wish does not
-stand. With such a member the file's number holds for all.
+Each member announces its requirement in a dedicated process group. Delivery is totally ordered, so all members switch
+together. If a member announces nothing (it runs Corosync, or lacks `hashell_token: auto`), all members use the value in
+corosync.conf.
 
-Nobody is ever far from the others: while a ring is young, and some have not spoken, nobody lowers the timeout.
+To keep the members' timeouts close, none lowers its timeout while a new ring still awaits announcements.
 """
 
 from __future__ import annotations
@@ -17,15 +17,18 @@ from hashell.stack.membership.core import RingNode
 from hashell.stack.membership.effects import CpgConfchg, DeliverCpg, Refused, SyncState
 
 GROUP = b"hashell-token\0"
-CLIENT = (1 << 40) + 1  #: our number among the clients of the process groups
-_ANSWER = 10.0  #: seconds after which a member that said nothing has nothing to say
-_ABSENT = 2.0  #: longer absences are no false alarm: no token timeout would have bridged them
+CLIENT = (1 << 40) + 1  # internal CPG client id
+_ANSWER = 10.0  # seconds to wait for a member's announcement
+_ABSENT = 2.0  # seconds; a longer absence is not a false alarm, because no token timeout would cover it
 _LONGEST = 1000
 
 
 class CommonToken:
-    """`perform` carries out what the node wants done. `given_up` is called when this node was given up and has come
-    back by itself, with the token timeout that was in force."""
+    """Negotiates the token timeout with the other members.
+
+    `perform` executes the node's effects. `given_up` is called with the current token timeout when this node was
+    declared lost and then rejoined on its own.
+    """
 
     effects = (SyncState, DeliverCpg, CpgConfchg)
 
@@ -36,18 +39,18 @@ class CommonToken:
         self.perform = perform
         self.given_up = given_up
         self.pid = pid
-        self.told: dict[int, tuple[int, int]] = {}  #: need in ms and false alarms of each member that spoke
+        self.told: dict[int, tuple[int, int]] = {}  # announced timeout in ms and false alarm count, by member
         self._said: tuple[int, int] | None = None
         self._young_until = 0.0
-        self._had_majority = False  #: in the ring before
-        self._majority_until = -_ABSENT  #: when the last token of such a ring came
+        self._had_majority = False  # in the previous ring
+        self._majority_until = -_ABSENT  # arrival time of the last token in a ring with a majority
 
     @property
     def joined(self) -> bool:
         return CLIENT in self.node.cpg.clients
 
     def effect(self, effect: Effect, now: float) -> None:
-        """An effect of the node; `now` by the clock that the node is given."""
+        """Handle a synchronisation or CPG effect. `now` must come from the same clock that drives the node."""
         if isinstance(effect, SyncState):
             if effect.running:
                 self._install(now)
@@ -62,7 +65,7 @@ class CommonToken:
             self._choose(now)
 
     def tick(self, needed: int, alarms: int, now: float) -> None:
-        """Called some times a second, with what this node needs now."""
+        """Announce this node's required timeout (ms) if it changed, and update the common one. Call periodically."""
         node, said = self.node, (needed, alarms)
         if node.room() and not node.synchronising and said != self._said:
             self._said = said
@@ -76,7 +79,7 @@ class CommonToken:
         self._choose(now)
 
     def stop(self) -> None:
-        """The wish has gone from corosync.conf: its number holds, and the others see that this node is silent."""
+        """Disable automatic tuning: revert to the timeout in corosync.conf and leave the process group."""
         self._said = None
         self.told.clear()
         self.node.choose_token(0.0)
@@ -110,7 +113,7 @@ class CommonToken:
 
 
 def _decode(data: bytes) -> tuple[int, int] | None:
-    """None for whatever is not a message of ours."""
+    """Parse an announcement into (timeout in ms, false alarm count), or return None if it is invalid."""
     try:
         told = json.loads(data[:_LONGEST])
         needed, alarms = told["token_ms"], told["alarms"]

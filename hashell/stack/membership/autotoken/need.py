@@ -1,9 +1,8 @@
-"""The token timeout that one node needs, by what it has seen within the last day (pure).
+"""Estimation of the token timeout that one node requires, from the last day's measurements (no I/O).
 
-A token must not get lost because a node was late. So a node asks for four times the worst lateness of the day and two
-rounds of the token. Whoever was given up and came back by itself was needlessly given up: it asks for more than the
-timeout that was in force, for a day as well. What was asked for in an hour counts until a day has passed: the timeout
-rises at once and falls after a calm day.
+Scheduling latency must not cause token loss, so a node requests four times its worst latency plus two token rotations.
+A node that was declared lost and rejoined on its own (a false alarm) requests more than the timeout then in force. Each
+hour's request stays valid for a day: the timeout rises at once and falls after a quiet day.
 """
 
 from __future__ import annotations
@@ -20,8 +19,10 @@ _DAY = 24  #: hours
 
 
 class Need:
-    """By hours since 1970: a ring daemon that starts anew goes on with them. `file` is the timeout of corosync.conf,
-    which counts where nothing is remembered, for a day."""
+    """The requested token timeouts and false alarms of the last day, keyed by Unix hour so that they survive restarts.
+
+    `file` is the timeout in corosync.conf, which applies for a day if there is no stored history.
+    """
 
     def __init__(self, file: int, now: float, remembered: str = "") -> None:
         self._asked, self._alarms = _read(remembered)
@@ -30,11 +31,11 @@ class Need:
             self._asked[int(now // _HOUR)] = file
 
     def late(self, seconds: float, rotation: float, now: float) -> None:
-        """How late this node got to run lately, and how long the token takes round the ring."""
+        """Update the estimate from the recent scheduling latency and the token rotation time, both in seconds."""
         self._ask(1000 * (_LATE * seconds + _ROUNDS * rotation), now)
 
     def false_alarm(self, token: float, now: float) -> None:
-        """This node was given up with that token timeout in force (seconds), and came back by itself."""
+        """Raise the estimate after this node was wrongly declared lost under a timeout of `token` seconds."""
         self._forget(now)
         factor = _AGAIN if self._alarms else _ONCE
         hour = int(now // _HOUR)
@@ -46,12 +47,12 @@ class Need:
         return max(self._asked.values(), default=LEAST)
 
     def alarms(self, now: float) -> int:
-        """How often this node was given up for nothing within the last day."""
+        """Return how often this node was wrongly declared lost in the last day."""
         self._forget(now)
         return sum(self._alarms.values())
 
     def text(self) -> str:
-        """To be remembered."""
+        """Serialize the history as JSON for storage."""
         return json.dumps({"asked": self._asked, "alarms": self._alarms})
 
     def _ask(self, wanted: float, now: float) -> None:
@@ -60,7 +61,7 @@ class Need:
         self._asked[hour] = max(stepped, self._asked.get(hour, 0))
 
     def _forget(self, now: float) -> None:
-        """Also what lies ahead: somebody has set the clock back."""
+        """Drop entries older than a day, and future entries left by a clock that was set back."""
         hour = int(now // _HOUR)
         for known in (self._asked, self._alarms):
             for other in [other for other in known if not hour - _DAY <= other <= hour]:
@@ -68,7 +69,7 @@ class Need:
 
 
 def _read(text: str) -> tuple[dict[int, int], dict[int, int]]:
-    """Nothing where the text is damaged."""
+    """Parse the stored requests and false alarms. Both are empty if the text is damaged."""
     try:
         told = json.loads(text)
         asked, alarms = ({int(hour): int(told[name][hour]) for hour in told[name]} for name in ("asked", "alarms"))

@@ -32,7 +32,7 @@ class Cfg:
         self._flags = 0
 
     def message(self, nodeid: int, message: Message) -> None:
-        """A cfg message of `nodeid` in the agreed order."""
+        """Handle a cfg message from `nodeid`, delivered in total order."""
         match message:
             case m.Reload():
                 self.out.append(LogLine("notice", f"Config reload requested by node {nodeid}"))
@@ -56,15 +56,17 @@ class Cfg:
         self.send(m.Reload(self.me, client).encode())
 
     def change_key(self, phase: int = ACTIVATE) -> None:
-        """A reload brought a new key. Each node changes when its own announcement comes round: every other node
-        has read its file by then."""
+        """Announce a phase of the key rotation that follows a reload.
+
+        Each node switches when its own announcement is delivered, because all other nodes have reloaded by then.
+        """
         self.send(m.ChangeKey(phase).encode())
 
     def kill(self, nodeid: int, reason: bytes) -> None:
         self.send(m.KillNode(nodeid, reason[:256]).encode())
 
     def try_shutdown(self, client: int, flags: int) -> None:
-        """The answer comes as ShutdownReply. Raises Refused(14) while another one runs."""
+        """Request a shutdown, answered by a ShutdownReply. Raises Refused(EXIST) if one is already pending."""
         if self._asker is not None:
             raise Refused(CsError.EXIST)
         others = [c for c in self.trackers if c != client]
@@ -90,7 +92,7 @@ class Cfg:
             self._decide(self._flags == SHUTDOWN_REGARDLESS)
 
     def track(self, client: int) -> None:
-        """Raises Refused(14) when it tracks already."""
+        """Subscribe the client to shutdown requests. Raises Refused(EXIST) if it is already subscribed."""
         if client in self.trackers:
             raise Refused(CsError.EXIST)
         self.trackers.append(client)

@@ -6,7 +6,7 @@ from hashell.stack.wire.corosync.layout import MAR_NAME, U32, U64, Message, at
 
 
 class RingReenable(Message):
-    """Was of use to transports that are no more."""
+    """An obsolete request to re-enable a redundant ring, unused by current transports."""
 
     ID = 0x10000
 
@@ -18,7 +18,7 @@ class KillNode(Message):
 
 
 class Shutdown(Message):
-    """The sender's node stops."""
+    """Announces that the sending node is shutting down."""
 
     ID = 0x10002
 

@@ -1,1 +1,1 @@
-"""The typed key store."""
+"""cmap, Corosync's typed key-value store."""

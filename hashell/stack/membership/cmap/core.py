@@ -61,7 +61,7 @@ READ_ONLY_KEYS = tuple(
 
 @dataclass(frozen=True, slots=True)
 class Track:
-    """One subscription; `bits` of TRACK_DELETE and the others."""
+    """A client's subscription to key changes. `bits` is a mask of the TRACK_* flags."""
 
     client: int
     name: str
@@ -69,7 +69,7 @@ class Track:
 
 
 class Cmap:
-    """The store and its ring side. `send` multicasts a service message."""
+    """The cmap key store and its config_version exchange. `send` multicasts a service message."""
 
     service_id = 0
     messages = m.MESSAGES
@@ -89,7 +89,7 @@ class Cmap:
     # ------------------------------------------------------------------ store
 
     def put(self, name: str, value: CmapValue) -> None:
-        """Store without asking who may; tells the trackers of a change."""
+        """Store a value without access checks, and notify trackers if it changed."""
         old = self.values.get(name)
         if old == value:
             return
@@ -116,14 +116,14 @@ class Cmap:
             self.put(name, value)
 
     def get(self, name: str) -> CmapValue:
-        """Raises Refused(12) for a key that is not there."""
+        """Return a key's value. Raises Refused(NOT_EXIST) if the key is missing."""
         value = self.values.get(name)
         if value is None:
             raise Refused(CsError.NOT_EXIST)
         return value
 
     def number_of(self, name: str, default: int = 0) -> int:
-        """A numeric key's value, or the default."""
+        """Return a key's value as an integer, or `default` if it is missing or not numeric."""
         value = self.values.get(name)
         found = value.python() if value else default
         return int(found) if isinstance(found, int | float) else default
@@ -138,19 +138,22 @@ class Cmap:
             raise Refused(CsError.INVALID_PARAM)
 
     def set(self, name: str, kind: int, data: bytes) -> None:
-        """A client's set. Raises Refused: 7 bad name, type or size, 11 read-only, 13 name too long."""
+        """Set a key for a client.
+
+        Raises Refused with INVALID_PARAM (bad name, type or size), ACCESS (read-only) or NAME_TOO_LONG.
+        """
         self._check_name(name)
         if is_read_only(name):
             raise Refused(CsError.ACCESS)
         if kind not in CmapType.__members__.values() or (kind in NUMBERS and NUMBERS[kind].size != len(data)):
             raise Refused(CsError.INVALID_PARAM)
         if kind == CmapType.STRING:
-            # Clients send text without its end and read it with one.
+            # Clients send strings without a terminating NUL, but expect one when reading.
             data = data.partition(b"\0")[0] + b"\0"
         self.put(name, CmapValue(CmapType(kind), data))
 
     def delete(self, name: str) -> None:
-        """A client's delete. Raises Refused: 11 read-only, 12 not there."""
+        """Delete a key for a client. Raises Refused with ACCESS (read-only) or NOT_EXIST."""
         if is_read_only(name):
             raise Refused(CsError.ACCESS)
         if name not in self.values:
@@ -158,7 +161,7 @@ class Cmap:
         self.drop(name)
 
     def adjust(self, name: str, step: int) -> None:
-        """Add to an integer key. Raises Refused: 7 no integer, 11 read-only, 12 not there."""
+        """Add `step` to an integer key. Raises Refused with INVALID_PARAM (wrong type), ACCESS or NOT_EXIST."""
         if is_read_only(name):
             raise Refused(CsError.ACCESS)
         value = self.get(name)
@@ -171,7 +174,7 @@ class Cmap:
     # --------------------------------------------------------------- tracking
 
     def track(self, client: int, name: str, bits: int) -> int:
-        """Subscribe; returns the track's number. Raises Refused(7) for a name that cannot be a key."""
+        """Subscribe to key changes and return the handle. Raises Refused for an invalid name or mask."""
         if not bits & (TRACK_ADD | TRACK_DELETE | TRACK_MODIFY) or (not name and not bits & TRACK_PREFIX):
             raise Refused(CsError.INVALID_PARAM)
         if name and not bits & TRACK_PREFIX:
@@ -182,7 +185,7 @@ class Cmap:
         return handle
 
     def untrack(self, handle: int) -> None:
-        """Raises Refused(12) for a track that is not there."""
+        """Cancel a subscription. Raises Refused(NOT_EXIST) for an unknown handle."""
         if self.tracks.pop(handle, None) is None:
             raise Refused(CsError.NOT_EXIST)
 
@@ -191,11 +194,11 @@ class Cmap:
             del self.tracks[handle]
 
     def announce(self, name: str, new: CmapValue, old: CmapValue) -> None:
-        """A value of the stats map, which is not kept here, has changed: tell those who track it there."""
+        """Notify trackers of a change in the stats map, whose values are not stored here."""
         self._notify(name, TRACK_MODIFY, new, old, "stats.")
 
     def _notify(self, name: str, event: int, new: CmapValue | None, old: CmapValue | None, only: str = "") -> None:
-        """Tell the trackers; `only` those of names that begin so."""
+        """Notify the matching trackers whose tracked name starts with `only`."""
         for handle, track in self.tracks.items():
             matches = name.startswith(track.name) if track.bits & TRACK_PREFIX else name == track.name
             if matches and track.bits & event and track.name.startswith(only):
@@ -204,7 +207,7 @@ class Cmap:
     # ------------------------------------------------------------------- ring
 
     def members_changed(self, members: tuple[int, ...], addresses: Mapping[int, Sequence[str]]) -> None:
-        """Keep runtime.members.* as of a regular configuration."""
+        """Update the runtime.members.* keys for a new membership."""
         words = (n.split(".")[2] for n in self.names("runtime.members."))
         known = sorted({int(word) for word in words if word.isdigit()})
         for node in known:
@@ -229,7 +232,7 @@ class Cmap:
             self._highest = max(self._highest, version)
 
     def new_version(self, version: int) -> None:
-        """The configuration was read again: tell the others its version."""
+        """Announce the config_version to the other nodes if a reload changed it."""
         if version != self.version:
             self.version = version
             self.send(m.Keys.version(m.REASON_NEW_VERSION, version).encode())
@@ -255,9 +258,9 @@ class Cmap:
             self.out.append(Exit(EXIT_VERSION))
 
     def sync_abort(self) -> None:
-        """The next init begins anew."""
+        """Do nothing: the next `sync_init` resets the state."""
 
 
 def is_read_only(name: str) -> bool:
-    """May clients not change this key (section 6.4)?"""
+    """Return whether the key is read-only for clients (section 6.4)."""
     return name.startswith(READ_ONLY_PREFIXES) or name in READ_ONLY_KEYS

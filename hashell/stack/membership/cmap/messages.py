@@ -13,7 +13,7 @@ KEY = b"totem.config_version"
 
 
 class Keys(Message):
-    """Values of keys, of which only one is ever sent."""
+    """A multicast of cmap values. Only totem.config_version is ever sent."""
 
     ID = 0
     reason: int = at(16, U8)
@@ -24,12 +24,12 @@ class Keys(Message):
 
     @classmethod
     def version(cls, reason: int, version: int) -> Self:
-        """`version` 0 = none configured, which is told as a value without a type."""
+        """Build a config_version message. Version 0 (not configured) is sent as an untyped value."""
         value = encode_value(CmapType.U64, version) if version else b""
         return cls(reason, 1, KEY, CmapType.U64 if version else 0, value)
 
     def config_version(self) -> int | None:
-        """The version, 0 for none; None if this is about another key."""
+        """Return the config_version (0 if not configured), or None if the message carries another key."""
         if not self.count or self.name != KEY:
             return None
         known = self.kind == CmapType.U64 and len(self.value) == 8

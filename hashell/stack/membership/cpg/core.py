@@ -1,7 +1,7 @@
-"""Closed process groups: who is in which group, and agreed delivery to the local members (docs/reference/totem.md 5.4).
+"""Closed process groups (CPG): group membership and totally ordered delivery (docs/reference/totem.md 5.4).
 
-All changes, the node's own too, take effect when their message comes back in the agreed order. At a membership
-change each node removes the processes of lost nodes by itself, and learns those of new ones from their joinlists.
+Every change, including a local one, takes effect when its message is delivered. On a membership change, each node
+removes the processes of lost nodes and learns those of new nodes from their joinlists.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ class Client:
 
 @dataclass(order=True, slots=True)
 class Process:
-    """A process somewhere in the cluster that is in a group; sorted by node, then pid."""
+    """A group member on any node. Instances sort by node id, then pid."""
 
     nodeid: int
     pid: int
@@ -66,7 +66,7 @@ class Cpg:
         self._new_ring = NO_RING
         self._left: list[int] = []
         self._joinlists: list[tuple[int, int, bytes]] = []
-        self._going: dict[tuple[int, bytes], None] = {}  #: our processes whose leave is under way
+        self._going: dict[tuple[int, bytes], None] = {}  # local processes with a pending leave
         self._handlers: dict[type[Message], Callable[[int, Any], None]] = {
             m.ProcJoin: self._procjoin,
             m.ProcLeave: self._procleave,
@@ -83,7 +83,11 @@ class Cpg:
         self.clients[client] = Client()
 
     def join(self, client: int, group: bytes, pid: int, flags: int = 0) -> None:
-        """Raises Refused: 14 already joined, 6 its leave is under way, 13 name too long, 7 name empty."""
+        """Start joining a group.
+
+        Raises Refused with EXIST (already joined), TRY_AGAIN (leave pending), NAME_TOO_LONG or INVALID_PARAM (empty
+        name).
+        """
         state = self.clients.setdefault(client, Client())
         if state.state is ClientState.LEAVE_STARTED:
             raise Refused(CsError.TRY_AGAIN)
@@ -104,7 +108,7 @@ class Cpg:
         self.send(m.ProcJoin(group, pid, Reason.JOIN).encode())
 
     def leave(self, client: int) -> None:
-        """Raises Refused: 12 not joined, 10 its join is under way."""
+        """Start leaving the client's group. Raises Refused with NOT_EXIST (not joined) or BUSY (join pending)."""
         state = self.clients.get(client)
         if state is None or state.state in (ClientState.UNJOINED, ClientState.LEAVE_STARTED):
             raise Refused(CsError.NOT_EXIST)
@@ -114,7 +118,7 @@ class Cpg:
         self._send_leave(state.group, state.pid, Reason.LEAVE)
 
     def disconnect(self, client: int) -> None:
-        """The connection is gone, and its membership with it."""
+        """Remove a disconnected client and announce that it left its group."""
         state = self.clients.pop(client, None)
         if state is not None and state.state in (ClientState.JOIN_STARTED, ClientState.JOINED):
             self._send_leave(state.group, state.pid, Reason.PROCDOWN)
@@ -124,24 +128,27 @@ class Cpg:
         self.send(m.ProcLeave(group, pid, reason).encode())
 
     def _lives(self, pid: int, group: bytes) -> bool:
-        """Is there a client for that process of ours which is in the group and wants to stay?"""
+        """Return whether a local client with this pid has joined the group or is joining it."""
         return any(
             (c.pid, c.group) == (pid, group) and c.state in (ClientState.JOIN_STARTED, ClientState.JOINED)
             for c in self.clients.values()
         )
 
     def _contradict(self, pid: int, group: bytes) -> None:
-        """The others were told of a process that we do not have."""
+        """Announce a leave if the ring lists a local process that is not actually in the group."""
         if not self._lives(pid, group) and (pid, group) not in self._going:
             self._send_leave(group, pid, Reason.PROCDOWN)
 
     def mcast(self, client: int, data: bytes) -> None:
-        """Send to the client's group. Raises Refused(12) when it has not joined one."""
+        """Multicast to the client's group. Raises Refused(NOT_EXIST) if it has not joined one."""
         state = self._member(client)
         self.send(m.Mcast(state.group, state.pid, self.me, data, client).encode())
 
     def partial_mcast(self, client: int, data: bytes, total: int, kind: int) -> None:
-        """One fragment of a long message. Raises Refused: 12 not joined, 16 ring changed since the first one."""
+        """Multicast one fragment of a long message.
+
+        Raises Refused with NOT_EXIST (not joined) or INTERRUPT (the ring changed since the first fragment).
+        """
         state = self._member(client)
         if kind == FIRST:
             state.partial_ring = self.ring
@@ -150,11 +157,11 @@ class Cpg:
         self.send(m.PartialMcast(state.group, state.pid, self.me, data, total, kind, client).encode())
 
     def membership(self, group: bytes) -> tuple[Address, ...]:
-        """The processes of one group, in (nodeid, pid) order."""
+        """Return the members of a group, sorted by (nodeid, pid)."""
         return tuple(Address(p.nodeid, p.pid) for p in self.processes if p.group == group)
 
     def groups(self) -> list[bytes]:
-        """The names of all groups that have members, in the order of their first member."""
+        """Return the names of all non-empty groups, ordered by their first member."""
         return list(dict.fromkeys(p.group for p in self.processes))
 
     def _member(self, client: int) -> Client:
@@ -166,7 +173,7 @@ class Cpg:
     # --------------------------------------------------------------- messages
 
     def message(self, nodeid: int, message: Message) -> None:
-        """A CPG message of `nodeid` in the agreed order."""
+        """Handle a CPG message from `nodeid`, delivered in total order."""
         self._handlers[type(message)](nodeid, message)
 
     def _procjoin(self, nodeid: int, change: m.ProcJoin) -> None:
@@ -183,7 +190,7 @@ class Cpg:
             if (change.pid, change.group) in self._going:
                 del self._going[change.pid, change.group]
             elif process in self.processes and self._lives(change.pid, change.group):
-                # It has not left: the others take it back, and its client need not know.
+                # The leave is spurious: rejoin on the other nodes without notifying the client.
                 self.send(m.ProcJoin(change.group, change.pid, Reason.JOIN).encode())
                 return
         if process not in self.processes:
@@ -305,7 +312,7 @@ class Cpg:
             self._confchg(process.group, (Address(process.nodeid, process.pid, Reason.PROCDOWN),), ())
 
     def check_invariants(self) -> None:
-        """Raise AssertionError where the tables contradict each other."""
+        """Raise AssertionError if the client and process tables are inconsistent."""
         keys = [(p.nodeid, p.pid) for p in self.processes]
         assert keys == sorted(keys), "processes out of order"
         names = [(p.nodeid, p.pid, p.group) for p in self.processes]

@@ -26,7 +26,7 @@ def _process(pid: int, group: bytes) -> tuple[int, bytes]:
 
 
 class Joinlist(Message):
-    """The processes of the sender's node that are in groups."""
+    """Lists the group members on the sending node."""
 
     ID = 0x20002
     processes: tuple[tuple[int, bytes], ...] = at(24, Array(Record(_process, WIDE, CPG_NAME), count=""))
@@ -44,14 +44,14 @@ class Mcast(Message):
 
 
 class OldDownlist(Message):
-    """What releases before 2.0 sent; nothing is done with it."""
+    """The downlist format of Corosync before 2.0, which is ignored."""
 
     ID = 0x20004
 
 
 class Downlist(Message):
     ID = 0x20005
-    old_members: int = at(16, U32)  #: how many
+    old_members: int = at(16, U32)  # a count
     left: tuple[int, ...] = at(24, Slots(U32, 384))
 
 

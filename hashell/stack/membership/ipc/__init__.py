@@ -1,1 +1,1 @@
-"""The local sockets of the ring services: cpg, quorum, votequorum, cmap, cfg."""
+"""The local IPC servers of the Corosync services: cpg, quorum, votequorum, cmap and cfg."""

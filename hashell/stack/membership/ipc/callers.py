@@ -1,8 +1,8 @@
-"""The local clients of the ring's services: whom they accept, and as whom (docs/reference/ipc.md 2.6).
+"""Authorization of local clients of the Corosync services (docs/reference/ipc.md 2.6).
 
-`uidgid` in corosync.conf, or the cmap keys of that name, admit users and groups to everything but the groups in which
-the cluster's daemons speak. The group of the cluster's own user, which Pacemaker admits so that its daemons may
-connect, admits its other members only to what does no more than look.
+Users and groups listed under `uidgid`, in corosync.conf or cmap, may do everything except join the process groups of
+the cluster daemons. Pacemaker adds the cluster user's group (haclient) so that its daemons can connect; the other
+members of that group get read-only access.
 """
 
 from __future__ import annotations
@@ -22,12 +22,15 @@ from hashell.stack.wire.pacemaker.users import cluster_guests, cluster_ids
 class Rank(IntEnum):
     STRANGER = 0
     MEMBER = 1  #: of the cluster's group
-    ADMITTED = 2  #: by the administrator
-    CLUSTER = 3  #: root, the cluster's own user, or the one we run as
+    ADMITTED = 2  # listed under uidgid
+    CLUSTER = 3  # root, the cluster user, or the daemon's own user
 
 
 class Callers:
-    """Ranks and counts clients. Names of users and groups are looked up once, as the ring waits for nobody."""
+    """Assigns privilege levels to clients and counts their connections.
+
+    User and group names are resolved only once, because a slow lookup would stall the ring.
+    """
 
     def __init__(self, settings: NodeSettings, cmap: Cmap) -> None:
         self._cmap = cmap
@@ -43,12 +46,12 @@ class Callers:
                 continue
 
     def number(self) -> int:
-        """One never used before, for a connection or an iterator."""
+        """Return a new unique id for a connection or iterator."""
         self._numbers += 1
         return self._numbers
 
     def authorise(self, who: Credentials) -> int:
-        """0 for those whom the services know; EACCES for anyone else."""
+        """Return 0 if the client may connect, otherwise EACCES."""
         return 0 if self.rank(who) else errno.EACCES
 
     def rank(self, who: Credentials) -> Rank:

@@ -63,11 +63,11 @@ class CfgService(Service):
                 _reopen_log()
 
     def _rings(self) -> cfg.RingStatusReply:
-        """Each of our links, with the state of every node on it as one digit: 3 = up, 1 = down, n = this node."""
+        """Return the status of each local link, with one character per node: 3 = up, 1 = down, n = this node."""
         transport = self.host.transport
         own = transport.links(self.node.node_id)
         if not self.host.facts.knet:
-            # Over udpu the original shows the address of the last other node as its own; so tools expect it.
+            # With udpu, Corosync reports the last peer's address as its own, and tools expect that.
             others = [links[0] for node, links in self.host.facts.config.addresses.items() if node != self.node.node_id]
             shown = (others or [self.host.facts.config.addresses[self.node.node_id][0]])[-1]
             return cfg.RingStatusReply((f"0 {shown}",), ("OK",))
@@ -93,7 +93,7 @@ class CfgService(Service):
         for report in self.host.transport.links(node):
             connected = member if report.connected is None else report.connected
             mtu = report.mtu or self.node.config.totem.net_mtu
-            # Over udpu the original gives the other node's address as its own, and none for the other end.
+            # With udpu, Corosync reports the peer's address as the source, and no destination.
             ends = (report.local, report.remote) if self.host.facts.knet else (report.remote, "")
             links.append(cfg.LinkStatus(1, int(connected), 0, mtu, *ends))
         here = int(any(link.connected for link in links))
@@ -109,7 +109,7 @@ class CfgService(Service):
 
 
 def _reopen_log() -> None:
-    """Log rotation: the file is made anew at once."""
+    """Reopen the log files after log rotation."""
     for handler in logging.getLogger().handlers:
         if isinstance(handler, LogFile):
             handler.reopen()

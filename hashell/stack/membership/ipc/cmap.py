@@ -84,7 +84,7 @@ class CmapService(Service):
         connection.respond(request.ack())
 
     def _was_set(self, name: str) -> None:
-        """Keys that do something when a client sets them (docs/reference/totem.md 6.4)."""
+        """Run the action that setting this key triggers, if any (docs/reference/totem.md 6.4)."""
         node, store = self.node, self.node.cmap
         if name == "quorum.cancel_wait_for_all" and store.number_of(name) and node.votes:
             self.host.perform(node.call(node.votes.cancel_wait_for_all))

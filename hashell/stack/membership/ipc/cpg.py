@@ -15,12 +15,12 @@ from hashell.stack.wire.corosync.layout import CsError, Request
 from hashell.stack.wire.ipc.server import Connection
 
 HOLD = 2
-#: In these Pacemaker's daemons take every message for one of their own kind.
+# Pacemaker's daemons trust every message in these groups to come from a peer daemon.
 DAEMONS_GROUPS = ("cib", "crmd", "attrd", "stonith-ng")
 
 
 class CpgService(Service):
-    """Clients that send more than the ring takes are held by flow control; nothing of theirs is dropped."""
+    """The CPG IPC service. Clients that send faster than the ring are throttled; no message is dropped."""
 
     codec = cpg.CODEC
     effects = (DeliverCpg, CpgConfchg, CpgTotemConfchg, SyncState)
@@ -40,7 +40,7 @@ class CpgService(Service):
         self.host.perform(self.node.cpg_disconnect(client, self.host.now()))
 
     def named(self, request: Any) -> str:
-        """A group in which the cluster's daemons speak is not like others."""
+        """Return the request's name in the access table, where joining a daemon's group has its own entry."""
         if isinstance(request, cpg.Join) and request.group.rstrip(b"\0").decode(errors="replace") in DAEMONS_GROUPS:
             return "Join a daemon's group"
         return super().named(request)
@@ -72,7 +72,7 @@ class CpgService(Service):
                 self._iterate(client, connection, request)
 
     def _confirm(self, connection: Connection, request: Request, effects: list[Effect]) -> None:
-        """Answer before the client hears of what it has caused."""
+        """Acknowledge a request, then execute its effects, so that the reply precedes the resulting events."""
         connection.respond(request.ack())
         self.host.perform(effects)
 
@@ -81,7 +81,7 @@ class CpgService(Service):
             super().refuse(connection, request, code)
 
     def balance(self) -> None:
-        """Hold the clients while too much waits for the ring, and let them go again."""
+        """Enable flow control while the ring's send queue is full, and disable it when there is room."""
         held = not self.node.room()
         if held != self.held:
             self.held = held

@@ -1,4 +1,4 @@
-"""Iterators of local clients: entries that a client asks for one by one."""
+"""Server-side iterators through which clients fetch cmap keys or CPG members one at a time."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ class Iterators:
         self._entries[client, handle] = iter(entries)
 
     def next(self, client: int, handle: int) -> Response:
-        """The next entry. Raises Refused at the end, and for an iterator that the client does not have."""
+        """Return the next entry. Raises Refused at the end, or if the client does not own the handle."""
         entry = next(self._get(client, handle), None)
         if entry is None:
             raise Refused(CsError.NO_SECTIONS)
         return entry
 
     def end(self, client: int, handle: int) -> None:
-        """Raises Refused for an iterator that the client does not have."""
+        """Close an iterator. Raises Refused if the client does not own the handle."""
         self._get(client, handle)
         del self._entries[client, handle]
 

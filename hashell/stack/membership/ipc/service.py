@@ -1,4 +1,4 @@
-"""What the five local services share: connections by number, answers, refusals (docs/reference/ipc.md 4.1)."""
+"""The base class of the five Corosync IPC services: connections, replies, errors (docs/reference/ipc.md 4.1)."""
 
 from __future__ import annotations
 
@@ -21,8 +21,11 @@ CLIENT_QUEUE = 5000
 
 
 class Service:
-    """One local service. Subclasses set `codec` and `effects`, those that their clients hear of, and write `handle`,
-    `effect` and `closed`."""
+    """A local IPC service.
+
+    Subclasses set `codec` and `effects` (the effect types forwarded to clients), and implement `handle`, `effect` and
+    `closed`.
+    """
 
     codec: Codec
     effects: tuple[type[Effect], ...] = ()
@@ -47,7 +50,7 @@ class Service:
         )
 
     async def start(self) -> None:
-        """Let clients come. Raises HashellError."""
+        """Start accepting connections. Raises HashellError."""
         await self.server.start()
 
     async def close(self) -> None:
@@ -58,10 +61,10 @@ class Service:
         raise NotImplementedError
 
     def opened(self, client: int) -> None:
-        """A client has connected."""
+        """Handle a new client connection."""
 
     def closed(self, client: int) -> None:
-        """A client is gone."""
+        """Release the state of a disconnected client."""
 
     def effect(self, effect: Effect) -> None:
         """Pass an effect of the node on to the clients it concerns."""
@@ -106,7 +109,7 @@ class Service:
             self.refuse(connection, request, refused.code)
 
     def named(self, request: Any) -> str:
-        """The name of a request in the table of who may do what."""
+        """Return the request's name in the access table."""
         return type(request).__name__
 
     def _may(self, client: int, request: Any) -> bool:

@@ -1,4 +1,4 @@
-"""The five services of a ring daemon for the clients of its node."""
+"""Construction of the membership daemon's five local IPC services."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from hashell.stack.membership.ipc.votequorum import VoteQuorumService
 
 
 def local_services(host: RingHost) -> list[Service]:
-    """The services, not started; they share what they know of their clients."""
+    """Create the IPC services with shared client authorization, without starting them."""
     callers = Callers(host.settings, host.node.cmap)
     cpg = CpgService(host, callers)
     quorum = QuorumService(host, callers, LockspaceGate(cpg))

@@ -1,9 +1,7 @@
-"""The counters of a running node under corosync's names: the stats map, and runtime.services.
+"""Runtime counters under Corosync's key names: the stats map and runtime.services.
 
-See docs/reference/ipc.md 4.2.
-
-What is ours alone has the prefix stats.hashell: stalls of this node, how late it got to run, packets that were ignored,
-the loss on a link.
+See docs/reference/ipc.md 4.2. hashell's additions have the prefix stats.hashell: stalls, scheduling latency, ignored
+packets and packet loss per link.
 """
 
 from __future__ import annotations
@@ -20,7 +18,7 @@ from hashell.stack.membership.transport.report import LinkCounters, LinkReport
 from hashell.stack.wire.corosync.cmap import CmapType, CmapValue, number, text
 
 SERVICE_PREFIX = "runtime.services."
-#: messages that each service has
+# number of message types per service
 _FUNCTIONS = {"cmap": 1, "cfg": 5, "cpg": 7, "quorum": 0, "votequorum": 4}
 _PACKETS = {
     "mcast": MCAST,
@@ -34,7 +32,7 @@ U8, U16, U32, U64 = CmapType.U8, CmapType.U16, CmapType.U32, CmapType.U64
 
 
 def service_counters(node: RingNode) -> dict[str, CmapValue]:
-    """Messages of each kind that were sent to the ring and came from it."""
+    """Return the runtime.services.* keys: messages sent and received, by service and type."""
     values = {}
     for service, name in SERVICES.items():
         if service == 5 and node.votes is None:
@@ -48,7 +46,7 @@ def service_counters(node: RingNode) -> dict[str, CmapValue]:
 
 
 def statistics(host: RingHost, callers: Callers) -> dict[str, CmapValue]:
-    """The stats map."""
+    """Return the current contents of the cmap stats map."""
     return dict([*_srp(host), *_pg(host), *_ipcs(callers), *_knet(host), *_own(host)])
 
 
@@ -93,7 +91,7 @@ def _knet(host: RingHost) -> Iterator[tuple[str, CmapValue]]:
     for node in sorted(host.facts.config.addresses):
         links = host.transport.links(node)
         if node == host.node.node_id:
-            # The way to ourselves is one link without a limit, however many lead to others.
+            # The local node always has exactly one loopback link, with the maximum MTU.
             links = [replace(link, mtu=0xFFFF, counters=LinkCounters(ups=1)) for link in links[:1]]
         for link in links:
             prefix = f"stats.knet.node{node}.link{link.number}."

@@ -19,7 +19,7 @@ from hashell.stack.wire.ipc.server import Connection
 
 
 def info_flags(core: VoteQuorum, flags: int) -> int:
-    """The flags of the information reply for a node with these ring flags."""
+    """Combine a node's state flags and the quorum options into the INFO_* flags of a getinfo reply."""
     config = core.config
     pairs = (
         (core.two_node, wire.INFO_TWONODE),

@@ -17,8 +17,10 @@ def _names(nodes: tuple[int, ...]) -> str:
 
 
 class Quorum:
-    """Members, joined and left of the last completed synchronisation, and the verdict. Without a provider
-    (`votes` False) a node always has quorum."""
+    """The quorum state and the membership of the last completed synchronisation.
+
+    Without a quorum provider (`votes` is False), the node is always quorate.
+    """
 
     service_id = SERVICE
 
@@ -54,10 +56,10 @@ class Quorum:
             self.out.append(QuorumChanged(True, self.ring, self.members))
 
     def sync_abort(self) -> None:
-        """Nothing was begun that needs an end."""
+        """Do nothing: this service has nothing to roll back."""
 
     def verdict(self, quorate: bool) -> None:
-        """What the provider says; told to clients every time it is asked after a synchronisation."""
+        """Record the provider's quorum decision and notify clients, even if it has not changed."""
         if quorate != self.quorate:
             kind = (
                 "primary component and will provide service."

@@ -1,9 +1,8 @@
-"""The synchronisation of services after a membership change, by barriers (docs/reference/totem.md 5.2).
+"""Barrier synchronisation of the services after a membership change (docs/reference/totem.md 5.2).
 
-Each member tells which services it has; the union is gone through in the order of service ids. In each step every
-member multicasts that service's state and then a barrier; when the barriers of all are there, the service takes
-the new membership over (activate). State and barriers travel in one total order, so a node that sees the last
-barrier has everybody's state.
+Each member announces its services, and their union is processed in order of service id. In each step, every member
+multicasts that service's state and then a barrier. Once all barriers have arrived, the service activates the new
+membership. Delivery is totally ordered, so a node that sees the last barrier has every member's state.
 """
 
 from __future__ import annotations
@@ -19,8 +18,11 @@ _MESSAGES = Catalogue[Barrier | ServiceBuild]("sync message", (Barrier, ServiceB
 
 
 class SyncService(Protocol):
-    """A service that takes part. Its calls come in the order init, process (until True), activate; abort instead
-    of what is left when the membership changes again."""
+    """A service that takes part in synchronisation.
+
+    It is called in the order init, process (until that returns True), activate. If the membership changes again, abort
+    replaces the remaining calls.
+    """
 
     service_id: int
 
@@ -52,13 +54,13 @@ class Sync:
         self._early: list[tuple[int, bytes]] | None = None
 
     def expect(self) -> None:
-        """There is a new configuration that will begin later: what others say of it is kept until then."""
+        """Abort any running synchronisation, and buffer incoming sync messages until `begin` is called."""
         if self.running:
             self.abort()
         self._early = []
 
     def begin(self, trans: tuple[int, ...], members: tuple[int, ...], ring: RingId) -> None:
-        """A regular configuration: start over with it. `trans` is the last transitional membership."""
+        """Start synchronising a new ring. `trans` is the last transitional membership."""
         if self.running:
             self.abort()
         self.running = True
@@ -76,7 +78,7 @@ class Sync:
             self.message(nodeid, data)
 
     def abort(self) -> None:
-        """The membership changes before this synchronisation is complete."""
+        """Abort the running synchronisation because the membership has changed again."""
         service = self._current()
         if service is not None:
             service.sync_abort()
@@ -84,7 +86,7 @@ class Sync:
         self.ring = NO_RING
 
     def message(self, nodeid: int, data: bytes) -> None:
-        """A message of the sync group from `nodeid`."""
+        """Handle a barrier or service list from `nodeid`."""
         if self._early is not None:
             self._early.append((nodeid, data))
             return
@@ -107,7 +109,7 @@ class Sync:
                 self._start_step(0)
 
     def poke(self) -> None:
-        """A service that was not ready to send its state may be now."""
+        """Retry the current step if its service was not yet ready to send its state."""
         if self.running and self._index >= 0 and not self._processed:
             self._process()
 

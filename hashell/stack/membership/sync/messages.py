@@ -14,7 +14,7 @@ class Barrier(Message):
 
 
 class ServiceBuild(Message):
-    """The services that the sender's node has."""
+    """Lists the services that run on the sending node."""
 
     ID = 1
     ring: RingId = at(16, RING_ID)

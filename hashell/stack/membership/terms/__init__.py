@@ -1,1 +1,1 @@
-"""What ring daemons tell each other of their leases, in a process group of their own: other rings merely carry it."""
+"""The exchange of fencing lease terms between nodes, in a dedicated process group that Corosync members ignore."""

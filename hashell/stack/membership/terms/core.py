@@ -1,7 +1,7 @@
-"""Joins a ring node with its lease: the lease learns what happens in the ring, the ring carries the terms (pure).
+"""Connects a RingNode to its fencing lease: feeds it ring events and multicasts its terms (no I/O).
 
-The keys below `runtime.lease.` tell the clients of the map. Which lost nodes are silent is written before anybody hears
-of the membership without them.
+The state is published in cmap under `runtime.lease.`. Lost nodes whose leases have expired are published before any
+client learns of the membership without them.
 """
 
 from __future__ import annotations
@@ -28,25 +28,30 @@ from hashell.stack.membership.terms.messages import GROUP, decode, encode
 from hashell.stack.membership.totem.variables import State, lte
 from hashell.stack.wire.corosync.cmap import CmapType
 
-CLIENT = 1 << 40  #: our number among the clients of the process groups; no connection gets that far
-DOUBT = 3.0  #: seconds that a node in doubt waits for what the others say
-ANSWER = 30.0  #: seconds after which a member that said nothing of leases has none; its manager may be starting
+CLIENT = 1 << 40  # internal CPG client id, far above any connection's id
+DOUBT = 3.0  # seconds that a node waits for the other members' terms to learn whether it was excluded
+ANSWER = 30.0  # seconds until a member without announced terms counts as having no lease; allows for startup
 KEYS = "runtime.lease."
 
 
 class Gate(Protocol):
-    """The kernel's filter, or what stands for it."""
+    """The kernel's lease filter, or a simulation of it."""
 
     def until(self, end: float | None) -> None:
-        """Let the addresses speak until then, by the clock of the tokens; None = whatever happens. As long as nothing
-        is said anew, it may end a tenth earlier."""
+        """Allow traffic from the virtual IPs until `end` on the lease clock, or indefinitely if it is None.
+
+        Unless the call is repeated, the permission may expire up to a tenth of the remaining time early.
+        """
 
     def left_out(self) -> None:
-        """Whatever was started here before is silent for good."""
+        """Permanently block the addresses started so far, because this node was excluded."""
 
 
 class RingLease:
-    """`perform` carries out what the node wants done. `raw` is a time by a clock that nobody slews."""
+    """Drives a node's fencing lease from ring events.
+
+    `perform` executes the node's effects. Arguments named `raw` are times on the unslewed monotonic clock.
+    """
 
     effects = (
         SyncState, DeliverCpg, CpgConfchg, CpgTotemConfchg, VotesNodelist, VotesChanged, NodelistChanged, QuorumChanged
@@ -60,21 +65,22 @@ class RingLease:
         self.gate = gate
         self.perform = perform
         self.pid = pid
-        self.wanted = False  #: does this node's manager want leases? If none does, nothing is said of them
-        self.alone = False  #: does it go on without quorum?
-        self.refusal = ""  #: why this node is to have none all the same, as far as the ring does not know it
-        self.names: dict[int, str] = {}  #: of the nodes, for reasons
+        self.wanted = False  # the local resource manager requests leases; if none does, no terms are sent
+        self.alone = False  # the resource manager continues without quorum
+        self.refusal = ""  # a reason outside the protocol why this node cannot have a lease
+        self.names: dict[int, str] = {}  # node names, for messages
         self.late = 0.0
         self.addresses: tuple[str, ...] = ()
         self.doubles: tuple[str, ...] = ()
         self._last_token = 0.0
         self._installed = 0.0
-        self._fresh = False  #: has this ring's token not been round since it was installed here?
-        self._begun = False  #: have the services of this ring begun to become ready here?
+        self._fresh = False  # the token has not completed a rotation since this ring was installed
+        self._begun = False  # service synchronisation of this ring has started locally
         self._rotations = 0
         self._overruled = False  #: at the last tick
-        self._silent: tuple[int, ...] = ()  #: as the clients know it
-        self._heard_here: tuple[Ring, int, int] | None = None  #: our own terms came back: ring, place in it, number
+        self._silent: tuple[int, ...] = ()  # lost nodes with expired leases, as published in cmap
+        # own terms as delivered: ring, sequence number, terms number
+        self._heard_here: tuple[Ring, int, int] | None = None
 
     def name_of(self, nodeid: int) -> str:
         return self.names.get(nodeid) or f"node {nodeid}"
@@ -82,7 +88,7 @@ class RingLease:
     # ----------------------------------------------------------------- inputs
 
     def effect(self, effect: Effect, raw: float) -> None:
-        """An effect of the node, before its clients hear of it."""
+        """Update the lease from one of the node's effects, before clients receive it."""
         if isinstance(effect, SyncState):
             if effect.running:
                 self._install(raw)
@@ -97,9 +103,11 @@ class RingLease:
                 self.lease.repeat()
 
     def after_packet(self, arrival: float, raw: float) -> None:
-        """A packet that came at `arrival` has been dealt with: was it the token? Both times were read before it was
-        looked at. What the loss of a node is counted from must not be later than that from which the ring counts, or
-        the members would be told before it is known who is silent."""
+        """Renew the lease if the packet just processed was a token.
+
+        Both `arrival` and `raw` were read before processing. The lease must not time a node's loss from a later point
+        than the ring does, or the new membership would be reported before the expired leases are known.
+        """
         totem = self.node.totem
         if totem.rotations == self._rotations:
             return
@@ -111,8 +119,8 @@ class RingLease:
             self._begun = True
             self.lease.begun()
         closed = self.lease.closed
-        # The services of a new ring may wait for the silence of who was lost, or for each other. It is sound all the
-        # same once a token has gone round: then all members have installed it and count from its tokens.
+        # Synchronisation may still be waiting, for lost nodes' leases or for other members. Renewal is safe anyway
+        # after one rotation: all members have then installed the ring and measure from its tokens.
         sound, self._fresh = not self._fresh, False
         self.lease.token(arrival, ready=self.node.quorate and sound)
         if self._heard_here:
@@ -123,19 +131,19 @@ class RingLease:
             self._speak()
 
     def beat(self) -> None:
-        """Called as often as possible: see `Gate.until`."""
+        """Refresh the filter's deadline. Call as often as possible; see `Gate.until`."""
         if self.lease.closed:
             self.gate.until(self.lease.until())
 
     def tick(self, raw: float) -> None:
-        """Called some times a second."""
+        """Recheck whether this node can hold a lease, and announce any change. Call several times a second."""
         lease = self.lease
         age = raw - self._installed
         mute = lease.missing() if age > ANSWER else ()
         lease.obstacle = self.refusal or (f"{self.name_of(mute[0])} has none" if mute else "")
         if not self.wanted:
             lease.obstacle = "fencing is off, something is in maintenance, or an option is against it"
-        # Twice, for the votes of a changed configuration are counted a moment after its nodes.
+        # Require two consecutive ticks, because after a reload the votes are updated shortly after the node list.
         goes_on = (self.node.quorate or self.alone) and self._is_ready()
         before, self._overruled = self._overruled, lease.overrules(quorate=goes_on)
         if self._overruled and self.node.quorate:
@@ -150,7 +158,7 @@ class RingLease:
         self._hasten()
 
     def end(self) -> None:
-        """The ring is about to hear a goodbye."""
+        """End the lease, just before this node leaves the ring."""
         self.lease.end()
         self.gate.until(self.lease.until())
 
@@ -176,7 +184,7 @@ class RingLease:
         self._fresh = True
 
     def _speak(self) -> None:
-        """Tell the others what is new. A shorter lease holds before they can know of it."""
+        """Multicast the lease terms if they changed. A shorter lease takes effect before it is announced."""
         node = self.node
         if not node.room() or node.synchronising or not self._is_asked():
             return
@@ -189,7 +197,7 @@ class RingLease:
         self.perform(node.call(lambda: node.cpg.mcast(CLIENT, encode(terms))))
 
     def _is_asked(self) -> bool:
-        """A node that has no use for a lease, such as one that only votes, answers those that have."""
+        """Return whether to announce terms: this node wants or holds a lease, or the lease group has members."""
         return self.wanted or self.lease.closed or bool(self.node.cpg.membership(GROUP))
 
     def _deliver(self, effect: DeliverCpg, raw: float) -> None:
@@ -211,7 +219,7 @@ class RingLease:
             self.gate.left_out()
 
     def _settle(self) -> None:
-        """Has every member got what we told last?"""
+        """Mark this node's latest terms as confirmed once every member has received them."""
         assert self._heard_here is not None
         ring, place, number = self._heard_here
         totem = self.node.totem

@@ -1,4 +1,4 @@
-"""The one message of the group, as JSON: whoever knows a field takes it, and later releases may add some (pure)."""
+"""The JSON encoding of lease terms. Unknown fields are ignored, so that later releases can add some."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from hashell.stack.lease.core import Terms
 GROUP = b"hashell-lease\0"
 _VERSION = 1
 _LONGEST = 1 << 18
-_MOST_SECONDS = 300.0  #: a ring that waits for longer has no use for leases
+_MOST_SECONDS = 300.0  # leases are pointless with longer timeouts
 _MOST_NODES = 1024
 
 
@@ -33,7 +33,7 @@ def encode(terms: Terms) -> bytes:
 
 
 def decode(data: bytes) -> Terms | None:
-    """None for whatever is not a message of a release that we understand."""
+    """Parse lease terms, or return None if the message is malformed or has an unsupported version."""
     if len(data) > _LONGEST:
         return None
     try:

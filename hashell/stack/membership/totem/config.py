@@ -1,4 +1,4 @@
-"""The constants of one ring and how each follows from the others (docs/reference/totem.md 6.2). Times in seconds."""
+"""Totem's settings and the timeouts derived from them (docs/reference/totem.md 6.2). Times are in seconds."""
 
 from __future__ import annotations
 
@@ -9,15 +9,15 @@ from hashell.model.timing import allows_shortcuts, compute_grace, compute_least_
 NET_MTU_OVERHEAD = 90
 _FORMING = 0.012
 _FORMING_PER_NODE = 0.001
-_HOLDS = 30  #: in a token timeout, at least
-_CALM = 0.02  #: seconds for which a brisk ring that is idle may hold its token: each round costs every node the same
-_FEW = 3  #: rotations without news, after which a brisk ring is idle: by then everybody has got everything
-_TRIES = 8  #: to pass the token on, before it counts as lost
+_HOLDS = 30  # with leases, the hold time is not shortened below the token timeout divided by this
+_CALM = 0.02  # seconds that an idle ring may hold the token with leases in use; every rotation costs CPU on every node
+_FEW = 3  # with leases, rotations without new messages until the ring is idle; all members are up to date by then
+_TRIES = 8  # attempts to forward the token before it counts as lost
 _COMMON_HOLD = 0.05
 _COMMON_JOIN = 0.03
-_JOINS = 2  #: within the patience, so that one may get lost
-_HURRIED_JOINS = 6  #: the same while it runs: a network that has lost the token loses joins as well
-_ALL_JOINS = 48  #: of all nodes together, as each has to read them all
+_JOINS = 2  # joins per grace period, so that one may be lost
+_HURRIED_JOINS = 6  # the same during the grace period: a network that lost the token also loses joins
+_ALL_JOINS = 48  # limit for all nodes together, because each node must read them all
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,8 +44,8 @@ class TotemConfig:
     miss_count_const: int = 5
     net_mtu: int = 1500 - NET_MTU_OVERHEAD
     cancel_token_hold_on_retransmit: bool = False
-    sync_patience: float = 0.0  #: how long a service may keep the others waiting when a ring is new
-    shorter_patience: float = 0.0  #: than the usual one, where an idle ring holds its token for a shorter time
+    sync_patience: float = 0.0  # how long a service may delay the synchronisation of a new ring
+    shorter_patience: float = 0.0  # replaces the default grace period when the token hold time is reduced
 
     @property
     def takes_shortcuts(self) -> bool:
@@ -54,18 +54,18 @@ class TotemConfig:
 
     @property
     def patience(self) -> float:
-        """What is left to silent nodes once most of the ring has answered."""
+        """The grace period for unresponsive nodes once a majority of the ring has answered."""
         return self.shorter_patience or compute_grace(self.token, len(self.members))
 
     @property
     def hurried_join(self) -> float:
-        """Between two joins of a node whose patience runs: so does that of the others, who may not have heard it."""
+        """The join interval during the grace period, shortened so that peers hear this node before excluding it."""
         joins = max(_JOINS, min(_HURRIED_JOINS, _ALL_JOINS // len(self.members)))
         return min(self.join, self.patience / joins)
 
     @property
     def silence(self) -> float:
-        """For how long after its last token with a node that it lost this one keeps the loss to itself."""
+        """The delay before a lost node is reported, measured from the last token shared with it."""
         return self.token + (self.patience if self.takes_shortcuts else self.consensus)
 
     @property
@@ -89,13 +89,15 @@ class TotemConfig:
         return self.hold + self.silence + _FORMING + _FORMING_PER_NODE * len(self.members)
 
     def brisk(self) -> TotemConfig:
-        """The ring while leases are in use: the sooner they end, the sooner a loss is acted upon. An idle ring passes
-        its token on sooner, and what that gains is taken off the patience and the token timeout. So a node that does
-        not run for a while is given up after the same time as ever, but for the 10 ms at most that save half of the
-        rounds.
+        """Return the faster timing used with fencing leases, where a shorter lease means earlier failover.
 
-        It is idle sooner, too. After each message the token would go round another 30 times at once, and it comes
-        before everything else that a machine does: just when all speak of a loss, and have most to do."""
+        An idle ring holds the token for less time, and the gain is subtracted from the grace period and the token
+        timeout. A stalled node is therefore tolerated as long as before, except for at most 10 ms that halve the number
+        of rotations.
+
+        The ring also becomes idle sooner. Otherwise the token would spin 30 more times at real-time priority after each
+        message, just when the nodes are busiest handling a failure.
+        """
         least = min(self.hold, max(self.brisk_hold, self.token / _HOLDS))
         hold = min(self.hold, max(least, min(_CALM, 2 * self.token / _HOLDS)))
         gained = self.hold - least if self.takes_shortcuts else 0.0
@@ -112,8 +114,10 @@ class TotemConfig:
         )
 
     def with_token(self, token: float) -> TotemConfig:
-        """Another token timeout, in a ring of nodes that all know it. They change one after the other, so an idle ring
-        holds its token for no longer than the shortest timeout bears."""
+        """Return this configuration scaled to a token timeout that all members have agreed on.
+
+        Members switch one after another, so the hold time is capped to suit the shortest possible timeout.
+        """
         factor = token / self.token
         usual = compute_grace(token, len(self.members))
         hold = min(self.hold * factor, _COMMON_HOLD)
@@ -128,14 +132,14 @@ class TotemConfig:
         )
 
     def _left_of(self, usual: float, gained: float) -> float:
-        """The patience when a token that is held for a shorter time has brought that much already."""
+        """Return the grace period `usual` minus the time gained from a shorter token hold, down to its minimum."""
         return max(compute_least_grace(len(self.members)), usual - gained)
 
     @classmethod
     def derive(
         cls, node_id: int, members: tuple[int, ...], token_ms: int = 3000, coefficient_ms: int = 650
     ) -> TotemConfig:
-        """The defaults that follow from a token timeout and the number of nodes, as corosync derives them."""
+        """Return Corosync's default settings for a token timeout and the number of nodes."""
         token = token_ms + max(0, len(members) - 2) * coefficient_ms
         retransmit = int(token / 4.2)
         return cls(

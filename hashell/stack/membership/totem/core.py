@@ -38,19 +38,19 @@ _SMOOTHING = 0.05
 
 
 class Totem(Recovery):
-    """One node's end of the ring. Effects go to the list `out` given at creation, in order."""
+    """The Totem state machine of one node. It appends its effects, in order, to the list `out`."""
 
     # ----------------------------------------------------------------- inputs
 
     def start(self, now: float) -> None:
-        """The transport is ready: look for others."""
+        """Start discovering other nodes. The transport must be ready."""
         self.started = True
         self.pause_stamp = now
         self._set("pause")
         self.gather_enter(15)
 
     def packet(self, data: bytes, now: float) -> None:
-        """One datagram. Raises PacketError, without any effect, for one that is no totem packet."""
+        """Process one datagram. An invalid one raises PacketError and changes nothing."""
         kind = packet_type(data)
         if not self.started:
             return
@@ -80,11 +80,11 @@ class Totem(Recovery):
             self.ring_seen = now
 
     def stalled(self, seconds: float) -> None:
-        """This node did not run for so long: a token that is lost now is no peer's fault."""
+        """Record a stall of this process, so that the log does not blame the next token loss on a peer."""
         self.stall += seconds
 
     def timer(self, name: str, now: float) -> None:
-        """A timer that was asked for has run out."""
+        """Handle the expiry of the named timer."""
         if not self._running.get(name):
             return
         self._running[name] = False
@@ -96,7 +96,7 @@ class Totem(Recovery):
             self._token_lost()
         elif name == "retransmit":
             if self.state is not State.GATHER:
-                # A network that loses one packet loses more, and a ring that breaks for it may leave a sound node out.
+                # Packet loss comes in bursts, and re-forming the ring during one could exclude a healthy node.
                 self._resend_token()
                 self._set("commit" if self._races_patience() else "again")
         elif name == "hold":
@@ -145,13 +145,13 @@ class Totem(Recovery):
             self.gather_enter(0)
 
     def leave(self) -> None:
-        """Tell everybody that this node goes (voluntary leave)."""
+        """Announce to all nodes that this node is leaving voluntarily."""
         others = [x for x in self.proc_list if x != self.me]
         self._multicast(Join(0, self.me, others, [*self.failed_list, self.me], self.ring_id.seq).encode())
         self.started = False
 
     def force_gather(self) -> None:
-        """As if the token had been lost (cmap key runtime.force_gather)."""
+        """Form a new membership as if the token had been lost (cmap key runtime.force_gather)."""
         self._token_lost()
 
     # ----------------------------------------------------------------- gather
@@ -180,8 +180,11 @@ class Totem(Recovery):
             self.token_discard = True
 
     def _stood_still(self, what: str) -> None:
-        """The token goes round and nothing goes on: something was asked for that no node has, or told to one node only.
-        A sound ring never comes here; a new one clears it up. Who lags behind twice in a row goes alone."""
+        """Form a new ring because the token rotates but delivery or synchronisation makes no progress.
+
+        This never happens in a healthy ring: no node has a requested message, or only one node was sent a message. A
+        node that lags behind twice in a row forms a ring of its own.
+        """
         if self.state not in (State.OPERATIONAL, State.RECOVERY):
             return
         if self._may_come(what):
@@ -257,7 +260,7 @@ class Totem(Recovery):
             self.gather_enter(14 if recovering else 13)
 
     def _paused(self, now: float) -> bool:
-        """This process did not run for a while: what it reads now is old (section 1.6, pause detection)."""
+        """Return whether this process was paused, and if so flush the stale packets (section 1.6)."""
         late = now - self.pause_stamp
         if late <= self.config.token / 2:
             return False
@@ -273,9 +276,12 @@ class Totem(Recovery):
             merge_into(self.leave_list, [join.failed[-1]])
 
     def _process_join(self, join: Join) -> None:
-        """section 1.7, process(join), with one difference: a join that teaches nothing new does not begin the
-        gathering again. Three nodes that disagree for good about whom they gave up would answer each join with a
-        join of their own, restarting the consensus timer that is to end it."""
+        """Merge a join message into this node's view (section 1.7, process(join)).
+
+        Unlike in Corosync, a join without new information does not restart gathering. Otherwise three nodes that
+        permanently disagree on the failed list would answer each other's joins forever, restarting the consensus timer
+        that should end the dispute.
+        """
         self._note_leave(join)
         sender = join.system_from
         news = False
@@ -294,7 +300,10 @@ class Totem(Recovery):
         return set(join.proc) == set(self.proc_list) and set(join.failed) == set(self.failed_list)
 
     def _consent(self, join: Join) -> None:
-        """Also the join that began this gathering counts: its sender would repeat it only after a join timeout."""
+        """Count a matching join towards consensus, and commit once all nodes agree.
+
+        The join that started this gathering counts too, because its sender repeats it only after a join timeout.
+        """
         if join.nodeid:
             merge_into(self.consensus, [join.system_from])
         if self._agreed():
@@ -303,9 +312,11 @@ class Totem(Recovery):
             self._hurry()
 
     def _hurry(self) -> None:
-        """Most of the old ring has answered, and so has most of the cluster: who is silent has only the patience left.
-        It takes one node that does so, Corosync's adopt whom it gave up. A minority has nothing to hurry for, and may
-        be what is wrong: it waits for the whole consensus timeout."""
+        """Start the grace period for unresponsive nodes once majorities of the old ring and the cluster agree.
+
+        One node doing this is enough, because Corosync members adopt its failed list. A minority gains nothing from it
+        and may itself be faulty, so it waits for the full consensus timeout.
+        """
         if self.state is not State.GATHER or self.hurried or not self.config.takes_shortcuts:
             return
         here = sum(x in self.consensus for x in self.memb_list)
@@ -337,7 +348,7 @@ class Totem(Recovery):
     # ------------------------------------------------------------- invariants
 
     def check_invariants(self) -> None:
-        """Raise AssertionError where the variables contradict the protocol."""
+        """Raise AssertionError if the state violates a protocol invariant."""
         assert lte(self.high_delivered, self.high_seq_received) or self.state is not State.OPERATIONAL
         assert not lt(self.high_seq_received, self.aru), "all-received-up-to beyond the highest received"
         if self.state is State.OPERATIONAL and self.started and self.memb_list:

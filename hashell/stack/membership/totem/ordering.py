@@ -25,21 +25,21 @@ from hashell.stack.membership.totem.packets import (
 )
 from hashell.stack.membership.totem.variables import MASK, QUEUE_SLOTS, RingState, State, lt, lte, merge_into
 
-IDLE = 3  #: rotations without a new message, after which nobody can have sent any in the last one
-#: Rotations in which a missing message is asked for before nobody has it. Of ten packets one may get lost, and every
-#: token that does costs a retransmission's time, so that a timeout alone ends rings that are only slow.
+IDLE = 3  # rotations without a new message, after which no node can have sent in the last rotation
+# Rotations for which a missing message is requested before concluding that no node has it. With 10% packet loss, each
+# lost token costs a retransmit interval, so a timeout alone would dissolve rings that are merely slow.
 ASKED = 15
 
 
 class Ordering(RingState):
-    """The rules of a running ring. A sort queue maps sequence number to the whole packet as it was received."""
+    """Token handling and message ordering in a ring. A sort queue maps sequence numbers to raw packets."""
 
     def queue_frame(self, payload: bytes) -> None:
         """Queue one totempg packet; it goes out when the token comes."""
         self._active_queue().append(payload)
 
     def want_token(self) -> None:
-        """Something waits to be sent: let go of a held token (section 1.10, token_hold_cancel)."""
+        """Ask the representative to release a held token, to send a message (section 1.10, token_hold_cancel)."""
         if self.token_held:
             self.token_held = False
             self._multicast(HoldCancel(self.me, self.ring_id).encode())
@@ -77,7 +77,7 @@ class Ordering(RingState):
         return 0 < (seq - self.last_released) & MASK < QUEUE_SLOTS
 
     def _from_others(self, sender: int) -> bool:
-        """Own frames are in their slots already, and nodes that are not in the ring have none."""
+        """Return whether `sender` is another ring member. This node's own frames are already stored."""
         return sender != self.me and (sender in self.memb_list or sender in self.new_memb_list)
 
     def _foreign(self, sender: int) -> None:
@@ -129,8 +129,11 @@ class Ordering(RingState):
     # --------------------------------------------------------------- delivery
 
     def _deliver(self, end: int, skip: bool = False) -> None:
-        """Deliver frames up to `end`: stop at the first hole, or skip holes and frames of nodes that are not of
-        the deliver list (the last part of an old ring, section 1.9)."""
+        """Deliver frames up to sequence number `end`, stopping at the first gap.
+
+        With `skip`, pass over gaps and frames from nodes outside the deliver list, as needed to finish an old ring
+        (section 1.9).
+        """
         while lt(self.high_delivered, end):
             seq = (self.high_delivered + 1) & MASK
             data = self.regular.get(seq)
@@ -159,8 +162,11 @@ class Ordering(RingState):
     # ------------------------------------------------------------------ token
 
     def receive_token(self, token: OrfToken) -> None:
-        """section 1.10, step by step; but frames are freed only after the check for an old token: the repeated
-        token of one's predecessor carries an aru that not every member has confirmed."""
+        """Process a regular token, following the steps of section 1.10.
+
+        As an exception, frames are freed only after the check for an old token, because a token retransmitted by the
+        predecessor carries an aru that not every member has confirmed.
+        """
         if self.token_discard:
             return
         if token.nodeid != self.predecessor:
@@ -206,9 +212,12 @@ class Ordering(RingState):
         self._forward(token, held and self.seq_unchanged > 0)  # a ring that was installed just now is not idle
 
     def _correct(self, token: OrfToken) -> None:
-        """Undo what no sound node can have caused. Only the holder of the token sends, so none of our frames can have
-        a higher number than the token: those that were delivered here are the ring's from now on, others are void.
-        And a ring in which nobody sends has nothing to hold senders back for."""
+        """Repair token and queue state that no correct node can have produced.
+
+        Only the token holder sends, so no stored frame can have a higher sequence number than the token. Such frames
+        are adopted if they were already delivered, and dropped otherwise. On an idle ring, the flow control counters
+        are reset.
+        """
         if self.state is State.OPERATIONAL and lt(token.seq, self.high_seq_received):
             self._ignore("unsent-message")
             if lt(token.seq, self.aru):
@@ -220,7 +229,7 @@ class Ordering(RingState):
             token.fcc = token.backlog = 0
 
     def _watch_progress(self, token: OrfToken) -> None:
-        """See that messages that are missing come, that recovery ends and that services become ready."""
+        """Update the timers that detect stuck retransmission, recovery or service synchronisation."""
         recovering = self.state is State.RECOVERY
         progress = (self.aru, len(self.retrans_queue))
         self.lagging = token.aru_addr == self.me
@@ -238,7 +247,7 @@ class Ordering(RingState):
             self.standstills = 0
 
     def _may_come(self, what: str) -> bool:
-        """Has the token been round too seldom since the last progress for a message to be asked for and sent again?"""
+        """Return whether too few rotations have passed since the last progress to rule out a retransmission."""
         return self.rotations - self.rotations_then[what] < self.config.miss_count_const + ASKED
 
     def _note_idle(self, token: OrfToken) -> None:
@@ -253,7 +262,7 @@ class Ordering(RingState):
         self.last_seq = token.seq
         limit = self.config.seqno_unchanged_const
         if self._is_rep():
-            if token.aru != token.seq:  # somebody misses a message, and asks for it only with a token that comes
+            if token.aru != token.seq:  # a member lacks a message, and needs the token to request it
                 limit = max(limit, self.config.miss_count_const + ASKED)
             self.token_held = self.seq_unchanged > limit
         else:
@@ -272,7 +281,7 @@ class Ordering(RingState):
         return allowed
 
     def _retransmit(self, token: OrfToken, allowed: int) -> int:
-        """Multicast again what others miss and ask for what this node misses; how many were sent."""
+        """Retransmit the requested frames, request those missing here, and return how many were sent."""
         queue = self.recovery if self.state is State.RECOVERY else self.regular
         count = 0
         if token.rtr:
@@ -343,7 +352,7 @@ class Ordering(RingState):
         return 0
 
     def _account_aru(self, token: OrfToken, last_aru: int) -> bool:
-        """Step 12; False when this node gave the ring up."""
+        """Update the token's all-received-up-to (aru) field (step 12). Return False if this node left the ring."""
         if lt(self.aru, token.aru) or token.aru_addr in (self.me, 0):
             token.aru = self.aru
             token.aru_addr = 0 if token.aru == token.seq else self.me
@@ -360,7 +369,7 @@ class Ordering(RingState):
         return True
 
     def give_up(self) -> None:
-        """This node does not get what the others have: go alone."""
+        """Declare this node failed and form a ring of its own, because it cannot receive missing messages."""
         self._log("error", "FAILED TO RECEIVE")
         self.failed_to_recv = True
         if self.me not in self.failed_list:
@@ -385,6 +394,6 @@ class Ordering(RingState):
         raise NotImplementedError
 
     def stored(self, seq: int) -> Mcast | None:
-        """The frame held at `seq` of the current ring, for inspection."""
+        """Return the stored frame with sequence number `seq` in the current ring, or None."""
         data = self.regular.get(seq)
         return decode_mcast(data) if data else None

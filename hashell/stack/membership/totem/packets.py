@@ -54,7 +54,7 @@ NO_RING = RingId(0, 0)
 
 
 class PacketError(ValueError):
-    """A datagram that is no usable totem packet. `kind` groups them for counting; `text` is for the log."""
+    """A datagram is not a valid Totem packet. `kind` is a category for counting; `text` is for the log."""
 
     def __init__(self, kind: str, text: str) -> None:
         super().__init__(text)
@@ -195,7 +195,7 @@ class HoldCancel:
 
 @dataclass(slots=True)
 class CommitEntry:
-    """What one member tells about its old ring while the new one is being agreed."""
+    """One member's state in its old ring, as recorded in the commit token."""
 
     ring: RingId = NO_RING
     aru: int = 0
@@ -244,7 +244,7 @@ Packet = OrfToken | Mcast | MergeDetect | Join | CommitToken | HoldCancel
 
 
 def packet_type(data: bytes) -> int:
-    """The type of a datagram after the checks of section 1.1, in its order. Raises PacketError."""
+    """Validate a datagram's header as in section 1.1 and return its packet type. Raises PacketError."""
     if len(data) < HEADER.size:
         raise PacketError("short", f"message of {len(data)} bytes is too short")
     if data[0] != 0x70 or data[1] != 0xC0:
@@ -260,7 +260,7 @@ def packet_type(data: bytes) -> int:
 
 
 def guess_sender(data: bytes) -> str:
-    """Whose packet a wrong magic number suggests (section 1.1)."""
+    """Guess which software sent a packet with a wrong magic number (section 1.1)."""
     magic = data[0] | data[1] << 8
     if magic == 0xFFFF:
         return "Corosync 2.2"
@@ -274,7 +274,7 @@ def guess_sender(data: bytes) -> str:
 
 
 def decode(data: bytes) -> Packet:
-    """The packet in a datagram. Raises PacketError for anything else."""
+    """Decode a datagram into a Totem packet. Raises PacketError if it is invalid."""
     return _DECODERS[packet_type(data)](data)
 
 

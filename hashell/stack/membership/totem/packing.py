@@ -1,12 +1,12 @@
-"""totempg: packing messages into frames, fragments, reassembly, groups (docs/reference/totem.md 2).
+"""totempg: packing messages into frames, fragmentation, reassembly and groups (docs/reference/totem.md 2).
 
-From the regular configuration until synchronisation is complete a second pair of queues and assembly buffers is in
-use, so that the services can synchronise while the clients' messages wait, possibly half sent.
+From the regular configuration until synchronisation is complete, a second set of queues and assembly buffers is used,
+so that the services can synchronise while client messages wait, possibly half sent.
 
-Reassembly is kinder than corosync's in one point: after a fragment whose head was missed only that message is
-dropped, not the packet and its successor; a joining node could otherwise lose whole messages. And a message that
-fits a packet of its own is never cut, so that a change of the ring can only hit the long ones half way: a node that
-joins then does not get the one whose head it missed, as with corosync.
+There are two differences from Corosync. If the start of a fragmented message was missed, only that message is dropped,
+not the packet and its successor; a joining node could otherwise lose whole messages. And a message that fits in one
+packet is never fragmented, so a membership change can interrupt only long messages. As with Corosync, a joining node
+does not receive a message whose start it missed.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ from typing import NamedTuple
 HEAD = struct.Struct("<hhBBH")
 MAX_MESSAGE = 1 << 20
 QUEUE_BYTES = 4 << 20
-#: Four datagrams on Ethernet. knet would take 64 kB and cut them into 47, of which all must arrive in one go: where a
-#: fifth of the packets is lost they never do, nothing after them is delivered, and a node that is well is left out.
+# Four Ethernet datagrams. knet would accept 64 kB and split it into 47 fragments that must all arrive in one attempt.
+# With 20% packet loss they never do, so delivery stops and a healthy node is excluded.
 _LARGEST_FRAME = 5400
 
 GROUP_SERVICES = b"a"
@@ -44,7 +44,7 @@ def encode_frame(frame: Frame) -> bytes:
 
 
 def decode_frame(payload: bytes) -> Frame | None:
-    """The pieces of one packet, or None when its lengths do not add up (section 2.1)."""
+    """Decode a totempg packet, or return None if its lengths are inconsistent (section 2.1)."""
     if len(payload) < HEAD.size:
         return None
     version, kind, fragmented, continuation, count = HEAD.unpack_from(payload)
@@ -62,12 +62,12 @@ def decode_frame(payload: bytes) -> Frame | None:
 
 
 def wrap_group(group: bytes, message: bytes) -> bytes:
-    """A message for one group, as it is packed."""
+    """Prefix a message with the totempg header that addresses one group."""
     return struct.pack("<HH", 1, len(group)) + group + message
 
 
 def unwrap_groups(data: bytes) -> tuple[list[bytes], bytes] | None:
-    """Group names and the message behind them; None if the header is cut."""
+    """Split data into its group names and message, or return None if the header is truncated."""
     if len(data) < 2:
         return None
     count = data[0] | data[1] << 8
@@ -116,14 +116,14 @@ def pack(messages: Iterable[bytes], net_mtu: int) -> list[bytes]:
 
 @dataclass(slots=True)
 class Assembly:
-    """What is known of one sender's unfinished message."""
+    """The reassembly buffer for one sender's fragmented message."""
 
     head: list[bytes] = field(default_factory=list)
     last_fragment: int = 0
     size: int = 0
 
     def add(self, frame: Frame) -> list[bytes]:
-        """Messages that this frame completes, in order."""
+        """Add a frame and return the messages that it completes, in order."""
         parts = list(frame.parts)
         if not parts:
             return []
@@ -158,7 +158,7 @@ class Assembly:
 
 
 class Packer:
-    """The two streams of one node: the messages that wait for the token, and the assembly buffers per sender."""
+    """Send queues and per-sender reassembly buffers for two streams: synchronisation and normal traffic."""
 
     def __init__(self, net_mtu: int) -> None:
         self.net_mtu = min(net_mtu, _LARGEST_FRAME)
@@ -168,7 +168,7 @@ class Packer:
         self._bytes = 0
 
     def put(self, group: bytes, message: bytes) -> None:
-        """A message for the stream in use."""
+        """Queue a message on the active stream."""
         data = wrap_group(group, message)
         self._waiting[self.synchronising].append(data)
         self._bytes += len(data)
@@ -178,7 +178,7 @@ class Packer:
         return self._bytes
 
     def frames(self) -> list[bytes]:
-        """All that waits in the stream in use, packed; empties it."""
+        """Drain the active stream and return its messages packed into frames."""
         waiting = self._waiting[self.synchronising]
         if not waiting:
             return []
@@ -187,7 +187,7 @@ class Packer:
         return pack(waiting, self.net_mtu)
 
     def receive(self, nodeid: int, payload: bytes) -> list[bytes] | None:
-        """Messages completed by one frame of `nodeid`, with their group header; None for a broken frame."""
+        """Return the messages that a frame completes, with their group headers, or None if it is malformed."""
         frame = decode_frame(payload)
         if frame is None:
             return None

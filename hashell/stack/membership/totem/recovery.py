@@ -1,10 +1,10 @@
-"""From one ring to the next: commit token, recovery of old messages, installing the ring.
+"""The transition to a new ring: the commit token, recovery of old messages, and installation.
 
 See docs/reference/totem.md 1.8, 1.9.
 
-The commit token makes two laps: the first collects what each member holds of its old ring, the second tells
-everybody. Members of one old ring then exchange, encapsulated, the old messages that not all of them have, and
-install the new ring together when two more rotations show that nobody misses any.
+The commit token makes two rotations: the first collects each member's state in its old ring, and the second distributes
+it. Members of the same old ring then exchange, encapsulated, the old messages that some of them lack. They install the
+new ring together once two more rotations show that none is missing.
 """
 
 from __future__ import annotations
@@ -25,12 +25,12 @@ from hashell.stack.membership.totem.variables import MASK, QUEUE_SLOTS, State, l
 
 
 class Recovery(Ordering):
-    """COMMIT, RECOVERY and the entry to OPERATIONAL."""
+    """Totem's COMMIT and RECOVERY states, and the transition to OPERATIONAL."""
 
     # ----------------------------------------------------------------- commit
 
     def commit_create(self) -> CommitToken:
-        """The representative's token for the ring that was agreed."""
+        """Create the commit token for the agreed membership, with this node as the representative."""
         members = sorted(minus(self.proc_list, self.failed_list))
         told = [self.told_rings[x] for x in members if x in self.told_rings]
         ring = RingId(self.me, next_ring([self.token_ring_id_seq, *told]))
@@ -61,8 +61,10 @@ class Recovery(Ordering):
         self.trc = self.pbl = self.cbl = 0
 
     def _races_patience(self) -> bool:
-        """Whether our commit token is for a node that still gathers. If that has missed our joins, of which no more
-        come, it gives us up when its patience is over."""
+        """Return whether the commit token is addressed to a node that is still gathering.
+
+        This node sends no more joins, so a successor that missed them will exclude it when the grace period ends.
+        """
         return self.state is State.COMMIT and self.token_target != self.ring_id.rep
 
     def _fill_entry(self, token: CommitToken) -> None:
@@ -166,7 +168,7 @@ class Recovery(Ordering):
         self._start_token_timers()
 
     def recovery_token(self, token: OrfToken) -> None:
-        """The sub-steps of one token visit; on the way out the ring may be installed."""
+        """Process a token in the RECOVERY state, and install the new ring once recovery is complete."""
         if self.retrans_queue:
             if not token.retrans_flg:
                 token.retrans_flg = 1
@@ -190,7 +192,7 @@ class Recovery(Ordering):
             self.rotation_counter = self.retrans_flg_count = 0
 
     def restore_old_ring(self) -> None:
-        """Recovery failed: stand again where the last installed ring was left."""
+        """Restore the state of the last installed ring after a failed recovery."""
         self.ring_id = self.old_ring_id
         self.aru = self.old_aru
         self.high_seq_received = self.old_high
@@ -232,7 +234,7 @@ class Recovery(Ordering):
         self.received_flg = 1
         self.deliver_memb_list = []
         self.old_ring_id = self.ring_id
-        self.seq_unchanged = 0  # it is not idle before it has begun: leases count from its first tokens
+        self.seq_unchanged = 0  # a new ring must not start idle: leases are renewed by its first tokens
 
     def _unwrap(self, new_aru: int) -> None:
         """Take the recovered messages of the old ring into its sort queue."""

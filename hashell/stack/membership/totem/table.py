@@ -1,10 +1,7 @@
-"""The states of the ring protocol and what leads from one to the next, as a table.
+"""The state transition table of the Totem membership protocol.
 
-See docs/reference/totem.md 1.7 to 1.10.
-
-`tests/stack/membership/test_table.py` plays every row against the core;
-docs/internals/membership.md draws the rows. The number is
-the reason that Corosync logs for the same step.
+See docs/reference/totem.md 1.7 to 1.10. The tests run every row against the core, and docs/internals/membership.md
+shows the rows. Each number is the gather reason that Corosync logs for the same transition.
 """
 
 from __future__ import annotations
@@ -16,7 +13,7 @@ from hashell.stack.membership.totem.variables import State
 
 @dataclass(frozen=True, slots=True)
 class Transition:
-    """In `state`, `event` leads to `next`; `reason` is a gather number, or -1; `what` is done on the way."""
+    """In `state`, `event` leads to `next` and causes the action `what`. `reason` is the gather reason, or -1."""
 
     state: State
     event: str

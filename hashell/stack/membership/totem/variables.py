@@ -1,4 +1,4 @@
-"""The variables of the totem single ring protocol and the sends and timers its rules use.
+"""The state variables and timers of the Totem single ring protocol, with helpers shared by all states.
 
 See docs/reference/totem.md 1.3 to 1.6.
 """
@@ -18,15 +18,15 @@ from hashell.stack.membership.totem.packets import MAX_PROCESSORS, NO_RING, Join
 
 QUEUE_SLOTS = 16384
 MASK = 0xFFFFFFFF
-_MEMORY = 1.0  #: seconds for which a node that was late doubts itself
+_MEMORY = 1.0  # seconds after a stall during which a node assumes that it may have missed replies
 RING_MASK = 0xFFFFFFFFFFFFFFFF
-_RINGS_BACK = 1 << 32  #: more rings than any cluster sees: what is further off has another history
+_RINGS_BACK = 1 << 32  # more rings than any cluster forms; a larger distance means an unrelated history
 
 
-#: The part of the token timeout after which the stamp that is renewed every fifth of it shows a delay of a quarter.
+# The pause stamp is renewed every 1/5 of the token timeout; a further delay of 1/4 counts as a stall.
 _LATE = 1 / 5 + 1 / 4
-_TRIES = 2  #: rings in a row without a node that tries to join, after which that is no accident
-#: Seconds for which such a node is not listened to, at first and at most. One that wakes up often fails once.
+_TRIES = 2  # consecutive rings that a node fails to join before back-off starts
+# Initial and maximum seconds for which such a node is ignored. A node resuming from a pause often fails once.
 _FIRST_REST, _REST = 0.1, 2.0
 
 
@@ -58,7 +58,7 @@ GATHER_REASONS = {
 
 
 def lt(a: int, b: int) -> bool:
-    """Is sequence number a before b, with the wrap rule of section 1.4."""
+    """Return whether sequence number `a` precedes `b`, allowing for wraparound (section 1.4)."""
     if a > 0x80000000 or b > 0x80000000:
         return ((a - 0x10000) & MASK) < ((b - 0x10000) & MASK)
     return a < b
@@ -69,13 +69,12 @@ def lte(a: int, b: int) -> bool:
 
 
 def older_ring(a: int, b: int) -> bool:
-    """Is ring number `a` that of a ring before `b`? Both wrap at 64 bits: behind the last number comes the first."""
+    """Return whether ring number `a` precedes `b`, allowing for wraparound at 64 bits."""
     return 0 < (b - a) & RING_MASK < _RINGS_BACK
 
 
 def next_ring(known: Sequence[int]) -> int:
-    """A ring number that is new for everybody whose last one is in `known`: four more than the highest, as with
-    Corosync, but where the numbers begin anew."""
+    """Return a ring number newer than all in `known`: the highest plus four as in Corosync, except at wraparound."""
     for number in sorted(known, reverse=True):
         new = (number + 4) & RING_MASK
         if not any(new == other or older_ring(new, other) for other in known):
@@ -84,22 +83,22 @@ def next_ring(known: Sequence[int]) -> int:
 
 
 class Upper(Protocol):
-    """Who gets what the ring delivers."""
+    """The layer above Totem, which receives frames and membership changes."""
 
     def token_received(self) -> None:
-        """The token is here: whatever waits to be packed into frames is queued now."""
+        """Pack and queue the pending messages, because the token has arrived."""
 
     def deliver(self, nodeid: int, payload: bytes) -> None:
-        """One agreed frame, sent by `nodeid`."""
+        """Receive one frame from `nodeid`, in total order."""
 
     def transitional(self, members: tuple[int, ...], left: tuple[int, ...], ring: RingId) -> None:
-        """Members that come along from the old ring; frames up to `regular` are still the old ring's."""
+        """Receive the members that remain from the old ring. Frames belong to that ring until `regular` is called."""
 
     def regular(self, members: tuple[int, ...], joined: tuple[int, ...], ring: RingId) -> None:
-        """The new ring's members."""
+        """Receive the membership of the new ring."""
 
 
-#: what is counted, by corosync's names
+# counter names, as in Corosync
 COUNTS = (
     "gather_entered", "commit_entered", "recovery_entered", "operational_entered", "gather_token_lost",
     "commit_token_lost", "recovery_token_lost", "operational_token_lost", "consensus_timeouts", "mcast_retx",
@@ -107,7 +106,7 @@ COUNTS = (
 
 
 def timers(config: TotemConfig) -> dict[str, SetTimer]:
-    """Every timer of the protocol by its name."""
+    """Return the SetTimer effect for each protocol timer, by name."""
     return {
         "token": SetTimer("token", config.token),
         "retransmit": SetTimer("retransmit", config.token_retransmit),
@@ -132,7 +131,7 @@ def timers(config: TotemConfig) -> dict[str, SetTimer]:
 
 
 class RingState:
-    """Variables of section 1.5 and what is sent and timed in many places."""
+    """Totem's state variables (section 1.5), with shared helpers for sending and timers."""
 
     def __init__(self, config: TotemConfig, upper: Upper, ring_seq: int, out: list[Effect]) -> None:
         self.config = config
@@ -149,14 +148,14 @@ class RingState:
         self.origins: list[RingId] = []  #: the last ring of each new member
         self.deliver_memb_list: list[int] = []
         self.leave_list: list[int] = []
-        self._left_out: dict[int, int] = {}  #: how many rings in a row were formed without a node that was spoken of
+        self._left_out: dict[int, int] = {}  # number of consecutive rings that excluded each node
         self._formed_at = 0.0
         self.consensus: list[int] = []
         self.ring_id = RingId(self.me, (ring_seq + 1) & RING_MASK)
         self.old_ring_id = NO_RING
         self.token_ring_id_seq = self.ring_id.seq  #: of the last ring that was tried
-        self.told_rings: dict[int, int] = {}  #: the ring number that each node told last
-        self.predecessor = self.me  #: who passes the token to this node
+        self.told_rings: dict[int, int] = {}  # the latest ring number announced by each node
+        self.predecessor = self.me  # the node that forwards the token to this one
         self.aru = 0
         self.high_seq_received = 0
         self.high_delivered = 0
@@ -171,7 +170,7 @@ class RingState:
         self.originated_token = False
         self.waiting_trans_ack = True
         self.failed_to_recv = False
-        self.hurried = False  #: most have answered this gathering
+        self.hurried = False  # a majority has answered, so the grace period is running
         self.saved = False
         self.old_aru = self.old_high = 0
         self.token_held = False
@@ -183,8 +182,8 @@ class RingState:
         self.install_seq = 0
         self.progress = (0, 0)
         self.rotations_then = {"standstill": 0, "sync": 0}  #: `rotations` at the last progress
-        self.standstills = 0  #: rings in a row that were given up because nothing went on in them
-        self.lagging = False  #: the others wait for what this node did not receive
+        self.standstills = 0  # consecutive rings abandoned for lack of progress
+        self.lagging = False  # the ring is waiting for this node to receive missing messages
         self.new_queue: deque[bytes] = deque()
         self.trans_queue: deque[bytes] = deque()
         self.retrans_queue: deque[bytes] = deque()
@@ -194,8 +193,8 @@ class RingState:
         self.token_target = 0
         self.kept_token = b""
         self.pause_stamp = 0.0
-        self.late_at = -_MEMORY  #: when this node last noticed that it had not run for a good part of the token timeout
-        self.doubted = False  #: it has given the others more time for that since the last ring
+        self.late_at = -_MEMORY  # when this node last detected a significant stall of its own
+        self.doubted = False  # consensus was already extended once for such a stall since the last ring
         self.rotations = 0
         self._running: dict[str, bool] = {}
         self._begin_counting()
@@ -209,36 +208,39 @@ class RingState:
         self.token_seen = 0.0  #: when the last token came
         self.ring_seen = 0.0  #: when the last token of an installed ring came
         self.rotation_time = 0.0  #: moving average, in seconds
-        self.stall = 0.0  #: seconds for which this node did not run, until the next token
+        self.stall = 0.0  # seconds stalled since the last token
 
     def reconfigure(self, config: TotemConfig) -> None:
-        """Adopt changed constants; the node id stays. Running timers keep their time."""
+        """Apply new settings with the same node id. Running timers keep their deadlines."""
         self.config = config
         self._timers = timers(config)
 
     def shut_out(self, now: float) -> list[int]:
-        """The nodes that try to join again and again, in vain: some members hear them, and not all do."""
+        """Return the nodes that repeatedly fail to join because only some members can hear them."""
         return [node for node, rings in self._left_out.items() if rings > _TRIES and self._formed_lately(now)]
 
     def _formed_lately(self, now: float) -> bool:
         return now - self._formed_at < _REST + 2 * (self.config.token + self.config.consensus)
 
     def _rests_from(self, sender: int) -> bool:
-        """Whether a node that is shut out is not listened to just now: a ring that is always being formed passes no
-        token, and prolongs no lease. Only a majority rests, or two rings could miss each other for ever."""
+        """Return whether to ignore `sender` for now because it repeatedly fails to join.
+
+        A ring that keeps re-forming passes no token and renews no leases. Only a majority backs off, or two rings could
+        miss each other forever.
+        """
         more = self._left_out.get(sender, 0) - _TRIES
         if self.state is not State.OPERATIONAL or more < 0 or 2 * len(self.memb_list) <= len(self.config.members):
             return False
         return self.token_seen - self._formed_at < min(_REST, _FIRST_REST * (1 << min(more, 8)))
 
     def _note_left_out(self) -> None:
-        """A ring is formed."""
+        """Update each excluded node's count of failed joins after a ring has formed."""
         before = self._left_out if self._formed_lately(self.token_seen) else {}
         self._left_out = {node: before.get(node, 0) + 1 for node in self.failed_list}
         self._formed_at = self.token_seen
 
     def _was_late(self, now: float) -> bool:
-        """Is it this node that did not run lately? The answers of others may have been thrown away for that."""
+        """Return whether this node stalled recently, in which case it may have discarded its peers' replies."""
         if now - self.pause_stamp > self.config.token * _LATE:
             self.late_at = now
         return now - self.late_at < _MEMORY
@@ -275,11 +277,11 @@ class RingState:
             self._cancel(name)
 
     def _see(self, nodes: Sequence[int], failed: Sequence[int] = ()) -> None:
-        """Nodes that others see, and gave up. An id that is not in our nodelist may be in a newer one of theirs.
+        """Merge a peer's processor and failed lists into the local ones.
 
-        More of them than we have nodes are no cluster that has grown: these count as given up at once, as waiting for
-        them would only cost the consensus timeout. Of very many such ids all nodes keep the same ones, and never
-        instead of a configured node.
+        Unknown ids are kept, because the peer may have a newer nodelist. If they outnumber the configured nodes, growth
+        is implausible and they count as failed at once, which saves a consensus timeout. When the lists overflow, all
+        nodes keep the same unknown ids, and never in place of a configured node.
         """
         members = self.config.members
         merge_into(self.proc_list, [x for x in nodes if x in members])
@@ -304,13 +306,13 @@ class RingState:
 
 
 def minus(a: Sequence[int], b: Sequence[int]) -> list[int]:
-    """a without the members of b, in the order of a."""
+    """Return the items of `a` that are not in `b`, in their original order."""
     without = frozenset(b)
     return [x for x in a if x not in without]
 
 
 def merge_into(target: list[int], more: Sequence[int]) -> None:
-    """Set union in place: appends what is new, in order, up to as many ids as a packet can have."""
+    """Append the ids in `more` that `target` lacks, in order, up to the limit of one packet."""
     known = set(target)
     for x in more:
         if x not in known and len(target) < MAX_PROCESSORS:

@@ -1,1 +1,1 @@
-"""Carriers of totem packets."""
+"""The network transports for Totem packets: knet and udpu."""

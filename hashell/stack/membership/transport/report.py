@@ -1,4 +1,4 @@
-"""What a transport tells of one link to one node."""
+"""Link status and statistics, as reported by a transport."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from hashell.stack.membership.lateness import Lateness
 
 @dataclass(slots=True)
 class LinkCounters:
-    """What a link has seen. Latencies are of round trips, in seconds, and mean nothing without `samples`."""
+    """The traffic counters of a link. Latencies are round-trip seconds, valid only if `samples` is non-zero."""
 
     ups: int = 0
     downs: int = 0
@@ -29,8 +29,10 @@ class LinkCounters:
 
 @dataclass(frozen=True, slots=True)
 class LinkReport:
-    """`loss` is a part of 1 of the last pings, `mtu` bytes of user data a packet. What the transport does not measure
-    is None."""
+    """The status of one link to one node. Values that the transport does not measure are None.
+
+    `loss` is the fraction of recent pings that were lost, and `mtu` the bytes of user data per packet.
+    """
 
     number: int
     local: str

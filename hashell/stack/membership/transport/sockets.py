@@ -1,4 +1,4 @@
-"""What the sockets of all transports have in common."""
+"""UDP socket helpers shared by the transports."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
 
 MAX_DATAGRAM = 65536
-BURST = 64  #: datagrams that are read before others have their turn
+BURST = 64  # datagrams read before yielding to the event loop
 BUFFER = 8 << 20  #: bytes; a whole token rotation of large frames must fit
 
 _REASONS = {
@@ -42,7 +42,7 @@ class PortInUse(Diagnostic):
 
 
 def bound(address: str, port: int) -> socket.socket:
-    """A socket for the packets of the ring at this address. Raises HashellError(PortInUse)."""
+    """Return a non-blocking UDP socket bound to the address and port. Raises HashellError(PortInUse)."""
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     sock = socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
     try:
@@ -56,7 +56,7 @@ def bound(address: str, port: int) -> socket.socket:
 
 
 def waiting(sock: socket.socket) -> Iterator[tuple[bytes, tuple[str, int]]]:
-    """The next datagrams with their senders, at most BURST. Ends when the socket is closed meanwhile."""
+    """Yield up to BURST pending datagrams with their senders. Stops early if the socket is closed."""
     for _ in range(BURST):
         if sock.fileno() < 0:
             return
@@ -71,7 +71,7 @@ def waiting(sock: socket.socket) -> Iterator[tuple[bytes, tuple[str, int]]]:
 
 
 def hear_refusals(sock: socket.socket) -> None:
-    """Have the kernel keep what other machines answer to packets that nobody there takes, for `refusals`."""
+    """Enable the socket's ICMP error queue, which `refusals` reads."""
     if sock.family == socket.AF_INET6:
         sock.setsockopt(socket.IPPROTO_IPV6, _IPV6_RECVERR, 1)
     else:
@@ -79,7 +79,7 @@ def hear_refusals(sock: socket.socket) -> None:
 
 
 def refusals(sock: socket.socket) -> list[str]:
-    """Addresses at which nobody listens to our packets, by what came since the last call."""
+    """Return the addresses that answered with ICMP port unreachable since the last call."""
     found: list[str] = []
     while True:
         try:
@@ -91,7 +91,7 @@ def refusals(sock: socket.socket) -> list[str]:
 
 
 def drain(sock: socket.socket) -> int:
-    """Throw away what waits in the socket; how many datagrams that were."""
+    """Discard all pending datagrams and return their number."""
     count = 0
     while True:
         try:
@@ -102,7 +102,7 @@ def drain(sock: socket.socket) -> int:
 
 
 class Complaints:
-    """Packets that cannot be sent count as lost; the log has each target and cause once."""
+    """Logs send errors once per destination and errno. The packets are treated as lost."""
 
     def __init__(self) -> None:
         self._said: set[tuple[object, int | None]] = set()
@@ -114,7 +114,10 @@ class Complaints:
 
 
 def never_fragment(sock: socket.socket) -> None:
-    """Datagrams larger than the card's MTU are refused with EMSGSIZE, larger ones than the path's get lost."""
+    """Disable IP fragmentation.
+
+    Datagrams above the interface MTU then fail with EMSGSIZE, and those above the path MTU are lost.
+    """
     if sock.family == socket.AF_INET6:
         sock.setsockopt(socket.IPPROTO_IPV6, _IPV6_MTU_DISCOVER, _PMTUDISC_PROBE)
     else:
@@ -122,7 +125,7 @@ def never_fragment(sock: socket.socket) -> None:
 
 
 def large_buffers(sock: socket.socket) -> None:
-    """As much room as we ask for, even beyond net.core.rmem_max; that much only where we are not allowed to."""
+    """Enlarge the socket buffers to BUFFER, exceeding net.core.rmem_max and wmem_max if privileges allow."""
     for forced, plain in ((_SO_RCVBUFFORCE, socket.SO_RCVBUF), (_SO_SNDBUFFORCE, socket.SO_SNDBUF)):
         try:
             sock.setsockopt(socket.SOL_SOCKET, forced, BUFFER)

@@ -1,7 +1,7 @@
-"""Transport udpu: totem packets as unicast UDP datagrams to every configured node (docs/reference/totem.md 3).
+"""The udpu transport: Totem packets sent by unicast UDP to each configured node (docs/reference/totem.md 3).
 
-One socket bound to the ring address receives and sends everything. What goes to this node itself takes the loop
-instead of the network; its own data frames are not sent to it at all, since their slots are filled already.
+One socket, bound to the ring address, sends and receives everything. Packets for the local node go through the event
+loop instead of the network. Its own data frames are not looped back, because Totem has already stored them.
 """
 
 from __future__ import annotations
@@ -19,17 +19,20 @@ from hashell.stack.membership.transport.sockets import Complaints, bound, drain,
 _MAGIC = b"\x70\xc0"
 _MCAST_BYTE = bytes((MCAST,))
 _SENDER = slice(5, 9)
-_SURE = 0.02  #: seconds after which a node that does not listen is asked again: a firewall may have changed its rules
-_OLD = 1.0  #: seconds after which a refusal says nothing any more
-_NOBODY = bytes(4)  #: who leaves sends its last packet under no id
+_SURE = 0.02  # seconds before an unreachable port is retried, in case a firewall was just changing its rules
+_OLD = 1.0  # seconds after which a port-unreachable error is stale
+_NOBODY = bytes(4)  # a leave message carries node id 0
 
 log = logging.getLogger(__name__)
 
 
 class UdpuTransport:
-    """`deliver(data, source address)` gets every datagram of a configured node, `garbage(kind, address, text)` the
-    rest: strangers, node ids that are in no nodelist, and two machines with one node id. `refused(node)` is told when
-    the machine of a node answers twice that nobody listens there."""
+    """Sends and receives Totem packets over unicast UDP.
+
+    `deliver(data, address)` receives the datagrams of configured nodes. `garbage(kind, address, text)` reports the
+    rest: unlisted addresses, and unknown or duplicate node ids. `refused(node)` is called when a node's host answers
+    twice with ICMP port unreachable.
+    """
 
     def __init__(
         self,
@@ -54,12 +57,12 @@ class UdpuTransport:
         self._targets: dict[int, tuple[str, int]] = {}
         self._others: list[tuple[str, int]] = []
         self._owners: dict[str, frozenset[bytes]] = {}
-        self._last: dict[tuple[str, int], bytes] = {}  #: what was sent to an address last
-        self._refusing: dict[str, float] = {}  #: since when, by address
+        self._last: dict[tuple[str, int], bytes] = {}  # the last packet sent to each address
+        self._refusing: dict[str, float] = {}  # time of the first port-unreachable error, by address
         self.update(addresses)
 
     def update(self, addresses: Mapping[int, str]) -> None:
-        """The configured nodes are now these; node id to numeric address."""
+        """Replace the configured nodes with `addresses`, a map of node id to numeric address."""
         self._targets = {n: (a, self.port) for n, a in addresses.items()}
         self._others = [t for n, t in self._targets.items() if n != self.local]
         owners: dict[str, list[bytes]] = {}
@@ -103,11 +106,11 @@ class UdpuTransport:
                 self._send_to(target_of, data)
 
     def flush(self) -> int:
-        """Throw away what waits in the socket; how many datagrams that were."""
+        """Discard all pending datagrams and return their number."""
         return drain(self._socket) if self._socket else 0
 
     def links(self, node: int) -> list[LinkReport]:
-        """The one link to a node; whether it works is not known to this transport."""
+        """Return the single link to a node. udpu does not know whether the link is up."""
         target = self._targets.get(node)
         if target is None:
             return []
@@ -119,7 +122,7 @@ class UdpuTransport:
         with contextlib.suppress(OSError):
             self._socket.sendto(data, target)
             return
-        # That may have been the fate of an earlier packet, perhaps to another node; this one was not sent then.
+        # The error may belong to an earlier packet, possibly to another node. This one was not sent, so retry.
         try:
             self._socket.sendto(data, target)
         except OSError as error:
@@ -131,7 +134,7 @@ class UdpuTransport:
 
     def _readable(self) -> None:
         assert self._socket is not None
-        # First: a node that has just begun to listen has sent packets after the last refusal.
+        # Read errors first: packets from a node that has just started are newer than its last error.
         for address in dict.fromkeys(refusals(self._socket)):
             self._doubt(address)
         for data, (address, _) in waiting(self._socket):
@@ -141,7 +144,10 @@ class UdpuTransport:
                 self._deliver(data, address)
 
     def _doubt(self, address: str) -> None:
-        """Nobody listens there, it says. Send the last packet again: whoever gets it twice does not mind."""
+        """Handle a port-unreachable error, and report the node if a second one confirms it.
+
+        The check resends the last packet, which is safe because receivers ignore duplicates.
+        """
         assert self._loop is not None
         now = self._loop.time()
         since = self._refusing.get(address)
@@ -159,14 +165,14 @@ class UdpuTransport:
             self._send_to(target, self._last[target])
 
     def admitted(self, data: bytes, address: str) -> bool:
-        """May a datagram from this address come in? If not, it has been told as garbage."""
+        """Return whether to accept a datagram from this address. Rejected ones are reported to `garbage`."""
         if not self._block:
             return True
         nodes = self._owners.get(address)
         if nodes is None:
             self._garbage("source", address, "it is no node of this ring")
             return False
-        # A data frame may come from whoever still has it; everything else tells who sends it.
+        # Any node may retransmit a data frame; all other packets carry the id of their actual sender.
         if data[3:4] != _MCAST_BYTE and data[:2] == _MAGIC and data[_SENDER] not in nodes:
             self._misnamed(data, address)
             return False

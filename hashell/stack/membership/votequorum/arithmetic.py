@@ -1,4 +1,4 @@
-"""Vote arithmetic: what a quorum is, and configuration that contradicts itself (docs/reference/totem.md 5.6)."""
+"""Quorum calculation and validation of the quorum settings (docs/reference/totem.md 5.6)."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from enum import IntEnum
 
 from hashell.stack.membership.votequorum.messages import Flag
 
-MOST_VOTES = 509  #: more than these, and than are configured, nobody means
+MOST_VOTES = 509  # higher vote counts are rejected as implausible, unless that many are configured
 
 
 class NodeState(IntEnum):
@@ -19,7 +19,7 @@ class NodeState(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class DeviceConfig:
-    """quorum.device. Times in seconds."""
+    """The settings of the quorum.device section. Times are in seconds."""
 
     model: str = "net"
     votes: int = 1
@@ -30,7 +30,7 @@ class DeviceConfig:
 
 @dataclass(frozen=True, slots=True)
 class VoteConfig:
-    """The quorum section, effective. `expected` counts the device's votes in."""
+    """The effective settings of the quorum section. `expected` includes the quorum device's votes."""
 
     node_id: int
     votes: int = 1
@@ -43,7 +43,7 @@ class VoteConfig:
     last_man_standing: bool = False
     last_man_standing_window: float = 10.0
     expected_votes_tracking: bool = False
-    tracking_barrier: int = 0  #: what was stored last
+    tracking_barrier: int = 0  # the last stored expected-votes barrier
     allow_downscale: bool = False
     device: DeviceConfig | None = None
 
@@ -54,7 +54,7 @@ class VoteConfig:
 
 @dataclass(slots=True)
 class VoteNode:
-    """What is known of one node's votes."""
+    """One node's entry in the vote table."""
 
     nodeid: int
     votes: int = 0
@@ -74,9 +74,9 @@ def calculate(
     max_expected: int,
     downscale_barrier: int = 0,
 ) -> tuple[int, int]:
-    """(quorum, total votes). `downscale_barrier` is non-zero only with allow_downscale.
+    """Return (votes needed for quorum, total votes). `downscale_barrier` is non-zero only with allow_downscale.
 
-    Corosync keeps the quorum in one byte, so that of 600 votes 45 are enough for it; here it is the majority.
+    Corosync stores the quorum in one byte, so that 45 of 600 votes suffice; hashell requires a true majority.
     """
     if downscale_barrier and allow_decrease and max_expected > 0:
         max_expected = max(downscale_barrier, max_expected)
@@ -99,7 +99,7 @@ def calculate(
 def configuration_errors(
     config: VoteConfig, has_nodelist: bool, expected_given: bool, device_votes_given: bool, even_votes: bool
 ) -> list[str]:
-    """The texts of the rules that a quorum section breaks, in corosync's words."""
+    """Return Corosync's error message for each rule that the quorum section violates."""
     errors = []
     if not has_nodelist and not expected_given:
         errors.append("configuration error: nodelist or quorum.expected_votes must be configured!")

@@ -1,8 +1,8 @@
-"""Votequorum: is this partition quorate (docs/reference/totem.md 5.5 and 5.6).
+"""The votequorum service, which decides whether a partition is quorate (docs/reference/totem.md 5.5 and 5.6).
 
-Every node tells its votes and expected votes in nodeinfo messages; the same arithmetic on the same table gives the
-same verdict everywhere. Special rules: two_node, wait_for_all, auto_tie_breaker, last_man_standing,
-expected_votes_tracking, allow_downscale, a quorum device.
+Every node announces its votes and expected votes in nodeinfo messages, so all nodes compute the same result from the
+same table. Supported options: two_node, wait_for_all, auto_tie_breaker, last_man_standing, expected_votes_tracking,
+allow_downscale and a quorum device.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _DEVICE_SYNC = "votequorum.device_sync"
 
 
 class VoteQuorum:
-    """The vote table of one node. `verdict` tells the quorum service; `publish` writes runtime.votequorum keys."""
+    """The vote table of one node. `verdict` notifies the quorum service; `publish` writes runtime.votequorum keys."""
 
     service_id = 5
     messages = m.MESSAGES
@@ -115,7 +115,7 @@ class VoteQuorum:
         self._judge(total)
 
     def _judge(self, total: int) -> None:
-        """are_we_quorate: the verdict on `total` votes."""
+        """Decide whether `total` votes give quorum, and announce a change (Corosync's are_we_quorate)."""
         if self.config.waits_for_all and self.wfa_status:
             if total != self.us.expected:
                 text = f"Waiting for all cluster members. Current votes: {total} expected_votes: {self.us.expected}"
@@ -165,7 +165,7 @@ class VoteQuorum:
         self.out.append(self.votes_event())
 
     def votes_event(self) -> VotesChanged:
-        """The quorum notification for clients as of now."""
+        """Return a client notification with the current quorum state."""
         return VotesChanged(self.quorate, tuple((i, int(n.state)) for i, n in sorted(self.nodes.items())))
 
     def _publish(self) -> None:
@@ -184,7 +184,7 @@ class VoteQuorum:
     # ----------------------------------------------------------------- inputs
 
     def start(self) -> None:
-        """The service begins, before any ring."""
+        """Compute the initial quorum and announce this node's votes, before the first ring forms."""
         self._recalculate(False, False)
         self._flag(Flag.QUORATE, False)
         self._send_info(self.us)
@@ -203,7 +203,7 @@ class VoteQuorum:
             self._device_waited = True
 
     def message(self, nodeid: int, message: Message) -> None:
-        """A votequorum message of `nodeid` in the agreed order."""
+        """Handle a votequorum message from `nodeid`, delivered in total order."""
         match message:
             case m.NodeInfo(nodeid=0):
                 self._device_info(nodeid, message)
@@ -221,7 +221,7 @@ class VoteQuorum:
                     self.device_name = message.new
 
     def _possible(self, sender: int, *votes: int) -> bool:
-        """No cluster has so many votes that the number of them could be meant."""
+        """Return whether the vote counts are plausible, and log a warning if not."""
         good = max(votes) <= max(MOST_VOTES, self.config.expected)
         if not good:
             self.out.append(LogLine("warning", f"ignored a message of node {sender} about {max(votes)} votes"))
@@ -329,19 +329,19 @@ class VoteQuorum:
         self._announce()
 
     def sync_abort(self) -> None:
-        """The next init begins anew."""
+        """Do nothing: the next `sync_init` resets the state."""
 
     # --------------------------------------------------------------- requests
 
     def set_expected(self, value: int) -> None:
-        """Raises Refused(7) for a value that cannot hold."""
+        """Set the expected votes cluster-wide. Raises Refused if below the current votes or if quorum would be lost."""
         quorum, total = self._calculate(True, value)
         if value < 1 or value < total or (self.quorate and quorum > total):
             raise Refused(CsError.INVALID_PARAM)
         self.send(m.Reconfigure(self.us.nodeid, value, Param.EXPECTED_VOTES).encode())
 
     def set_votes(self, nodeid: int, votes: int) -> None:
-        """Raises Refused: 17 unknown node, 7 votes that would break quorum."""
+        """Set a node's votes. Raises Refused if the node is unknown or the change would break quorum."""
         node = self.nodes.get(nodeid or self.us.nodeid)
         if node is None:
             raise Refused(CsError.NAME_NOT_FOUND)
@@ -356,13 +356,13 @@ class VoteQuorum:
         self.send(m.Reconfigure(self.us.nodeid, 0, Param.CANCEL_WFA).encode())
 
     def announce_leaving(self) -> None:
-        """This node stops: with allow_downscale the others may count without it."""
+        """With allow_downscale, announce this node's shutdown so that the others lower their expected votes."""
         if self.config.allow_downscale:
             self.us.flags |= Flag.LEAVING
             self._send_info(self.us)
 
     def reload(self, config: VoteConfig) -> None:
-        """Adopt what may change at run time: votes, expected votes, two_node, the device."""
+        """Apply the settings that can change at runtime: votes, expected votes, two_node and the quorum device."""
         if config.device is None and self.us.flags & Flag.QDEVICE_REGISTERED:
             self.device_unregister(self.device_name)
         votes, expected = config.votes != self.us.votes, config.expected != self.config.expected
@@ -379,7 +379,7 @@ class VoteQuorum:
     # ----------------------------------------------------------------- device
 
     def device_register(self, name: str) -> None:
-        """Raises Refused: 7 when another device is registered or none is configured."""
+        """Register the quorum device. Raises Refused if none is configured or a different one is registered."""
         taken = any(node.flags & Flag.QDEVICE_REGISTERED for node in self._members())
         if self.config.device is None or (taken and self.device_name and name != self.device_name):
             raise Refused(CsError.INVALID_PARAM)
@@ -405,7 +405,7 @@ class VoteQuorum:
         self.send(m.QdeviceRename(old, new).encode())
 
     def device_poll(self, name: str, cast_vote: bool, ring: RingId) -> None:
-        """The device is alive and votes or not. Raises Refused(7) for a ring that is not the current one."""
+        """Record the quorum device's heartbeat and vote. Raises Refused if `ring` is not the current ring."""
         self._need_device(name)
         if ring != self.ring:
             raise Refused(CsError.INVALID_PARAM)
@@ -430,7 +430,7 @@ class VoteQuorum:
             raise Refused(CsError.NOT_EXIST)
 
     def check_invariants(self) -> None:
-        """Raise AssertionError where the table contradicts itself."""
+        """Raise AssertionError if the vote table is inconsistent."""
         assert self.nodes[self.us.nodeid] is self.us
         assert self.quorum >= 0
         assert bool(self.us.flags & Flag.QUORATE) == self.quorate or self._in_sync

@@ -34,7 +34,7 @@ class NodeInfo(Message):
 
 
 class Reconfigure(Message):
-    """A new `value` for everybody; `param` says of what."""
+    """Sets the vote parameter `param` to `value` on all nodes."""
 
     ID = 0x50001
     nodeid: int = at(16, U32)

@@ -1,7 +1,7 @@
-"""Compression of knet's user data: the models and their numbers on the wire (docs/reference/totem.md 4.2 and 4.6).
+"""knet's compression models and their wire numbers (docs/reference/totem.md 4.2 and 4.6).
 
-zlib, lzma and bzip2 are Python's own; lz4 and zstd need the packages lz4 and zstandard. A receiver undoes every
-model it has, whatever its own configuration says.
+zlib, lzma and bzip2 are in the standard library; lz4 and zstd need the packages lz4 and zstandard. A receiver
+decompresses every available model, regardless of its own configuration.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ DEFAULT_THRESHOLD = 100
 
 
 def available(model: str) -> bool:
-    """Can this installation compress with that model?"""
+    """Return whether the compression model is supported and its Python package is installed."""
     if model == "lzo2":
         return False
     try:
@@ -31,8 +31,10 @@ def available(model: str) -> bool:
 
 
 class Compressor:
-    """Compresses what is longer than `threshold` bytes (0 = the default of 100). Raises ValueError for a model or
-    level that cannot be had."""
+    """Compresses data longer than `threshold` bytes (0 = the default of 100).
+
+    Raises ValueError for an unavailable model or an invalid level.
+    """
 
     def __init__(self, model: str, threshold: int = 0, level: int = 0) -> None:
         if model not in MODELS or not available(model):
@@ -44,7 +46,7 @@ class Compressor:
         self._compress(b"trial")
 
     def compress(self, data: bytes) -> tuple[int, bytes]:
-        """(model number, data): compressed if that is worth it, else (0, as it was)."""
+        """Return (model number, compressed data), or (0, data) if it is too short or would not shrink."""
         if not self.number or len(data) <= self.threshold:
             return 0, data
         packed = self._compress(data)
@@ -77,7 +79,7 @@ def _package(model: str) -> Any:
 
 
 def decompress(model: int, data: bytes) -> bytes:
-    """Undo compression. Raises ValueError for a broken stream, one that is too long, or a model we do not have."""
+    """Decompress user data. Raises ValueError if it is corrupt or too long, or the model is unavailable."""
     if model == 0:
         return data
     name = _NAMES.get(model, "")

@@ -1,4 +1,4 @@
-"""What the knet transport of one node is told. Times in seconds."""
+"""The settings of the knet transport. Times are in seconds."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ PASSIVE, ACTIVE, ROUND_ROBIN = "passive", "active", "rr"
 
 @dataclass(frozen=True, slots=True)
 class LinkConfig:
-    """One link: our own address on it, and that of every other node that has one."""
+    """The settings of one link, including the local address and each peer's address on it."""
 
     number: int
     local: str
@@ -24,7 +24,7 @@ class LinkConfig:
 
 @dataclass(frozen=True, slots=True)
 class KnetConfig:
-    """`key` is the content of the key file; cipher and digest "none" leave packets in clear."""
+    """One node's knet settings. `key` is the authkey; with cipher and digest "none", packets are unprotected."""
 
     node_id: int
     links: tuple[LinkConfig, ...]
@@ -35,10 +35,10 @@ class KnetConfig:
     compression: str = "none"
     compression_threshold: int = 0
     compression_level: int = 0
-    mtu: int = 0  #: 0 = find it out
+    mtu: int = 0  # 0 = discover automatically
     pmtud_interval: float = 30.0
     block_unlisted: bool = True
 
     def crypto(self) -> tuple[str, str, bytes]:
-        """What has to be equal on all nodes for their packets to be understood."""
+        """Return the cipher, digest and key, which must match on all nodes."""
         return self.cipher, self.digest, self.key

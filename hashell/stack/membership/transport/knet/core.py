@@ -43,21 +43,21 @@ from hashell.stack.membership.transport.knet.link import TRIES, Link, time_bytes
 from hashell.stack.membership.transport.knet.mtu import HEADERS
 from hashell.stack.membership.transport.knet.window import Window
 
-TICK = 0.2  #: seconds between two looks at all links, at most
+TICK = 0.2  # maximum seconds between link checks
 RESYNC = 8191
 _TARGET = slice(9, 13)
 _EVERYBODY = bytes(4)
 
 
 def crypto_of(config: KnetConfig) -> Crypto | None:
-    """The key of a configuration, None for clear packets. Raises KnetError."""
+    """Return the configured Crypto, or None if packets are unprotected. Raises KnetError."""
     if config.digest == "none":
         return None
     return Crypto(config.cipher, config.digest, config.key)
 
 
 class Peer:
-    """Another node."""
+    """The links to another node, and the receive window for its packets."""
 
     __slots__ = ("node", "links", "sources", "window", "active", "turn", "last")
 
@@ -68,10 +68,10 @@ class Peer:
         self.window = Window()
         self.active: list[Link] = []  #: links that carry data now; empty = unreachable
         self.turn = 0
-        self.last = b""  #: what was last sent to this node alone
+        self.last = b""  # the last unicast packet sent to this peer
 
     def has_spare(self, link: Link) -> bool:
-        """Whether another link than this one is up."""
+        """Return whether a link other than `link` is up."""
         return any(other.connected and other is not link for other in self.links.values())
 
 
@@ -107,11 +107,11 @@ class KnetCore:
         self.configure(config)
 
     def configure(self, config: KnetConfig) -> None:
-        """Adopt links and peers; links that stay as they are keep their state. Keys change by `keys`."""
+        """Apply new links and peers. Unchanged links keep their state. Keys are rotated separately, through `keys`."""
         self.config = config
         self.me = config.node_id
         self.step = min([TICK, *(link.ping_interval for link in config.links)])  #: seconds between calls of `tick`
-        #: and of `insist`: all tries fit into half a timeout
+        # seconds between calls of `insist`; all retries fit into half a ping timeout
         self.short_step = min([self.step, *(link.ping_timeout / 2 / TRIES for link in config.links)])
         self.compressor = Compressor(config.compression, config.compression_threshold, config.compression_level)
         self._me_bytes = config.node_id.to_bytes(4, "little")
@@ -137,7 +137,7 @@ class KnetCore:
     # ---------------------------------------------------------------- sending
 
     def send(self, dest: int, data: bytes) -> None:
-        """One totem packet to node `dest`, or to every reachable node for 0; this node itself is the caller's."""
+        """Send a Totem packet to node `dest`, or to all reachable peers for 0. The caller handles local delivery."""
         peers = [p for p in self.peers.values() if p.active] if dest == 0 else self._only(dest)
         if not peers:
             return
@@ -189,7 +189,7 @@ class KnetCore:
                     self._shrunk(link)
 
     def _shrunk(self, link: Link) -> None:
-        """Our own card does not take packets of that size any more: begin small and search again."""
+        """Fall back to the minimum MTU and restart discovery, because the local interface rejected a packet's size."""
         link.path.mtu = 0
         link.path.searching = False
         link.path.last_search = -self.config.pmtud_interval
@@ -209,7 +209,7 @@ class KnetCore:
     # -------------------------------------------------------------- receiving
 
     def received(self, number: int, data: bytes, source: tuple[str, int], now: float) -> None:
-        """A datagram on our socket of link `number`. Raises KnetError, without effect, for what is no good."""
+        """Process a datagram received on link `number`. An invalid one raises KnetError and has no effect."""
         clear = self.keys.open(data) if self.keys.active or self.keys.other else data
         if len(clear) >= DATA_FIELDS.size and clear[0] == VERSION and clear[1] == DATA:
             self._data(clear, len(data), source, now)
@@ -284,7 +284,7 @@ class KnetCore:
     # ------------------------------------------------------------------ links
 
     def tick(self, now: float) -> None:
-        """To be called every `step` seconds, and `insist` after it."""
+        """Send due pings and check the links. Call every `step` seconds, followed by `insist`."""
         for peer in self.peers.values():
             for link in peer.links.values():
                 if now >= link.next_ping:
@@ -294,12 +294,12 @@ class KnetCore:
                     self._watch(peer, link, now)
 
     def insist(self, now: float) -> bool:
-        """Ask again where a link that is up owes an answer. True: to be called again after `short_step` seconds."""
+        """Retry unanswered pings on links that are up. Return True if another call is due in `short_step` seconds."""
         links = (link for peer in self.peers.values() for link in peer.links.values())
         owing = [link for link in links if link.connected and link.unanswered]
         for link in owing:
             peer = self.peers[link.node]
-            if link.is_silent(now, peer.has_spare(link)):  # that has to take over before the token counts as lost
+            if link.is_silent(now, peer.has_spare(link)):  # a spare link must take over before the token times out
                 self._down(peer, link)
             elif link.shun_if_behind(peer.links.values(), now):
                 self._log("info", f"link: host: {peer.node} link: {link.number} loses packets")
@@ -331,7 +331,7 @@ class KnetCore:
             self._search(link, now)
 
     def pause(self, seconds: float) -> None:
-        """This process did not run for a while: the silence was ours, not the links'."""
+        """Extend the pong deadlines after a stall of this process, so that the links are not blamed for it."""
         for peer in self.peers.values():
             for link in peer.links.values():
                 link.last_pong += seconds
@@ -350,7 +350,7 @@ class KnetCore:
         self._choose(peer)
 
     def _choose(self, peer: Peer) -> None:
-        """Which links carry data from now on."""
+        """Select the links that carry data to a peer, according to the link mode."""
         before = peer.active
         up = [link for _, link in sorted(peer.links.items()) if link.connected]
         if self.config.policy in (PASSIVE, ROUND_ROBIN):
@@ -373,11 +373,11 @@ class KnetCore:
     # -------------------------------------------------------------------- MTU
 
     def data_size(self, link: Link) -> int:
-        """The most user data in one packet over this link, in bytes."""
+        """Return the maximum bytes of user data per packet on this link."""
         return self._clear_size(link.path.payload()) - LARGEST_HEADER
 
     def _clear_size(self, payload: int) -> int:
-        """While keys change the packets of either must fit."""
+        """Return the largest plaintext that fits in `payload` bytes, under both keys during a key rotation."""
         keys = [key for key in (self.keys.active, self.keys.other) if key]
         return min((key.clear_size(payload) for key in keys), default=payload)
 
@@ -391,7 +391,7 @@ class KnetCore:
             self.data_mtu = size
 
     def keys_changed(self) -> None:
-        """The overhead of encryption is another one now."""
+        """Recompute the data MTU, because a key change can alter the encryption overhead."""
         self._set_data_mtu()
 
     def _search(self, link: Link, now: float) -> None:
@@ -416,7 +416,7 @@ class KnetCore:
         return node == self.me or (peer is not None and bool(peer.active))
 
     def check_invariants(self) -> None:
-        """Raise AssertionError where the state contradicts itself."""
+        """Raise AssertionError if the link state is inconsistent."""
         assert 0 <= self.seq <= 0xFFFF
         for peer in self.peers.values():
             assert all(link.connected for link in peer.active)

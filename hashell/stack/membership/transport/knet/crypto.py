@@ -23,13 +23,13 @@ CIPHERS = {"aes128": 16, "aes192": 24, "aes256": 32}
 
 
 class Crypto:
-    """Cipher and hash of one ring key. Raises KnetError for names that do not exist."""
+    """Encrypts and authenticates packets with one key. Raises KnetError for an unknown cipher or digest."""
 
     def __init__(self, cipher: str, digest: str, key: bytes) -> None:
         if digest not in HASHES or cipher not in (*CIPHERS, "none"):
             raise KnetError("crypto", f"no such crypto: {cipher} with {digest}")
         self._tag = HASHES[digest]
-        # An HMAC is the hash of a hash, each begun with the key (RFC 2104). This is how they begin.
+        # Precompute the keyed inner and outer hash states of the HMAC (RFC 2104).
         size = hashlib.new(digest).block_size
         padded = (key if len(key) <= size else hashlib.new(digest, key).digest()).ljust(size, b"\0")
         self._inner, self._outer = (hashlib.new(digest, _xor(padded, bytes((pad,)) * size)) for pad in (0x36, 0x5C))
@@ -38,7 +38,7 @@ class Crypto:
             aes = algorithms.AES(key[: CIPHERS[cipher]])
             self._blocks = Cipher(aes, modes.ECB()).decryptor()
             self._chain = Cipher(aes, modes.CBC(bytes(BLOCK))).encryptor()
-            self._last = bytes(BLOCK)  #: of what the chain gave: it goes into the next block
+            self._last = bytes(BLOCK)  # last ciphertext block, which CBC mixes into the next one
 
     def _signature(self, body: bytes) -> bytes:
         inner, outer = self._inner.copy(), self._outer.copy()
@@ -51,7 +51,7 @@ class Crypto:
         body = clear
         if self.encrypts:
             pad = BLOCK - len(clear) % BLOCK
-            # The chain goes on from packet to packet. This block makes it give the salt, from which this packet begins.
+            # The CBC context is reused across packets. This block makes it output the salt, which is this packet's IV.
             start = _xor(self._blocks.update(salt), self._last)
             body = self._chain.update(start + clear + bytes((pad,)) * pad)
             self._last = body[-BLOCK:]
@@ -73,18 +73,18 @@ class Crypto:
         return clear[: -clear[-1]]
 
     def clear_size(self, sealed: int) -> int:
-        """The most clear bytes whose sealed packet has at most `sealed` bytes."""
+        """Return the largest plaintext size whose encrypted and signed packet fits in `sealed` bytes."""
         room = sealed - self._tag
         return (room - SALT) // BLOCK * BLOCK - 1 if self.encrypts else room
 
 
 def _xor(one: bytes, other: bytes) -> bytes:
-    """Of the same length."""
+    """XOR two byte strings of equal length."""
     return (int.from_bytes(one, "little") ^ int.from_bytes(other, "little")).to_bytes(len(one), "little")
 
 
 class KeyRing:
-    """The key that seals and, while keys change, a second one that only opens. `salt()` gives 16 random bytes."""
+    """The key used for sending and, during a key rotation, a second key that is accepted on receipt."""
 
     def __init__(self, active: Crypto | None) -> None:
         self.active = active
@@ -92,7 +92,7 @@ class KeyRing:
         self.clear_allowed = active is None
 
     def open(self, data: bytes) -> bytes:
-        """The clear packet. Raises KnetError."""
+        """Verify and decrypt a packet with either key, or pass it through if plaintext is allowed. Raises KnetError."""
         active, other = self.active, self.other
         try:
             if active is not None:
@@ -109,12 +109,12 @@ class KeyRing:
         return data
 
     def prepare(self, crypto: Crypto | None) -> None:
-        """The configuration changed: open packets of the new kind too, seal as before."""
+        """Start a key rotation: accept the new key too, but keep sending with the old one."""
         self.other = crypto
         self.clear_allowed = self.active is None or crypto is None
 
     def switch(self) -> None:
-        """Seal with the new key from now on; the old one still opens."""
+        """Start sending with the new key, while still accepting the old one."""
         self.active, self.other = self.other, self.active
 
     def finish(self) -> None:

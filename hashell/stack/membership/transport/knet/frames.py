@@ -1,6 +1,6 @@
-"""The packets of libknet, on-wire version 1, in clear (docs/reference/totem.md 4.2).
+"""The plaintext packet formats of libknet, on-wire version 1 (docs/reference/totem.md 4.2).
 
-Multi-byte fields are big-endian, but for the size in path MTU packets.
+Multi-byte fields are big-endian, except for the size in path MTU packets.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ PMTUD_SIZE = struct.Struct("<H")
 
 
 class KnetError(ValueError):
-    """A datagram that is no usable knet packet; `kind` is one word for counting."""
+    """A datagram is not a valid knet packet. `kind` is a category for counting."""
 
     def __init__(self, kind: str, text: str) -> None:
         super().__init__(text)
@@ -32,7 +32,7 @@ class KnetError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Data:
-    """User data or a piece of it: `frag_seq` 0 of 1, or 1 to `frag_num`. compress: 0 none, 1 zlib."""
+    """A data packet. `frag_seq` is 0 if unfragmented, else 1 to `frag_num`. `compress` is the model number, or 0."""
 
     node: int
     seq: int
@@ -61,13 +61,13 @@ class Data:
         )
 
     def user_data(self) -> bytes:
-        """The data of an unfragmented packet, decompressed. Raises KnetError."""
+        """Return the decompressed data of an unfragmented packet. Raises KnetError."""
         return unpacked(self.compress, self.data)
 
 
 @dataclass(frozen=True, slots=True)
 class Ping:
-    """Ping or pong; `time` is opaque to the one who answers. timed: 1 periodic, 0 forced."""
+    """A ping or pong. The responder echoes `time` unchanged. `timed` is 1 for periodic and 0 for forced pings."""
 
     type: int
     node: int
@@ -99,7 +99,7 @@ Frame = Data | Ping | Pmtud
 
 
 def decode(data: bytes) -> Frame:
-    """The packet in clear bytes. Raises KnetError."""
+    """Decode a plaintext knet packet. Raises KnetError."""
     if len(data) < 7:
         raise KnetError("knet-short", f"{len(data)} bytes, too short for knet")
     if data[0] != VERSION:
@@ -126,7 +126,7 @@ def decode(data: bytes) -> Frame:
 
 
 def unpacked(model: int, data: bytes) -> bytes:
-    """User data without its compression. Raises KnetError."""
+    """Decompress user data. Raises KnetError."""
     try:
         return decompress(model, data)
     except ValueError as error:

@@ -1,4 +1,4 @@
-"""What corosync.conf tells the knet transport (docs/reference/totem.md 4.1, 4.4 and 6.2)."""
+"""Loading of the knet settings from corosync.conf (docs/reference/totem.md 4.1, 4.4 and 6.2)."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _PRECISION = 2048
 
 
 def check_knet(conf: Conf, nodes: Sequence[ConfNode]) -> None:
-    """What the knet transport cannot do. Raises HashellError."""
+    """Raise HashellError for node ids, link transports or compression models that are unsupported with knet."""
     errors: list[Diagnostic] = []
     for node in nodes:
         if node.nodeid > MAX_NODE_ID:
@@ -50,7 +50,7 @@ def knet_config(
     token_ms: int,
     key: bytes,
 ) -> KnetConfig:
-    """The transport's configuration; `addresses` has each node's numeric addresses in the order of its links."""
+    """Build the knet settings of node `local`. `addresses` has each node's numeric addresses in link order."""
     check_knet(conf, nodes)
     cipher, digest = crypto_names(conf)
     links = []
@@ -87,7 +87,7 @@ def knet_config(
 
 
 def check_key(key: bytes, place: str) -> bytes:
-    """The key as it is used. Raises ValueError with corosync's words for one that is too short."""
+    """Return the key truncated to MAX_KEY bytes. Raises ValueError, with Corosync's message, if it is too short."""
     if len(key) < MIN_KEY:
         raise ValueError(f"Could only read {len(key) * 8} bits of minimum {MIN_KEY * 8} bits from {place}.")
     return key[:MAX_KEY]

@@ -1,4 +1,4 @@
-"""One link to one other node: is it up, how long does a packet take, how many are lost, how large may they be."""
+"""The state of one knet link to a peer: connectivity, latency, packet loss and MTU."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from hashell.stack.membership.transport.report import LinkCounters
 
 _TIME = struct.Struct("<qq")
 _BACKOFF = 10
-_EASE = 0.2  #: seconds; libknet is seen to be at its configured timeout two seconds after a link came up
+_EASE = 0.2  # seconds per back-off step; libknet reaches its configured timeout 2 s after a link comes up
 _HISTORY = 100
 _SETTLED = 1.0
-_ABSENCE = 10  #: pings in a row that no lossy link loses
+_ABSENCE = 10  # this many consecutive lost pings indicate an outage, not packet loss
 TRIES = 10  #: pings in a row without an answer before a link is down
-_SHUNNED = 10.0  #: seconds for which a link that fell behind another one has to do well, before it gets data again
+_SHUNNED = 10.0  # seconds that a lagging link must stay healthy before it carries data again
 
 
 def time_bytes(now: float) -> bytes:
@@ -31,7 +31,7 @@ def _entry(pings: deque[list[float]], stamp: bytes) -> list[float] | None:
 
 
 class Link:
-    """State of a link. `target` is the other end's (address, port); times are seconds of a steady clock."""
+    """The state of a link. `target` is the peer's (address, port); times are monotonic seconds."""
 
     __slots__ = (
         "node",
@@ -72,7 +72,7 @@ class Link:
         self.path = PathMtu(6 if ":" in target[0] else 4, fixed=mtu)
         self.counters = LinkCounters()
         self._history: deque[list[float]] = deque(maxlen=_HISTORY)
-        #: Pings that were sent out of turn. They come in heaps when a link is at its worst, so they measure nothing.
+        # Retried pings. They cluster when a link is at its worst, so the statistics exclude them.
         self._repeats: deque[list[float]] = deque(maxlen=_HISTORY)
 
     @property
@@ -83,28 +83,29 @@ class Link:
         return self.config.ping_timeout * backoff + 2 * self.counters.latency
 
     def is_silent(self, now: float, spare: bool) -> bool:
-        """Whether it has not answered for too long, though it was asked again and again.
+        """Return whether the pong timeout has expired and all retries went unanswered.
 
-        One that has just come up gets more time, but not while a `spare` one could carry what it swallows."""
+        A link that has just come up gets more time, unless a `spare` link could take over.
+        """
         timeout = self._timeout(1) if spare else self.pong_timeout
         return now - self.last_pong > timeout and self.unanswered >= TRIES
 
     def shun_if_behind(self, others: Iterable[Link], now: float) -> bool:
-        """True when it is shunned from now on, for owing many answers that another link to the same node has given."""
+        """Avoid this link if it misses pongs while another link to the peer answers. Return True if newly avoided."""
         if self.unanswered < TRIES // 2 or not any(o.connected and o.last_pong > self.asked_at for o in others):
             return False
         before, self.shunned_until = self.shunned_until, now + _SHUNNED
         return before is None
 
     def forgive(self, now: float) -> bool:
-        """True when it is no longer shunned from now on."""
+        """Stop avoiding this link once its penalty has expired. Return True if that happened now."""
         if self.shunned_until is None or now < self.shunned_until:
             return False
         self.shunned_until = None
         return True
 
     def is_overdue(self, now: float) -> bool:
-        """Whether a pong should have come by now, and it is worth asking again."""
+        """Return whether a pong is overdue and retries remain."""
         return 0 < self.unanswered < TRIES and now - self.asked_at > 2 * self.counters.latency
 
     def note_ping(self, now: float, repeated: bool) -> None:
@@ -115,7 +116,7 @@ class Link:
         self.unanswered += 1
 
     def note_pong(self, stamp: bytes, now: float) -> bool:
-        """A pong with the time we sent. False for one that is too late or was never asked for."""
+        """Record a pong that echoes `stamp`. Return False if it is late, duplicated or unsolicited."""
         seconds, nanoseconds = _TIME.unpack(stamp)
         regular = _entry(self._history, stamp)
         entry = regular or _entry(self._repeats, stamp)
@@ -142,7 +143,7 @@ class Link:
         seen.trips.note(took, now)
 
     def loss(self, now: float) -> float:
-        """The part of the last pings, 0 to 1, that got no reply, without a time in which the other was off."""
+        """Return the fraction of recent pings that got no reply, excluding past outages of the peer."""
         settled = [entry for entry in self._history if now - entry[0] > max(_SETTLED, 4 * self.counters.latency)]
         runs = [(answered, len([*run])) for answered, run in groupby(bool(entry[1]) for entry in settled)]
         if self.connected:
@@ -166,7 +167,7 @@ class Link:
         self.backoff = _BACKOFF
 
     def ease(self, now: float) -> None:
-        """A link that stays up is judged more strictly with each look at it."""
+        """Gradually reduce the pong timeout to its configured value while the link stays up."""
         while self.backoff > 1 and now - self.backoff_at >= _EASE:
             self.backoff -= 1
             self.backoff_at += _EASE

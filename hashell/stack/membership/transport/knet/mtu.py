@@ -1,7 +1,7 @@
-"""Discovery of the largest packet that a path carries: a search by halves (docs/reference/totem.md 4.4).
+"""Path MTU discovery by binary search (docs/reference/totem.md 4.4).
 
-A probe is a packet of the size in question that must not be fragmented. The local network stack refuses what is too
-large for its own card at once; what is lost further on is noticed when no reply comes.
+A probe is a packet of the candidate size that must not be fragmented. The kernel immediately rejects one that is too
+large for the local interface; a loss further along the path shows as a missing reply.
 """
 
 from __future__ import annotations
@@ -10,14 +10,14 @@ from dataclasses import dataclass, field
 
 MINIMUM = {4: 576, 6: 1280}
 HEADERS = {4: 28, 6: 48}  #: IP and UDP
-_GUESS_HEADERS = {4: 68, 6: 48}  #: before anything is known IPv4 may have options
+_GUESS_HEADERS = {4: 68, 6: 48}  # until the MTU is known, leave room for IPv4 options
 LARGEST = 65535
 TRIES = 2
 
 
 @dataclass(slots=True)
 class PathMtu:
-    """Sizes are those of whole IP packets, in bytes. `mtu` is 0 until the first search has ended."""
+    """The MTU search of one link. Sizes are bytes of whole IP packets; `mtu` is 0 until the first search ends."""
 
     family: int = 4
     fixed: int = 0  #: a configured MTU that needs no search
@@ -33,16 +33,16 @@ class PathMtu:
 
     @property
     def usable(self) -> int:
-        """The size to work with now."""
+        """The MTU in effect: configured, discovered, or else the protocol's minimum."""
         return self.fixed or self.mtu or MINIMUM[self.family]
 
     def payload(self) -> int:
-        """UDP payload of a packet of the usable size."""
+        """Return the largest UDP payload at the current MTU."""
         known = self.fixed or self.mtu
         return known - HEADERS[self.family] if known else MINIMUM[self.family] - _GUESS_HEADERS[self.family]
 
     def begin(self, now: float) -> None:
-        """Search, beginning with what was found last time."""
+        """Start a search at the previously discovered MTU."""
         if self.fixed:
             return
         self.searching = True
@@ -52,12 +52,12 @@ class PathMtu:
         self._choose()
 
     def refused(self) -> None:
-        """The probe is too large for our own card."""
+        """Record that the probe was too large for the local interface, and pick the next size."""
         self._bad = self.probe
         self._choose()
 
     def lost(self) -> bool:
-        """No reply came. True if the path carries nothing at all, which makes it unusable."""
+        """Record an unanswered probe. Return True if even the minimum size fails, so that the path is unusable."""
         self.tries += 1
         if self.tries < TRIES:
             return False
@@ -70,7 +70,7 @@ class PathMtu:
         return False
 
     def reply(self, size: int) -> bool:
-        """A probe came through. False if it is not the one that is waited for."""
+        """Record a probe's reply. Return False if it does not match the outstanding probe."""
         if not self.searching or size != self.probe:
             return False
         self._good = size

@@ -1,4 +1,4 @@
-"""The sockets of the knet transport: one for each of our own link addresses, every packet goes out from its port."""
+"""Socket I/O for the knet transport, with one UDP socket per link for both sending and receiving."""
 
 from __future__ import annotations
 
@@ -25,8 +25,11 @@ log = logging.getLogger(__name__)
 
 
 class KnetTransport:
-    """`deliver(data, address)` gets totem packets, `garbage(kind, address, text)` what was no good;
-    `link_changed(node, link number, up)` is called from the loop."""
+    """Runs a KnetCore on UDP sockets.
+
+    `deliver(data, address)` receives Totem packets, and `garbage(kind, address, text)` reports rejected ones.
+    `link_changed(node, link number, up)` is called from the event loop.
+    """
 
     def __init__(
         self,
@@ -81,9 +84,9 @@ class KnetTransport:
         sock.close()
 
     def reconfigure(self, config: KnetConfig) -> bool:
-        """Adopt links, peers and constants; True if the key is another one, which then waits for `switch_key`.
+        """Apply new links, peers and settings. Return True if the key changed; `switch_key` then activates it.
 
-        Raises HashellError when a new link's address cannot be used; the others have been adopted then.
+        Raises HashellError if a new link's address cannot be bound, leaving the changes made so far in place.
         """
         before = self.core.config
         self.core.configure(config)
@@ -102,18 +105,18 @@ class KnetTransport:
         return True
 
     def switch_key(self) -> None:
-        """Send with the new key; the old one is still understood."""
+        """Start sending with the new key, while still accepting the old one."""
         self.core.keys.switch()
 
     def forget_key(self) -> None:
-        """Every node has switched: the old key is void."""
+        """Discard the old key once every node has switched."""
         self.core.keys.finish()
         self.core.keys_changed()
 
     # ---------------------------------------------------------------- packets
 
     def send(self, dest: int, data: bytes) -> None:
-        """Send to node `dest`, or to every node for 0; what goes to ourselves comes back by the loop."""
+        """Send to node `dest`, or to all nodes for 0. Packets for the local node go through the event loop."""
         if self._loop is None or not self._sockets:
             return
         if dest != self.local:
@@ -122,7 +125,7 @@ class KnetTransport:
             self._loop.call_soon(self._loopback, data)
 
     def flush(self) -> int:
-        """Throw away what waits in the sockets; how many datagrams that were."""
+        """Discard all pending datagrams and return their number."""
         return sum(drain(sock) for sock in self._sockets.values())
 
     def _loopback(self, data: bytes) -> None:
@@ -171,7 +174,7 @@ class KnetTransport:
             self._ticker = self._loop.call_at(due, self._tick)
 
     def _changed(self, link: Link) -> None:
-        # The core is in the middle of its work: whoever is told may want to send.
+        # Deferred, because the callback may send and the core is not re-entrant.
         assert self._loop is not None
         self._loop.call_soon(self._link_changed, link.node, link.number, link.connected)
 
@@ -181,7 +184,7 @@ class KnetTransport:
     # ---------------------------------------------------------------- reports
 
     def links(self, node: int) -> list[LinkReport]:
-        """The links to a node, this one's own loopback included; [] for a node we do not know."""
+        """Return the status of each link to a node, which may be the local one, or [] if it is unknown."""
         assert self._loop is not None
         now = self._loop.time()
         if node == self.local:

@@ -1,4 +1,4 @@
-"""What one node has sent us: duplicates are found, fragments put together (docs/reference/totem.md 4.5)."""
+"""Duplicate detection and fragment reassembly for one peer's packets (docs/reference/totem.md 4.5)."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ LONGEST = 65536  #: bytes of a whole message
 
 
 class Window:
-    """Sequence numbers (16 bit) of one sender's messages, and the messages of which only pieces are here."""
+    """A sliding window over one sender's 16-bit sequence numbers, with its incomplete messages."""
 
     __slots__ = ("_seen", "_head", "_started", "_pieces", "_untimed", "_data_since_untimed")
 
@@ -22,14 +22,14 @@ class Window:
         self._data_since_untimed = False
 
     def reset(self, seq: int = 0) -> None:
-        """Whatever was seen is forgotten: the sender began anew, or its links were all down."""
+        """Clear the window, after the sender restarted or all its links went down."""
         self._seen = bytearray(WINDOW)
         self._head = seq
         self._started = False
         self._pieces.clear()
 
     def is_new(self, seq: int) -> bool:
-        """Was `seq` not seen yet? Moves the window on to it."""
+        """Advance the window to `seq` and return whether that message has not been seen yet."""
         self._data_since_untimed = True
         if not self._started:
             self._started = True
@@ -51,11 +51,11 @@ class Window:
         return True
 
     def mark(self, seq: int) -> None:
-        """The message is complete: further copies are duplicates."""
+        """Mark a message as complete, so that further copies count as duplicates."""
         self._seen[seq % WINDOW] = 1
 
     def piece(self, seq: int, number: int, total: int, data: bytes) -> bytes | None:
-        """Keep fragment `number` (from 1) of `total`; the whole message when this was the last one missing."""
+        """Store fragment `number` (from 1) of `total`, and return the whole message once it is complete."""
         pieces = self._pieces.setdefault(seq, {})
         pieces[number] = data
         if sum(map(len, pieces.values())) > LONGEST:
@@ -71,7 +71,7 @@ class Window:
         return b"".join(pieces[n] for n in range(1, total + 1))
 
     def ping(self, seq: int, timed: bool) -> None:
-        """A ping tells where the sender is: at 0 it has just started; forced pings resynchronise."""
+        """Resynchronise from a ping's sequence number. In a periodic ping, 0 means that the sender restarted."""
         if timed:
             if seq == 0 and self._started:
                 self.reset()

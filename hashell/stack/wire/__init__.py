@@ -1,1 +1,1 @@
-"""What goes over the wire: local IPC, the messages of each daemon with their clients, and the link between nodes."""
+"""Wire protocols: local IPC, each daemon's client messages, and messaging between nodes."""

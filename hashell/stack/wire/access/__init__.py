@@ -1,1 +1,1 @@
-"""Who may do what: the table of all requests, and what access rules of the CIB have to do with it."""
+"""Authorization of client requests to the daemons, by a permission table and the CIB's ACLs."""

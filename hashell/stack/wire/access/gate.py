@@ -1,4 +1,4 @@
-"""The gate before a daemon's requests: it asks the table of who may do what, and access rules where they decide."""
+"""The authorization check that runs before a daemon handles a request: the access table, then ACLs."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from hashell.stack.wire.access import verdicts as access
 from hashell.stack.wire.access.table import line
 from hashell.stack.wire.access.verdicts import Verdict
 
-#: Whether access rules let a user write all these places.
+# Returns whether the ACLs let a user write to all the given CIB paths.
 Permit = Callable[[str, Sequence[Place]], Awaitable[bool]]
 
 
 class Gate:
-    """Judges the requests of one daemon, by its name in the table. `node()` is the name of the node we are on."""
+    """Authorizes requests to the daemon named `daemon` in the access table. `node()` returns the local node's name."""
 
     def __init__(self, daemon: str, permit: Permit | None = None, node: Callable[[], str] = lambda: "") -> None:
         self._daemon = daemon
@@ -24,13 +24,13 @@ class Gate:
         self._node = node
 
     def judge(self, element: etree._Element, *, privileged: bool) -> Verdict:
-        """What the table says; with ASK it takes a look at the CIB. What no client may say is taken out."""
+        """Strip daemon-only attributes from a request and return the table's verdict. ASK requires an ACL check."""
         access.take_out(self._daemon, element)
         known = line(self._daemon, access.name_of(self._daemon, element))
         return access.judge(known, privileged=privileged)
 
     async def ask(self, user: str, element: etree._Element) -> Verdict:
-        """What access rules say of a request for which the table asks them."""
+        """Check the CIB's ACLs for a request whose verdict was ASK, and return GRANTED or DENIED."""
         wanted = access.places(self._daemon, element, self._node())
         allowed = not wanted or (self._permit is not None and await self._permit(user, wanted))
         return Verdict.GRANTED if allowed else Verdict.DENIED

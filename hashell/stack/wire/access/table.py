@@ -1,4 +1,4 @@
-"""The table of who may do what: every request of every daemon. `verdicts.py` says what the lines mean. Pure."""
+"""The access table: the permission required for each request of each daemon. `verdicts.py` evaluates it."""
 
 from __future__ import annotations
 
@@ -210,5 +210,5 @@ _BY_NAME: Final = {service: {found.name: found for found in lines} for service, 
 
 
 def line(service: str, name: str) -> Line | None:
-    """The line of a request; None for one that nobody has thought of."""
+    """Return the access table's entry for a request, or None if it is not listed."""
     return _BY_NAME[service].get(name)

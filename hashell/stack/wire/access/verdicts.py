@@ -1,11 +1,11 @@
-"""Who may do what: the rules by which each request of each daemon is carried out or refused. Pure.
+"""The rules that grant or deny each request to a daemon (no I/O).
 
-`table.py` has the requests; `PacemakerServer` and the ring's services ask here before a daemon sees one, and a
-request that is not in the table is refused. docs/reference/permissions.md is made from the same table.
+`table.py` lists the requests. `PacemakerServer` and the Corosync services check every request here first, and refuse
+any that is not listed. docs/reference/permissions.md is generated from the same table.
 
-Access rules (ACLs) of the CIB bind who is neither root nor the cluster's own user. The CIB manager keeps them for what
-is written through it. Other daemons act in the CIB with rights of their own, so they ask first whether the user might
-change the place that the request is about: `places` says which.
+The CIB's ACLs apply to all users except root and the cluster user. The CIB manager enforces them for its own clients.
+Other daemons write to the CIB with their own privileges, so they first check that the user may write to the affected
+paths, which `places` returns.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from hashell.model.values import integer_of
 
 
 class Who(Enum):
-    """For whom a request is carried out."""
+    """The users who are allowed to send a request."""
 
     MEMBERS = "root, hacluster and every member of haclient"
     RULES = "the same, but of those whom access rules bind only who may write the place that it is about"
@@ -34,14 +34,17 @@ class Who(Enum):
 
 class Verdict(Enum):
     GRANTED = 0
-    ASK = 1  #: access rules decide, if they bind the user
+    ASK = 1  # ACLs decide, if they apply to the user
     DENIED = 2
     UNKNOWN = 3  #: not in the table
 
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """One request. `original` is for whom Corosync or Pacemaker carries it out where that differs, and `why` ours."""
+    """The access table's entry for one request.
+
+    If Corosync or Pacemaker allows different users, `original` names them and `why` explains the difference.
+    """
 
     name: str
     who: Who
@@ -50,16 +53,16 @@ class Line:
     why: str = ""
 
 
-#: Subsystems of the controllers; whoever else sends an envelope is a client of one of them
-#: (docs/reference/daemons.md 1.4).
+# Cluster subsystem names. Any other sender of an envelope is a client (docs/reference/daemons.md 1.4).
 _SUBSYSTEMS = ("", "crmd", "dc", "tengine", "pengine", "lrmd", "attrd", "cib", "stonith-ng", "pacemakerd")  # fmt: skip
-#: Actions of a fence agent that only look.
+# Read-only fence agent actions.
 _LOOKING = ("monitor", "status", "list", "list-status", "metadata", "validate-all")
-#: Attributes by which daemons tell each other about themselves.
+# Node attributes reserved for communication between daemons.
 RESERVED = SHUTDOWN, PROTOCOL = "shutdown", "#attrd-protocol"
 INSTANCE = "instance_attributes"
 _CLEANUP, _NODEID = 1 << 19, 512
-#: What clients say in messages that are passed on to peers as they are. Everything else a peer would take for ours.
+# The XML attributes that clients may set in messages relayed unchanged to peers. A peer would trust any other attribute
+# as coming from this daemon.
 _SAID = {
     "cib": re.compile(r"t|cib_(op|host|section|user|clientname|callid|callopt|notify_type|notify_activate)"),
     "attrd": re.compile(r"t|src|task|reap|attr_(?!writer$|version$)\w+"),
@@ -67,7 +70,7 @@ _SAID = {
 
 
 def judge(line: Line | None, *, privileged: bool, admitted: bool = False) -> Verdict:
-    """What is known without a look at the CIB. `privileged`: root or the cluster's own user."""
+    """Return the verdict for a table entry, without consulting ACLs. `privileged` means root or the cluster user."""
     if line is None:
         return Verdict.UNKNOWN
     if line.who is Who.DAEMONS:
@@ -78,7 +81,7 @@ def judge(line: Line | None, *, privileged: bool, admitted: bool = False) -> Ver
 
 
 def name_of(service: str, element: etree._Element) -> str:
-    """The name under which a request to one of Pacemaker's daemons stands in the table."""
+    """Return the access table's name for a request to one of Pacemaker's daemons."""
     get = element.get
     if service == "cib":
         return get("cib_op") or ""
@@ -109,7 +112,7 @@ def _fencer_name(element: etree._Element) -> str:
 
 
 def take_out(service: str, element: etree._Element) -> None:
-    """Remove from a client's message what only daemons say to each other."""
+    """Remove the attributes that only daemons may set from a client's message."""
     said = _SAID.get(service)
     if said is None:
         return
@@ -119,7 +122,7 @@ def take_out(service: str, element: etree._Element) -> None:
 
 
 def of_a_client(message: etree._Element) -> bool:
-    """Whether an envelope of another controller is the request of one of its clients."""
+    """Return whether an envelope from another controller is a relayed client request."""
     return message.get("subt") != "response" and message.get("crm_sys_from", "") not in _SUBSYSTEMS
 
 
@@ -127,7 +130,7 @@ def of_a_client(message: etree._Element) -> bool:
 
 
 def places(service: str, element: etree._Element, node: str) -> list[Place]:
-    """The places of the CIB that the user of a request must be allowed to write; `node` is the one we are on."""
+    """Return the CIB paths to which a request needs write access. `node` is the local node's name."""
     if service == "attrd":
         task = element.get("task")
         if task == "clear-failure":
@@ -141,7 +144,7 @@ def places(service: str, element: etree._Element, node: str) -> list[Place]:
         return list(_of_controller(element, node))
     if service == "stonith-ng":
         return list(_of_fencer(element))
-    # The CIB manager judges by itself what a request would change.
+    # The CIB manager checks ACLs itself, against the changes that a request would make.
     return [()] if element.get("cib_op") in ("cib_sync", "cib_sync_one") else []
 
 
@@ -150,22 +153,25 @@ def _state(node: str | None, key: str = "uname") -> Place:
 
 
 def _history(node: str | None, resource: str | None) -> Place:
-    """The history of a resource on a node; of all with None."""
+    """Return the CIB path of a resource's history on a node. None means all nodes or all resources."""
     if resource is None:
         return (*_state(node), Step("lrm"))
     return (*_state(node), Step("lrm"), Step("lrm_resources"), Step("lrm_resource", "id", resource))
 
 
 def _listed(element: etree._Element, *names: str) -> Place:
-    """The entry of the node that an element names, by the first of its attributes that says something."""
+    """Return the CIB path of the node entry identified by the first non-empty attribute in `names`."""
     name = next((name for name in names if element.get(name)), names[0])
     step = Step("node", "id" if name.endswith("id") else "uname", element.get(name) or None)
     return Step("configuration"), Step("nodes"), step
 
 
 def _of_attribute(element: etree._Element, part: etree._Element, node: str) -> Place:
-    """Where an update writes. Said without a node it is for this one, with an empty one for all; a pattern is for any
-    attribute, whatever name stands beside it."""
+    """Return the CIB path that a node attribute update writes.
+
+    A missing host means the local node, and an empty one all nodes. A pattern counts as any attribute, even if a name
+    is given too.
+    """
     pattern, name, host = (part.get(key, element.get(key)) for key in ("attr_regex", "attr_name", "attr_host"))
     if pattern:
         name = None
@@ -175,7 +181,10 @@ def _of_attribute(element: etree._Element, part: etree._Element, node: str) -> P
 
 
 def _of_controller(message: etree._Element, node: str) -> Iterator[Place]:
-    """A controller deletes what the message names, and makes everything else on the node where it runs."""
+    """Yield the CIB paths that a controller request affects.
+
+    A deletion applies to the node named in the message; other actions apply to the node that executes them.
+    """
     task, wrapper = message.get("crm_task"), message.find("crm_xml")
     data = wrapper[0] if wrapper is not None and len(wrapper) else None
     there, named = message.get("crm_host_to"), data.get("on_node") if data is not None else None
@@ -186,7 +195,7 @@ def _of_controller(message: etree._Element, node: str) -> Iterator[Place]:
             yield _history(name, None)
     else:
         target = data.find("primitive") if data is not None else None
-        # What is sent to the DC is done where that is, whichever node the message names.
+        # A request to the DC runs on the DC's node, whichever node the message names.
         here = None if message.get("crm_sys_to") == "dc" else there or node
         host = (task == "lrm_delete" and named) or here
         yield _history(host, (target.get("id") or None) if target is not None else None)

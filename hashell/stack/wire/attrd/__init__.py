@@ -1,1 +1,1 @@
-"""Both ends of the attribute manager's protocol."""
+"""The attribute manager's IPC messages and client."""

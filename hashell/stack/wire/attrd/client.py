@@ -1,4 +1,4 @@
-"""Client of the attribute manager (`attrd`; docs/reference/ipc.md 3.4): ours or the original's."""
+"""A client for hashell's or Pacemaker's attribute manager (`attrd`; docs/reference/ipc.md 3.4)."""
 
 from __future__ import annotations
 
@@ -16,11 +16,10 @@ from hashell.stack.wire.pacemaker.client import Denied, PacemakerClient
 
 
 class AttrdClient:
-    """One connection to the attribute manager of this node. `node` None means this node, unless said otherwise.
+    """A connection to the local attribute manager. Unless noted, a `node` of None means the local node.
 
-    Requests connect by themselves when there is no connection, and are carried out in the order of the calls. All
-    raise IpcError when the manager cannot be reached or refuses, Denied when it does not do that for this user, and
-    TimeoutError after `timeout` seconds.
+    Requests connect on demand and run in call order. They raise IpcError if the manager is unreachable or rejects them,
+    Denied if the user lacks permission, and TimeoutError after `timeout` seconds.
     """
 
     def __init__(
@@ -38,9 +37,9 @@ class AttrdClient:
         return self._ipc is not None and self._ipc.connected
 
     async def connect(self, wait: float = 0.0, patience: float | None = None) -> None:
-        """Connect, waiting up to `wait` seconds for the manager to serve. Raises IpcError.
+        """Connect, waiting up to `wait` seconds for the manager to start listening.
 
-        TimeoutError when it does not accept us in `patience` seconds.
+        Raises IpcError, or TimeoutError if the connection is not accepted within `patience` seconds.
         """
         if self.connected:
             return
@@ -69,10 +68,10 @@ class AttrdClient:
         pattern: bool = False,
         sync: str | None = None,
     ) -> None:
-        """Set an attribute; `value` None removes it, `value++` and `value+=N` count.
+        """Set a node attribute. A `value` of None removes it; `value++` and `value+=N` increment it.
 
-        `dampen` (such as `5s`) sets the dampening together with the value. With `pattern` the name is an extended
-        regular expression for existing attributes. `sync` (`local` or `cluster`) waits for the value to be there.
+        `dampen` (such as `5s`) also sets the dampening. With `pattern`, the name is an extended regular expression for
+        existing attributes. `sync` (`local` or `cluster`) waits until the value is applied there.
         """
         await self._acknowledged(
             request(
@@ -109,13 +108,13 @@ class AttrdClient:
         await self._acknowledged(element)
 
     async def set_dampening(self, name: str, dampen: str, node: str | None = None) -> None:
-        """Change how long an existing attribute must be quiet before it is written."""
+        """Set the delay before changes to an existing attribute are written to the CIB."""
         await self._acknowledged(
             request("update-delay", self.name, attr_name=name, attr_dampening=dampen, attr_host=node)
         )
 
     async def query(self, name: str, node: str | None = None) -> dict[str, str | None] | None:
-        """Values by node, of one node or all; None when there is no such attribute."""
+        """Return an attribute's values by node, for one node or all, or None if it does not exist."""
         return read_query_reply(await self._request(request("query", self.name, attr_name=name, attr_host=node)))
 
     async def clear_failures(
@@ -144,11 +143,11 @@ class AttrdClient:
         )
 
     async def remove_node(self, node: str) -> None:
-        """Forget all values of a node that is gone."""
+        """Remove all attribute values of a node that has left the cluster."""
         await self._acknowledged(request("peer-remove", self.name, reap="true", attr_host=node))
 
     async def refresh(self, node: str | None = None) -> None:
-        """Have all attributes written into the CIB again; with the name of this node, also if another one writes."""
+        """Rewrite all attributes to the CIB. Naming the local node forces this even if it is not the elected writer."""
         await self._acknowledged(request("refresh", self.name, attr_host=node))
 
     async def _acknowledged(self, element: etree._Element) -> None:

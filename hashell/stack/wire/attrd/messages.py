@@ -1,4 +1,4 @@
-"""What clients and the attribute manager say to each other (docs/reference/ipc.md 3.4)."""
+"""Messages between the attribute manager and its clients (docs/reference/ipc.md 3.4)."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ from collections.abc import Iterable
 
 from lxml import etree
 
-#: What we speak, told with each acknowledgement and to the peers.
+# The protocol version, sent in each acknowledgement and to peers.
 PROTOCOL = "7"
 FEATURE_SET_ATTRIBUTE = "#feature-set"  #: the attribute that a controller sets whenever its node joins
 
 
 def request(task: str, source: str, **attributes: str | None) -> etree._Element:
-    """A client's request; attributes that are None are left out."""
+    """Build a client request, omitting attributes that are None."""
     element = etree.Element("create_attrd_op", t="attrd", src=source, task=task)
     set_all(element, attributes)
     return element
@@ -25,7 +25,7 @@ def set_all(element: etree._Element, attributes: dict[str, str | None]) -> None:
 
 
 def query_reply(name: str | None, values: Iterable[tuple[str, str | None]]) -> etree._Element:
-    """The answer to a query: the values by node; `name` is None when there is no such attribute."""
+    """Build a query reply from (node, value) pairs. `name` is None if the attribute does not exist."""
     element = etree.Element("build_query_reply", t="attrd", subt="query", attr_version=PROTOCOL)
     if name is not None:
         element.set("attr_name", name)
@@ -35,7 +35,7 @@ def query_reply(name: str | None, values: Iterable[tuple[str, str | None]]) -> e
 
 
 def read_query_reply(element: etree._Element) -> dict[str, str | None] | None:
-    """Values by node; None when there is no such attribute."""
+    """Parse a query reply into values by node, or return None if the attribute does not exist."""
     if element.get("attr_name") is None:
         return None
     return {node.get("attr_host", ""): node.get("attr_value") for node in element.iterchildren("node")}

@@ -1,1 +1,1 @@
-"""Both ends of the CIB manager's protocol."""
+"""The CIB manager's IPC messages and client."""

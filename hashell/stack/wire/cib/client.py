@@ -27,7 +27,7 @@ log = logging.getLogger(__name__)
 
 
 class CibError(Exception):
-    """The CIB manager refused a call. `rc` is its negative code, `output` what came with it."""
+    """The CIB manager rejected a call. `rc` is the negative error code, and `output` any XML in the reply."""
 
     def __init__(self, op: str, rc: int, output: etree._Element | None = None, caveat: str = "") -> None:
         super().__init__(f"{op}: {rc_text(rc)} ({rc})" + (f"; the change is in effect ({caveat})" if caveat else ""))
@@ -36,7 +36,7 @@ class CibError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class CibReply:
-    """The answer to a call; `output` is None when there was none."""
+    """The CIB manager's reply to a call. `output` is None if the reply has no data."""
 
     rc: int
     output: etree._Element | None = None
@@ -48,12 +48,12 @@ OnReply = Callable[[CibReply], None]
 
 
 class CibClient:
-    """One connection to the CIB manager of this node.
+    """A connection to the local CIB manager.
 
-    `on_diff(notification)` is called for each `cib_diff_notify` after the local copy `cib` follows it, and with None
-    after the copy had to be read anew; `on_lost()` once when the manager goes away. Calls that are waited for raise
-    CibError for a code other than 0, IpcError when the connection is gone, TimeoutError after CALL_TIMEOUT.
-    `on_caveat(reply)` takes the replies for changes that are in effect but may be lost; these then do not raise.
+    `on_diff(notification)` is called after each `cib_diff_notify` is applied to the local copy `cib`, and with None
+    after a full reload. `on_lost()` is called once if the manager disconnects. Awaited calls raise CibError for a
+    non-zero code, IpcError if the connection is lost, and TimeoutError after CALL_TIMEOUT. `on_caveat(reply)` receives
+    the replies for changes that are in effect but may be lost; these then do not raise.
     """
 
     def __init__(
@@ -83,10 +83,10 @@ class CibClient:
     # -- connecting ------------------------------------------------------------------------------------------
 
     async def connect(self, wait: float = 0.0, *, subscribe: bool | None = None, patience: float | None = None) -> None:
-        """Connect and register, waiting up to `wait` seconds for the manager to serve. Raises IpcError.
+        """Connect and register, waiting up to `wait` seconds for the manager to start listening.
 
-        `subscribe` follows the CIB from the start; by default it does when there is an `on_diff`. TimeoutError when
-        the manager does not accept us in `patience` seconds, or does not answer.
+        `subscribe` keeps a local copy of the CIB, and is the default if `on_diff` is set. Raises IpcError, or
+        TimeoutError if the manager does not accept the connection within `patience` seconds or does not reply.
         """
         await self._ipc.connect(wait, patience)
         try:
@@ -104,7 +104,7 @@ class CibClient:
             raise IpcError(errno.EPROTO, "the CIB manager did not register us")
 
     async def subscribe(self) -> etree._Element:
-        """Read the whole CIB into `cib` and follow it; returns it."""
+        """Subscribe to changes, load the whole CIB into `cib` and return it."""
         ack = await self._ipc.request(subscription())
         if ack.get("status") != "0":
             raise IpcError(errno.EPROTO, "the CIB manager refused the subscription")
@@ -130,7 +130,7 @@ class CibClient:
         host: str | None = None,
         user: str | None = None,
     ) -> etree._Element | None:
-        """One operation with its answer. `data` is copied. Returns the output, None when there is none."""
+        """Run a CIB operation and return its output, if any. `data` is copied."""
         answer: asyncio.Future[CibReply] = asyncio.get_running_loop().create_future()
 
         def done(reply: CibReply) -> None:
@@ -162,9 +162,9 @@ class CibClient:
         user: str | None = None,
         on_reply: OnReply | None = None,
     ) -> int:
-        """Send an operation without waiting; returns its call id. Raises IpcError.
+        """Send an operation without waiting, and return its call id. Raises IpcError.
 
-        `on_reply` gets the answer, or code -107 when the connection is lost first; without it none is asked for.
+        `on_reply` receives the reply, or -ENOTCONN if the connection is lost first. Without it, no reply is requested.
         """
         call_id = next(self._calls)
         if on_reply is None:
@@ -180,7 +180,10 @@ class CibClient:
         return call_id
 
     async def query(self, section: str | None = None, xpath: str | None = None, options: int = 0) -> etree._Element:
-        """The whole CIB, one section, or what an XPath finds (several in an `<xpath-query>`). -6 for nothing."""
+        """Return the whole CIB, a section, or the matches of an XPath (wrapped in `<xpath-query>` if several).
+
+        Raises CibError with -ENXIO if nothing matches.
+        """
         if xpath is not None:
             section, options = xpath, options | CallOption.XPATH
         output = await self.call("cib_query", section=section, options=options)
@@ -198,7 +201,7 @@ class CibClient:
         await self.call("cib_delete", section=section, data=data, options=options)
 
     async def delete_xpath(self, xpath: str, options: int = 0) -> None:
-        """Delete the first match, or all with CallOption.MULTIPLE; success also when there is none."""
+        """Delete the first match, or all with CallOption.MULTIPLE. Finding no match is not an error."""
         await self.call("cib_delete", section=xpath, options=options | CallOption.XPATH)
 
     async def replace(self, section: str | None, data: etree._Element, options: int = 0) -> None:
@@ -208,7 +211,7 @@ class CibClient:
         await self.call("cib_apply_diff", data=patch, options=options)
 
     async def commit(self, commands: Sequence[etree._Element], options: int = 0, user: str | None = None) -> None:
-        """All the commands (made by `command` with CallOption.TRANSACTION) or none."""
+        """Apply the commands atomically. Build them with `command` and CallOption.TRANSACTION."""
         await self.call("cib_commit_transact", data=transaction(commands), options=options, user=user)
 
     # -- following -------------------------------------------------------------------------------------------
@@ -267,6 +270,6 @@ class CibClient:
 
 
 def _leads_beyond(patch: etree._Element, version: CibVersion) -> bool:
-    """True when the patch ends at a newer version than ours: we have missed something, not seen it already."""
+    """Return whether the patch's target is newer than `version`, which indicates a missed update, not a duplicate."""
     target = patch.find("version/target")
     return target is not None and CibVersion.of(target) > version

@@ -1,5 +1,7 @@
-"""The messages of the CIB manager: commands of clients, what it answers and tells them, and what managers say to each
-other (docs/reference/ipc.md 3.2; docs/reference/daemons.md 2.3, 2.6, 2.7)."""
+"""The CIB manager's messages: client commands, replies, notifications and peer messages.
+
+See docs/reference/ipc.md 3.2 and docs/reference/daemons.md 2.3, 2.6, 2.7.
+"""
 
 from __future__ import annotations
 
@@ -11,13 +13,13 @@ from hashell.model.digest import digest_v2
 from hashell.model.document import CallOption, copy_tree, shallow
 from hashell.model.version import FEATURE_SET, CibVersion
 
-#: The event that nodes have left the ring; the original has none like it.
+# The notification that nodes have left the membership; a hashell extension.
 LEFT = "cib_left_notify"
-#: The number of a ping by which a manager greets a peer; those of the primary begin with 1.
+# The ping id that marks a greeting to a new peer. The primary's ping ids start at 1.
 GREETING = "0"
-#: The attribute of a patch that only makes the CIB newer: which peer is to take it then.
+# On a patch that only raises the CIB version: the peer that should receive the CIB afterwards.
 LIFTED_FOR = "cib_lifted_for"
-#: Attributes of the announcement of a copy: its number, which the copy has too, and who is to get it, if not all.
+# On a sync announcement: its number, which the copy repeats, and the recipient unless it is for all peers.
 COPY_NUMBER, COPY_FOR = "cib_copy", "cib_copy_for"
 #: The attribute of a copy whose sender knows of a newer CIB.
 COPY_OLD = "cib_copy_old"
@@ -25,7 +27,7 @@ COPY_OLD = "cib_copy_old"
 CAVEAT = "cib_caveat"
 #: The attribute of a greeting whose sender raises terms.
 KNOWS_TERMS = "cib_terms"
-#: What a sync copy takes over from the request, in this order.
+# The attributes that a sync copy inherits from the request, in this order.
 _COPIED = (
     "t",
     "cib_clientid",
@@ -48,14 +50,14 @@ _NOTIFIED = ("cib_op", "cib_clientid", "cib_clientname", "cib_callid", "src")
 
 
 def wrap(parent: etree._Element, data: etree._Element | None) -> etree._Element:
-    """`parent` with `data` inside `<cib_calldata>`; None adds nothing. The data is moved, not copied."""
+    """Move `data`, unless it is None, into a new `<cib_calldata>` child of `parent`, and return `parent`."""
     if data is not None:
         etree.SubElement(parent, "cib_calldata").append(data)
     return parent
 
 
 def output_of(message: etree._Element) -> etree._Element | None:
-    """What stands in `<cib_calldata>`, or None."""
+    """Return the element inside a message's `<cib_calldata>`, or None."""
     holder = message.find("cib_calldata")
     return holder[0] if holder is not None and len(holder) else None
 
@@ -64,19 +66,19 @@ def output_of(message: etree._Element) -> etree._Element | None:
 
 
 def registration(name: str) -> etree._Element:
-    """The first request of a client, which says what it is called."""
+    """Build the `register` request with which a client announces its name."""
     element = etree.Element("cib_command", t="cib", cib_op="register", cib_clientname=name, cib_callid="1")
     element.set("cib_callopt", str(int(CallOption.SYNC_CALL)))
     return element
 
 
 def subscription(kind: str = "cib_diff_notify") -> etree._Element:
-    """A client's wish to be told every change, or another kind of event."""
+    """Build a request to subscribe to notifications, by default of CIB changes."""
     return etree.Element("cib-callback", cib_op="cib_notify", cib_notify_type=kind, cib_notify_activate="1")
 
 
 def left(node_ids: Sequence[int], version: CibVersion) -> etree._Element:
-    """The event that these nodes have left the ring, and which version the CIB had then."""
+    """Build the notification that nodes have left the membership, with the CIB version at that time."""
     element = etree.Element("notify", t="cib_notify", subt=LEFT, version=str(version))
     element.set("nodes", " ".join(str(node_id) for node_id in node_ids))
     return element
@@ -92,7 +94,7 @@ def command(
     host: str | None = None,
     user: str | None = None,
 ) -> etree._Element:
-    """A `<cib_command>` as the peers' client library builds it; `data` is copied."""
+    """Build a `<cib_command>` as Pacemaker's client library does. `data` is copied."""
     element = etree.Element("cib_command", t="cib", cib_op=op)
     for name, value in (
         ("cib_host", host),
@@ -109,7 +111,7 @@ def command(
 
 
 def transaction(commands: Sequence[etree._Element]) -> etree._Element:
-    """The `<cib_transaction>` of commands, which are moved into it."""
+    """Move the commands into a new `<cib_transaction>` and return it."""
     element = etree.Element("cib_transaction")
     element.extend(commands)
     return element
@@ -119,12 +121,12 @@ def transaction(commands: Sequence[etree._Element]) -> etree._Element:
 
 
 def registered(client_id: str) -> etree._Element:
-    """The answer to a registration: the client's id."""
+    """Build the reply to a registration, which carries the client's id."""
     return etree.Element("cib_common_callback_worker", cib_op="register", cib_clientid=client_id)
 
 
 def reply(request: etree._Element, rc: int, output: etree._Element | None) -> etree._Element:
-    """`<cib-reply>` to a request, for a client or, with `cib_isreplyto` added, for a peer."""
+    """Build the `<cib-reply>` to a request. For a peer, the caller adds `cib_isreplyto`."""
     element = etree.Element("cib-reply", t="cib")
     for name in ("cib_op", "cib_callid", "cib_clientid"):
         value = request.get(name)
@@ -136,7 +138,7 @@ def reply(request: etree._Element, rc: int, output: etree._Element | None) -> et
 
 
 def notification(request: etree._Element, rc: int, patch: etree._Element) -> etree._Element:
-    """The `cib_diff_notify` event about a request that changed something, or would have."""
+    """Build the `cib_diff_notify` event for a request that changed the CIB or tried to."""
     element = etree.Element("notify", t="cib_notify", subt="cib_diff_notify")
     for name in _NOTIFIED:
         value = request.get(name)
@@ -148,8 +150,10 @@ def notification(request: etree._Element, rc: int, patch: etree._Element) -> etr
 
 
 def hint(patch: etree._Element) -> etree._Element:
-    """A patch that says nothing but that there is a newer CIB: it starts where the other ends, so that it fits no older
-    one, and whoever follows the changes asks for the CIB anew."""
+    """Return an empty patch that reveals only the target version of `patch`.
+
+    Its source equals that target, so it applies to no older CIB and makes subscribers reload.
+    """
     element = etree.Element(patch.tag, format=patch.get("format", "2"))
     version = etree.SubElement(element, "version")
     for side in ("source", "target"):
@@ -160,7 +164,7 @@ def hint(patch: etree._Element) -> etree._Element:
 
 
 def beyond(version: CibVersion) -> etree._Element:
-    """A patch that says only that whoever holds this version has missed something, so that he asks for the CIB anew."""
+    """Return an empty patch just newer than `version`, which makes a subscriber at that version reload the CIB."""
     element = etree.Element("diff", format="2")
     numbers = etree.SubElement(element, "version")
     for side in ("source", "target"):
@@ -175,7 +179,7 @@ def with_version(element: etree._Element, version: CibVersion) -> etree._Element
 
 
 def sync_copy(request: etree._Element, requester: str, cib: etree._Element) -> etree._Element:
-    """Our whole CIB as a `cib_replace` that leaves the counters alone, in answer to a sync request."""
+    """Build the reply to a sync request: the whole CIB as a `cib_replace` that keeps its version numbers."""
     element = etree.Element("copy")
     for name in _COPIED:
         value = request.get(name)
@@ -195,7 +199,7 @@ def sync_copy(request: etree._Element, requester: str, cib: etree._Element) -> e
 
 
 def announcement(number: str, to: str | None) -> etree._Element:
-    """That a copy will follow, for one peer or for all. Who does not know that does nothing."""
+    """Build the announcement that a CIB copy will follow, for one peer or all. Peers without support see a no-op."""
     element = etree.Element("copy-follows", {"t": "cib", "cib_op": "noop", COPY_NUMBER: number})
     if to is not None:
         element.set(COPY_FOR, to)
@@ -203,29 +207,29 @@ def announcement(number: str, to: str | None) -> etree._Element:
 
 
 def copy_for(peer: str, cib: etree._Element) -> etree._Element:
-    """Our whole CIB for one peer that has not asked for it."""
+    """Build an unsolicited sync copy of the whole CIB for one peer."""
     return sync_copy(resync_request(peer), peer, cib)
 
 
 def resync_request(node: str) -> etree._Element:
-    """Ask all peers for their CIB."""
+    """Build a request for all peers to send their CIB."""
     return etree.Element("sync-me", t="cib", cib_op="cib_sync_one", cib_delegated_from=node)
 
 
 def ping(number: int) -> etree._Element:
-    """The primary's question for everybody's digest."""
+    """Build the primary's request for every peer's CIB digest."""
     return etree.Element("ping", t="cib", cib_op="ping", cib_ping_id=str(number), crm_feature_set=FEATURE_SET)
 
 
 def greeting(version: CibVersion) -> etree._Element:
-    """To a peer that we have just met: what version our CIB has. Who does not know greetings answers as to a ping."""
+    """Build a greeting that announces the local CIB version to a new peer. Peers without support see a ping."""
     element = with_version(ping(int(GREETING)), version)
     element.set(KNOWS_TERMS, "true")
     return element
 
 
 def ping_response(number: str | None, digest: str, cib: etree._Element) -> etree._Element:
-    """The answer to a ping: our digest and the attributes of our root."""
+    """Build a ping reply with the CIB's digest and root attributes."""
     element = etree.Element("ping_response", crm_feature_set=FEATURE_SET, digest=digest)
     if number is not None:
         element.set("cib_ping_id", number)
@@ -233,7 +237,7 @@ def ping_response(number: str | None, digest: str, cib: etree._Element) -> etree
 
 
 def upgrade_command(request: etree._Element, origin: str) -> etree._Element:
-    """The primary's order to all to upgrade, or, with `cib_upgrade_rc` set, its refusal to the origin."""
+    """Build the primary's schema upgrade command. With `cib_upgrade_rc` added, it is a refusal to the origin."""
     element = etree.Element("cib_process_upgrade_server", t="cib", cib_op="cib_upgrade")
     element.set("cib_delegated_from", origin)
     for name in ("cib_clientid", "cib_callopt", "cib_callid"):

@@ -1,4 +1,4 @@
-"""The access rules of the CIB for daemons that do not have it: the manager of this node is asked each time."""
+"""ACL checks for daemons that keep no copy of the CIB. Each check queries the local CIB manager."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.stack.wire.ipc.client import IpcError
 from hashell.stack.wire.pacemaker.users import unix_groups
 
-#: Seconds a CIB manager that is just being started anew may take.
+# Seconds to wait for a CIB manager that is restarting.
 _CONNECT_WAIT = 10.0
 
 log = logging.getLogger(__name__)
 
 
 class CibRules:
-    """`name` is what the connection to the manager is called."""
+    """Checks ACLs against the live CIB, over a read-only connection with the client name `name`."""
 
     def __init__(self, settings: NodeSettings, name: str) -> None:
         self._settings = settings
@@ -29,7 +29,7 @@ class CibRules:
         self._lock = asyncio.Lock()
 
     async def permit(self, user: str, places: Sequence[Place]) -> bool:
-        """Whether the user may write all the places; not while nobody can tell."""
+        """Return whether the user may write to all the CIB paths. Returns False if the CIB cannot be read."""
         try:
             client = await self._connected()
             if not acl.enabled(await client.query("crm_config")):

@@ -1,1 +1,1 @@
-"""Corosync's services on libqb IPC: one file a service with the messages of both ends and the client end."""
+"""Corosync's IPC protocols: one module of messages per service, and the clients."""

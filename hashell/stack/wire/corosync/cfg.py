@@ -1,4 +1,4 @@
-"""The cfg service: messages of both ends (pure; docs/reference/ipc.md 4.6)."""
+"""The IPC messages of Corosync's cfg service (docs/reference/ipc.md 4.6)."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ class RingStatusGet(Request):
 
 
 class RingStatusReply(Response):
-    """Names of the links ("0 10.0.0.1") and the status text of each, in rooms for 16."""
+    """The name ("0 10.0.0.1") and status text of up to 16 links."""
 
     ID = 0
     names: tuple[str, ...] = at(24, Slots(Text(128), 16))
@@ -65,7 +65,7 @@ class GetNodeAddrs(Request):
 
 
 class NodeAddrsReply(Response):
-    """Addresses, all of one family, in slots of 16 bytes."""
+    """A node's addresses, all of one family, in slots of 16 bytes."""
 
     ID = 11
     family: int = at(24, U32)
@@ -79,7 +79,7 @@ class NodeAddrsReply(Response):
 
     @property
     def addresses(self) -> tuple[str, ...]:
-        """In their numeric form."""
+        """The addresses as numeric strings."""
         size = 4 if self.family == _INET else 16
         return tuple(str(ip_address(slot[:size])) for slot in self.slots)
 
@@ -132,7 +132,7 @@ class NodeStatusReply(Response):
 
 
 class NodeStatusRefusal(Response):
-    """The answer to a NodeStatusGet of another version."""
+    """The error reply to a NodeStatusGet with an unsupported version."""
 
     ID = 16
     version: int = at(24, U32, default=0)

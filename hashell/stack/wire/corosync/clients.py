@@ -1,4 +1,4 @@
-"""The client ends of Corosync's services on asyncio, for our daemons and the original's (docs/reference/ipc.md 4)."""
+"""Asyncio clients for the Corosync services, whether hashell or Corosync serves them (docs/reference/ipc.md 4)."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ BUFFER = 1048576
 _TIMEOUT = 30.0
 _TRY_AGAIN_SECONDS = 0.1
 _TRY_AGAIN_TIMES = 300
-_USUAL_ROOM = 256  #: bytes; a longer value is asked for again
-_INSTANCE = 1  #: comes back in each event of a tracked key, which is known by its name here
+_USUAL_ROOM = 256  # bytes; a longer value needs a second request
+_INSTANCE = 1  # echoed in tracking events, but unused: keys are identified by name
 
 R = TypeVar("R", bound=Response)
 
@@ -36,7 +36,7 @@ class CorosyncError(Exception):
 
 
 class _ServiceClient:
-    """What the five clients share. `on_event` gets the events of the service as messages of its module."""
+    """The base class of the five Corosync clients. `on_event` receives the service's decoded events."""
 
     codec: Codec
     flow_control_max = 1
@@ -74,7 +74,7 @@ class _ServiceClient:
         return kind.decode(await self._ask(request, timeout))
 
     async def _ask(self, request: Request, timeout: float = _TIMEOUT) -> bytes:
-        """The response to `request`, sent again while the service says TRY_AGAIN. Raises CorosyncError."""
+        """Send a request, retrying on TRY_AGAIN, and return the raw response. Raises CorosyncError."""
         for _ in range(_TRY_AGAIN_TIMES):
             data = await self._ipc.request(request.encode(), timeout)
             error = response_error(data)
@@ -96,12 +96,12 @@ class _ServiceClient:
 
 
 class CmapClient(_ServiceClient):
-    """Its events are the changes of tracked keys."""
+    """A client of the cmap key store. Its events report changes to tracked keys."""
 
     codec = cmap.CODEC
 
     async def get(self, key: str) -> cmap.Value | None:
-        """The value of a key, None when there is none. Raises CorosyncError."""
+        """Return the value of a key, or None if it does not exist. Raises CorosyncError."""
         typed = await self.get_typed(key)
         return None if typed is None else typed.python()
 
@@ -127,7 +127,7 @@ class CmapClient(_ServiceClient):
         await self._ask(cmap.Set(key.encode(), kind, cmap.encode_value(kind, value)))
 
     async def keys(self, prefix: str = "") -> list[str]:
-        """All keys that begin with `prefix`, in the service's order."""
+        """Return all keys that begin with `prefix`, in the service's order."""
         handle = (await self._call(cmap.IterInit(prefix.encode()), cmap.IterHandle)).handle
         found = []
         try:
@@ -140,7 +140,7 @@ class CmapClient(_ServiceClient):
         return found
 
     async def track(self, key: str, track_type: int) -> None:
-        """Follow a key (or all below it with TRACK_PREFIX)."""
+        """Subscribe to changes of a key, or with TRACK_PREFIX, of all keys with that prefix."""
         await self._ask(cmap.TrackAdd(key.encode(), track_type, _INSTANCE))
 
     async def use_map(self, which: int) -> None:
@@ -149,7 +149,10 @@ class CmapClient(_ServiceClient):
 
 
 class CpgClient(_ServiceClient):
-    """`on_deliver(group, nodeid, pid, data)` and `on_confchg(cpg.Confchg)`."""
+    """A client of the closed process group (CPG) service.
+
+    `on_deliver(group, nodeid, pid, data)` receives messages, and `on_confchg(cpg.Confchg)` membership changes.
+    """
 
     codec = cpg.CODEC
     flow_control_max = 2
@@ -192,7 +195,7 @@ class CpgClient(_ServiceClient):
             self._on_deliver(event.group, event.nodeid, event.pid, bytes(parts))
 
     async def join(self, group: bytes) -> None:
-        """Become a member. Raises CorosyncError."""
+        """Join a process group. Raises CorosyncError."""
         await self._ask(cpg.Join(group, os.getpid()))
         self._group = group
 
@@ -209,7 +212,7 @@ class CpgClient(_ServiceClient):
         return (await self._call(cpg.Membership(group), cpg.MembershipReply)).members
 
     async def processes(self) -> list[cpg.IterEntry]:
-        """Every process of every group on every node."""
+        """Return the members of all groups on all nodes."""
         handle = (await self._call(cpg.IterInit(b"", cpg.ITER_ALL), cpg.IterHandle)).handle
         found = []
         try:
@@ -222,9 +225,9 @@ class CpgClient(_ServiceClient):
         return found
 
     def mcast(self, data: bytes | Callable[[], bytes]) -> None:
-        """Send to the joined group, after everything sent before. Raises IpcError when not connected.
+        """Multicast to the joined group, in call order. Raises IpcError if not connected.
 
-        What takes long to make can be handed over as a function, which is called in a thread.
+        For a message that is slow to build, pass a function; it is called in a thread.
         """
         if self._queue is None and isinstance(data, bytes) and self._fits(data):
             self._ipc.send(cpg.Mcast(data).encode())
@@ -238,7 +241,7 @@ class CpgClient(_ServiceClient):
         return len(data) <= cpg.LARGEST_MCAST and len(data) + cpg.Mcast.SIZE <= self._ipc.largest
 
     async def _send_queue(self, queue: asyncio.Queue[bytes | Callable[[], bytes]]) -> None:
-        """Fragments are answered one by one, so what follows a fragmented message has to wait for it."""
+        """Send the queued messages in order. Each fragment needs a reply, so later messages wait for it."""
         try:
             while not queue.empty():
                 given = queue.get_nowait()
@@ -268,12 +271,12 @@ class CpgClient(_ServiceClient):
 
 
 class QuorumClient(_ServiceClient):
-    """Model v0, as Pacemaker uses it, whose only event is quorum.Notification."""
+    """A client of the quorum service. Like Pacemaker it uses model v0, whose only event is quorum.Notification."""
 
     codec = quorum.CODEC
 
     async def type(self) -> int:
-        """TYPE_SET when there is a quorum provider; must be the first call on a connection."""
+        """Return TYPE_SET if there is a quorum provider. This must be the first call on a connection."""
         return (await self._call(quorum.GetType(), quorum.TypeReply)).type
 
     async def quorate(self) -> bool:
@@ -297,14 +300,14 @@ class VotequorumClient(_ServiceClient):
         await self._ask(votequorum.SetExpected(votes))
 
     async def register(self, device: str) -> None:
-        """Be the quorum device of this node. Raises CorosyncError when another one is, or none is configured."""
+        """Register as this node's quorum device. Raises CorosyncError if another is, or none is configured."""
         await self._ask(votequorum.QdeviceRegister(device))
 
     async def unregister(self, device: str) -> None:
         await self._ask(votequorum.QdeviceUnregister(device))
 
     async def poll(self, device: str, vote: bool, ring: tuple[int, int]) -> None:
-        """The device is alive; its vote for the ring (node, sequence number). Raises CorosyncError for an old ring."""
+        """Send the device's heartbeat and vote for `ring` (node id, sequence). Raises CorosyncError for an old ring."""
         await self._ask(votequorum.QdevicePoll(device, int(vote), *ring))
 
     async def master_wins(self, device: str, allow: bool) -> None:

@@ -1,4 +1,4 @@
-"""The cmap service: typed values, and the messages of both ends (pure; docs/reference/ipc.md 4.2)."""
+"""The typed values and IPC messages of Corosync's cmap service (docs/reference/ipc.md 4.2)."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ class CmapValue(NamedTuple):
     data: bytes
 
     def python(self) -> Value:
-        """The value as a Python object; a string may lack its NUL. Raises CodecError for a number of another size."""
+        """Decode the value to a Python object. A final NUL is optional; a wrong number size raises CodecError."""
         if self.type in NUMBERS:
             try:
                 return NUMBERS[self.type].unpack(self.data)[0]
@@ -70,9 +70,9 @@ NO_VALUE = CmapValue(0, b"")
 
 
 def encode_value(kind: int, value: Value) -> bytes:
-    """The bytes of a typed value. Raises CodecError when it does not fit.
+    """Encode a value as the given cmap type. Raises CodecError if it does not fit.
 
-    A string gets its final NUL, as Corosync stores its own; what was no text when it was read is the same bytes again.
+    Strings get a final NUL, as in Corosync. Bytes that were invalid UTF-8 when read are restored unchanged.
     """
     if kind in NUMBERS:
         try:
@@ -87,7 +87,7 @@ def encode_value(kind: int, value: Value) -> bytes:
 
 
 def number(kind: CmapType, value: int) -> CmapValue:
-    """A numeric value. Raises CodecError out of range."""
+    """Return a numeric CmapValue. Raises CodecError if it is out of range."""
     return CmapValue(kind, encode_value(kind, value))
 
 
@@ -113,11 +113,11 @@ class Delete(Request):
 class Get(Request):
     ID, ANSWER = 2, 2
     name: bytes = at(16, MAR_NAME)
-    length: int = at(280, U64)  #: room for the value; 0 asks for its type and size only
+    length: int = at(280, U64)  # buffer size; 0 requests only the type and size
 
 
 class GetReply(Response):
-    """`length` is the true length; `value` is filled with zeros to the room that was asked for."""
+    """The reply to a Get. `value` is zero-padded to the requested buffer size; `length` is its true length."""
 
     ID = 2
     length: int = at(24, U64, default=0)
@@ -126,7 +126,7 @@ class GetReply(Response):
 
     @classmethod
     def to(cls, request: Get, kind: int, value: bytes) -> GetReply:
-        """The response to `request` for a key with this value (room 0, too small and enough)."""
+        """Build the reply to `request`: only type and size for a zero buffer, or an error if it is too small."""
         if not request.length:
             return cls(len(value), kind)
         if request.length < len(value):

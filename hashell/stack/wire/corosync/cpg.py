@@ -1,4 +1,4 @@
-"""The CPG service: messages of both ends (pure; docs/reference/ipc.md 4.3)."""
+"""The IPC messages of Corosync's CPG service (docs/reference/ipc.md 4.3)."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ class Reason(IntEnum):
 
 
 class Address(NamedTuple):
-    """One process in a group; `reason` says why it came or went."""
+    """One process in a group. `reason` is why it joined or left."""
 
     nodeid: int
     pid: int
@@ -55,7 +55,7 @@ ADDRESS = Record(Address, WIDE, WIDE, WIDE)
 
 
 def group_name(name: str) -> bytes:
-    """A group's name as Pacemaker writes it: the NUL counts."""
+    """Encode a group name as Pacemaker does, including the final NUL."""
     return name.encode() + b"\0"
 
 
@@ -73,7 +73,7 @@ class Leave(Request):
 
 
 class Mcast(Request):
-    """Not answered. Has the header of a response, in which the error means nothing."""
+    """A multicast request, which gets no reply. It has a response header whose error field is unused."""
 
     ID = 2
     data: bytes = at(32, Data("I"))
@@ -107,7 +107,7 @@ class IterInit(Request):
 
     @classmethod
     def decode(cls, data: bytes) -> Self:
-        """The name counts for one kind alone; with the others the original's client leaves noise in its place."""
+        """Decode the request, ignoring the group unless `kind` is ITER_ONE_GROUP: libcpg leaves garbage there."""
         if data[152:156] != U32.struct.pack(ITER_ONE_GROUP):
             data = data[:16] + bytes(CPG_NAME.size) + data[152:]
         return super().decode(data)
@@ -169,7 +169,7 @@ class PartialDeliver(Event):
 
 
 class Confchg(Event):
-    """Who is in the group now, and who left and joined."""
+    """A group membership change: the current members, and those that left and joined."""
 
     ID = 4
     group: bytes = at(24, CPG_NAME)

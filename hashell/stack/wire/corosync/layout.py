@@ -1,7 +1,7 @@
-"""Messages of Corosync's services as tables of fields, and the one codec that reads and writes them all (pure).
+"""A declarative binary codec for the messages of Corosync's services.
 
-Offsets and sizes are those of docs/reference/ipc.md 4. Paddings are written as zeros and ignored when read, because the
-peers leave garbage there; integers are native little endian.
+Offsets and sizes follow docs/reference/ipc.md 4. Padding is written as zeros and ignored on reading, because Corosync
+leaves garbage there. Integers are native little-endian.
 """
 
 from __future__ import annotations
@@ -52,14 +52,14 @@ class CsError(IntEnum):
 
 
 class CodecError(ValueError):
-    """Bytes that are not the message they should be."""
+    """A message cannot be encoded or decoded."""
 
 
 # -- how values stand in the bytes --------------------------------------------------------------------------
 
 
 class Kind:
-    """How a value stands in the bytes: a format of `struct`, and the way from the value to its items and back."""
+    """The binary format of a field: a `struct` format, with conversions between the value and struct items."""
 
     def __init__(self, format: str) -> None:
         self.format = format
@@ -73,7 +73,7 @@ class Kind:
 
 
 class Name(Kind):
-    """Bytes with their length before them: mar_name_t, mar_cpg_name_t and cs_name_t differ in the three numbers."""
+    """A length-prefixed name in a fixed-size buffer: mar_name_t, mar_cpg_name_t or cs_name_t."""
 
     def __init__(self, length: str, gap: int, room: int) -> None:
         super().__init__(f"{length}{gap}x{room}s")
@@ -92,7 +92,7 @@ class Name(Kind):
 
 
 class Text(Kind):
-    """NUL-terminated text in a fixed room."""
+    """NUL-terminated text in a fixed-size buffer."""
 
     def __init__(self, room: int) -> None:
         super().__init__(f"{room}s")
@@ -105,7 +105,7 @@ class Text(Kind):
 
 
 class Record(Kind):
-    """Several values in a row, as one tuple of type `make`."""
+    """Consecutive fields that decode to one tuple, built by `make`."""
 
     def __init__(self, make: Callable[..., Any], *kinds: Kind) -> None:
         super().__init__("".join(kind.format for kind in kinds))
@@ -119,7 +119,7 @@ class Record(Kind):
 
 
 class Slots(Kind):
-    """A room for `room` values, with the number of those in use before it, or all of them in use."""
+    """A fixed-size array of `room` values. If `counted`, it is preceded by the number in use."""
 
     def __init__(self, kind: Kind, room: int, counted: bool = True) -> None:
         super().__init__("I4x" * counted + f"{room * kind.size}s")
@@ -137,8 +137,10 @@ class Slots(Kind):
 
 
 class Array(Kind):
-    """Any number of values, which follow the fixed part; at the field's own place stands how many. Without a format for
-    the number they are all that follows."""
+    """A variable-length array that follows the fixed part of a message.
+
+    The field's own offset holds the item count. Without a `count` format, the array fills the rest of the message.
+    """
 
     def __init__(self, kind: Kind, count: str = "I") -> None:
         super().__init__(count)
@@ -155,7 +157,7 @@ class Array(Kind):
 
 
 class Data(Array):
-    """The same for bytes and their length."""
+    """A variable-length byte string that follows the fixed part of a message."""
 
     def __init__(self, length: str = "") -> None:
         super().__init__(Kind("c"), length)
@@ -176,7 +178,7 @@ def _unpacked(kind: Kind, data: bytes, count: int) -> tuple[Any, ...]:
 
 
 U8, I32, U32, U64 = Kind("B"), Kind("i"), Kind("I"), Kind("Q")
-WIDE = Kind("I4x")  #: a number in a room of eight bytes
+WIDE = Kind("I4x")  # a 32-bit integer padded to eight bytes
 MAR_NAME = Name("H", 6, 256)
 CPG_NAME = Name("I", 4, 128)
 CS_NAME = Name("H", 0, 256)
@@ -186,31 +188,31 @@ CS_NAME = Name("H", 0, 256)
 
 
 def at(offset: int, kind: Kind, **options: Any) -> Any:
-    """A field of a message: its offset from the start of the message, and how its value stands there."""
+    """Declare a message field with its byte offset and binary format."""
     return dataclasses.field(metadata={"offset": offset, "kind": kind}, **options)
 
 
 @dataclass_transform(frozen_default=True, field_specifiers=(at,))
 class Message:
-    """Base of all messages: each is a dataclass whose fields say where they stand.
+    """The base class of binary messages. Each subclass is a dataclass whose fields declare their offsets.
 
-    The fixed part ends with the last field, filled up to a multiple of eight. What follows it begins there, or with
-    PACKED right behind the last field, and is as long as if it began there all the same (section 4.1).
+    The fixed part ends after the last field, padded to a multiple of eight bytes, and variable-length data follows.
+    With PACKED, that data comes directly after the last field, but the total length is the same (section 4.1).
     """
 
     ID: ClassVar[int]
     PACKED: ClassVar[bool] = False
-    EXACT: ClassVar[bool] = False  #: refuse bytes behind the last array
+    EXACT: ClassVar[bool] = False  # reject trailing bytes after the last array
     SIZE: ClassVar[int]  #: of the fixed part
-    FIELDS: ClassVar[tuple[tuple[str, int, Kind], ...]]  #: name, offset and kind, as they stand in the bytes
+    FIELDS: ClassVar[tuple[tuple[str, int, Kind], ...]]  # name, offset and format, in wire order
     _arrays: ClassVar[tuple[tuple[str, Array], ...]]
     _compared: ClassVar[tuple[str, ...]]
     _head: ClassVar[struct.Struct]
 
     def __init_subclass__(cls) -> None:
-        # mypy holds them frozen; were they so when they run, making one would take twice as long. What all do in the
-        # same way is written below, not compiled for each: a small command loads eighty of them.
-        cls.__doc__ = cls.__doc__ or cls.__name__  # or the library would describe it with the signature
+        # Frozen only for mypy, because frozen instances take twice as long to create. __repr__ and __eq__ are shared
+        # instead of generated per class, because even a small command imports eighty message classes.
+        cls.__doc__ = cls.__doc__ or cls.__name__  # keeps dataclasses from generating one
         fields = dataclasses.fields(dataclasses.dataclass(cls, repr=False, eq=False))  # type: ignore[arg-type]
         table = [(field.name, field.metadata["offset"], field.metadata["kind"]) for field in fields]
         cls._compared = tuple(field.name for field in fields if field.compare)
@@ -232,7 +234,7 @@ class Message:
         return type(self) is type(other) and all(same)
 
     def encode(self) -> bytes:
-        """The whole message with its header. Raises CodecError on values that do not fit."""
+        """Encode the message with its header. Raises CodecError if a value does not fit."""
         values = self.__dict__
         tail = b"".join([kind.pack(values[name]) for name, kind in self._arrays])
         items = [self.ID, self.SIZE + len(tail)]
@@ -245,7 +247,7 @@ class Message:
 
     @classmethod
     def decode(cls, data: bytes) -> Self:
-        """Inverse of encode. Raises CodecError when the bytes are too short or impossible."""
+        """Decode a message of this class. Raises CodecError if it is truncated or invalid."""
         if len(data) < cls.SIZE:
             raise CodecError(f"{cls.__name__} of {len(data)} bytes instead of {cls.SIZE}")
         items = iter(cls._head.unpack_from(data)[2:])
@@ -265,24 +267,24 @@ class Message:
 
 
 class Request(Message):
-    """What a client asks; ANSWER is the id of the response."""
+    """A client request. ANSWER is the message id of its response."""
 
     ANSWER: ClassVar[int]
     EXACT = True
 
     def ack(self, error: int = CsError.OK) -> bytes:
-        """The response that is nothing but its header: all there is for most requests, and the form of any error."""
+        """Return a header-only response, as used for most requests and for errors."""
         return plain_response(self.ANSWER, error)
 
 
 class Response(Message):
-    """What answers a request."""
+    """A service's reply to a request."""
 
     error: int = at(16, I32, default=CsError.OK, kw_only=True)
 
 
 class Event(Message):
-    """What a service says unasked. The field for an error means nothing and is often garbage."""
+    """An asynchronous notification from a service. Its error field is unused and often contains garbage."""
 
     error: int = at(16, I32, default=CsError.OK, kw_only=True, compare=False)
 
@@ -291,14 +293,14 @@ M = TypeVar("M", bound=Message)
 
 
 class Catalogue(Generic[M]):
-    """Messages that are told apart by their ids."""
+    """A set of message classes, selected by message id when decoding."""
 
     def __init__(self, what: str, kinds: Iterable[type[M]]) -> None:
         self._what = what
         self.kinds = {kind.ID: kind for kind in kinds}
 
     def decode(self, data: bytes) -> M:
-        """Raises CodecError, also for an id that none of them has."""
+        """Decode a message according to its id. Raises CodecError if it is invalid or the id is unknown."""
         kind = self.kinds.get(message_id(data))
         if kind is None:
             raise CodecError(f"there is no {self._what} {message_id(data)}")
@@ -306,7 +308,7 @@ class Catalogue(Generic[M]):
 
 
 class Codec:
-    """What comes to either end of a service: requests, and events. What answers a request is known by it."""
+    """The decoders for one service's requests and events. A response's type follows from its request."""
 
     def __init__(self, service: str, *kinds: type[Message]) -> None:
         self.service = service
@@ -315,19 +317,19 @@ class Codec:
 
 
 def message_id(data: bytes) -> int:
-    """The id in a header. Raises CodecError when there is none."""
+    """Return the id in a message's header. Raises CodecError if the header is truncated."""
     if len(data) < HEADER.size:
         raise CodecError(f"a message of {len(data)} bytes is shorter than its header")
     return int(HEADER.unpack_from(data)[0])
 
 
 def plain_response(ident: int, error: int = CsError.OK) -> bytes:
-    """A response that is nothing but its header; id 0 answers what no service function takes (section 4.1)."""
+    """Encode a header-only response. Id 0 answers a request that no service function handles (section 4.1)."""
     return struct.pack("=i4xi4xi4x", ident, _RESPONSE_HEADER, error)
 
 
 def response_error(data: bytes) -> int:
-    """The cs_error_t of a response. Raises CodecError when it is too short."""
+    """Return the cs_error_t of a response. Raises CodecError if it is too short."""
     if len(data) < _RESPONSE_HEADER:
         raise CodecError(f"a response of {len(data)} bytes is shorter than its header")
     return int(struct.unpack_from("=i", data, 16)[0])

@@ -1,4 +1,4 @@
-"""The quorum service: messages of both ends (pure; docs/reference/ipc.md 4.4)."""
+"""The IPC messages of Corosync's quorum service (docs/reference/ipc.md 4.4)."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ class ModelTypeReply(Response):
 
 
 class Notification(Event):
-    """The event of model v0: what Pacemaker uses."""
+    """The quorum event of model v0, which Pacemaker uses."""
 
     ID, PACKED = 3, True
     quorate: int = at(24, I32)

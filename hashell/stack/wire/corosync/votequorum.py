@@ -1,6 +1,6 @@
-"""The votequorum service: messages of both ends (pure; docs/reference/ipc.md 4.5).
+"""The IPC messages of Corosync's votequorum service (docs/reference/ipc.md 4.5).
 
-TrackStart has the flags of quorum.
+TrackStart uses the TRACK_* flags of the quorum service.
 """
 
 from __future__ import annotations

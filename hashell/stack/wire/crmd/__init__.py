@@ -1,1 +1,1 @@
-"""The client end of the controller's protocol."""
+"""The controller's IPC client."""

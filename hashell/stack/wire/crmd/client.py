@@ -26,7 +26,7 @@ CALL_TIMEOUT = 30.0
 
 
 class CrmdError(Exception):
-    """The controller did not do what it was asked for. `rc` is an exit code, `reason` its words or ''."""
+    """A controller request failed. `rc` is an exit code, and `reason` the exit reason or ''."""
 
     def __init__(self, rc: int, reason: str) -> None:
         super().__init__(reason or f"exit code {rc}")
@@ -38,17 +38,17 @@ _Match = Callable[[etree._Element], bool]
 
 @dataclass(frozen=True)
 class ControllerState:
-    """Answer to a ping: which subsystem answered, from which node, in which state of its state machine."""
+    """A controller's ping reply: its subsystem, node and state machine state."""
 
     subsystem: str
     state: str
     node: str
-    is_ours: bool = False  #: it is no controller of Pacemaker's
+    is_ours: bool = False  # the controller is hashell's, not Pacemaker's
 
 
 @dataclass(frozen=True)
 class ResourceAgent:
-    """What the executor must know to forget or probe a resource."""
+    """A resource's id and agent, which the executor needs to clean up or probe it."""
 
     id: str
     agent_class: str
@@ -67,10 +67,10 @@ class OwnNode:
 
 
 class CrmdClient:
-    """A connection to the controller of this node.
+    """A connection to the local controller.
 
-    Calls raise IpcError when it is gone, Denied for what this user may not ask, and TimeoutError (seconds). What is
-    asked of a remote node goes to its `router`, the node that holds the connection to it.
+    Calls raise IpcError if the connection is lost, Denied if the user lacks permission, and TimeoutError (timeouts are
+    in seconds). Requests for a remote node go to its `router`, the cluster node that hosts its connection.
     """
 
     def __init__(
@@ -87,9 +87,9 @@ class CrmdClient:
         return self._ipc.connected
 
     async def connect(self, wait: float = 0.0, patience: float | None = None) -> None:
-        """Connect and say who we are, waiting up to `wait` seconds for the controller to serve.
+        """Connect and send `hello`, waiting up to `wait` seconds for the controller to start listening.
 
-        TimeoutError when it does not accept us in `patience` seconds.
+        Raises TimeoutError if the connection is not accepted within `patience` seconds.
         """
         await self._ipc.connect(wait, patience)
         options = etree.Element("options", major_version="1", minor_version="0")
@@ -103,25 +103,25 @@ class CrmdClient:
     # -- asking ----------------------------------------------------------------------------------------------
 
     async def ping_dc(self, timeout: float = CALL_TIMEOUT) -> ControllerState:
-        """The DC's state. TimeoutError means that there is no DC: nobody answers then."""
+        """Return the DC's state. Raises TimeoutError if there is no DC."""
         return _state(await self._call(self._request("ping", sys_to="dc"), timeout))
 
     async def ping(self, node: str, timeout: float = CALL_TIMEOUT) -> ControllerState:
         return _state(await self._call(self._request("ping", sys_to="crmd", host_to=node), timeout))
 
     async def waits(self, timeout: float = CALL_TIMEOUT) -> tuple[Wait, ...]:
-        """Return the DC's current waits. Raises TimeoutError if there is no DC."""
+        """Return the conditions that the DC is waiting for. Raises TimeoutError if there is no DC."""
         request = self._request("ping", sys_to="dc")
         request.set(WAITS, "true")
         return decode_waits(await self._call(request, timeout))
 
     async def members(self) -> dict[str, str]:
-        """Node name to `member` or `lost`, as this node sees it."""
+        """Return each node's state, `member` or `lost`, as the local controller sees it."""
         answer = await self._call(self._request("list-nodes", sys_to="crmd"))
         return {node.get("uname") or node.get("id") or "": node.get("in_ccm") or "" for node in answer.iter("node")}
 
     async def own_node(self) -> OwnNode:
-        """What the controller says of its own node."""
+        """Return the local node's name, id and quorum state."""
         answer = await self._call(self._request("node-info", sys_to="crmd"))
         node = next(answer.iter("node"), answer)
         return OwnNode(node.get("uname", ""), node.get("id", ""), node.get("have-quorum") in ("1", "true"))
@@ -129,7 +129,7 @@ class CrmdClient:
     # -- changing --------------------------------------------------------------------------------------------
 
     async def delete_history(self, rsc: ResourceAgent, node: str, router: str = "", *, cib_only: bool = False) -> None:
-        """Have `node` forget what it knows of the resource; `cib_only` for a node that is not there."""
+        """Clear a resource's operation history on `node`. Use `cib_only` if the node is offline."""
         operation = self._resource_operation(rsc, node, router)
         if cib_only:
             operation.set("mode", "cib")
@@ -149,7 +149,7 @@ class CrmdClient:
         await self._call(message, matches=_acknowledges(rsc.id))
 
     async def reprobe(self, node: str = "", router: str = "") -> None:
-        """Have one node, or all, forget every result and probe again."""
+        """Clear the operation history of one node, or all, and probe the resources again."""
         data = etree.Element("data_for_probe_again")
         if node:
             data.set("on_node", node)
@@ -157,7 +157,7 @@ class CrmdClient:
         await self._call(message, matches=lambda answer: answer.get("crm_task") == "probe_again")
 
     async def forget_node(self, name: str) -> None:
-        """Remove a node from the controllers' memory."""
+        """Remove a node from the controllers' peer caches."""
         message = self._request("rm_node_cache", sys_to="crmd")
         message.set("uname", name)
         await self._ipc.request(message)

@@ -1,4 +1,4 @@
-"""What a controller calls itself as a client of other daemons."""
+"""The client names under which a controller connects to other daemons."""
 
-#: Ours, and the original's.
+# hashell's name, then Pacemaker's.
 CONTROLLER_NAMES = ("crmd", "pacemaker-controld")

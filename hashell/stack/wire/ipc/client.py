@@ -26,23 +26,23 @@ _PARTING_SECONDS = 1.0
 _FIRST_POLL_SECONDS = 0.0005
 _LAST_POLL_SECONDS = 0.01
 _CONNECT_RETRY_SECONDS = 0.1
-#: Messages that are read before others have their turn: each may take milliseconds, and timers wait meanwhile.
+# Messages read before yielding to the event loop. Each may take milliseconds, which delays timers.
 _BURST = 10
-#: Those that are still read when the server has hung up.
+# Events still read after the server has disconnected.
 _LAST_WORDS = 100
 _NOT_YET = (errno.ECONNREFUSED, errno.EAGAIN, errno.ENOENT, errno.ENOTCONN, errno.ECONNRESET, errno.EPIPE)
 
-_SNATCHED = 200  #: connections that are given up for new ones, whose names nobody knows yet
+_SNATCHED = 200  # retries with fresh socket names when another process binds ours first
 
 log = logging.getLogger(__name__)
 
 
 class IpcError(OSError):
-    """The service cannot be reached, refused us or went away; `errno` says which."""
+    """The service is unreachable, refused the connection or disconnected; see `errno`."""
 
 
 class StrangerError(IpcError):
-    """The name of the service belongs to somebody whom we tell nothing; `diagnostic` says who it is."""
+    """An untrusted user's process holds the service's socket name. `diagnostic` identifies it."""
 
     def __init__(self, diagnostic: ServedByStranger) -> None:
         super().__init__(errno.EPERM, f"{diagnostic.text()}; {diagnostic.remedy()}")
@@ -60,7 +60,7 @@ class _SocketTransport:
                 (self.events, f"{base}-event", f"{base}-event-tx"),
             ):
                 widen_buffers(sock, handshake.max_message)
-                # Between its name and its connection it takes what anybody sends.
+                # Between bind() and connect(), any process can send to it, so senders must be checked.
                 sock.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
                 sock.bind(qbframe.abstract_address(own))
                 sock.connect(qbframe.abstract_address(peer))
@@ -104,13 +104,15 @@ class _ShmTransport:
 
 
 class IpcClient:
-    """One connection to the service of the abstract name `name`.
+    """A libqb IPC connection to the service with the abstract socket name `name`.
 
-    `on_event(bytes)` gets every event, `on_lost()` is called once when the server goes away. `max_message` is the
-    buffer asked for, in bytes. `flow_control_max` is the highest flow control value that holds our requests
-    (section 1.4). Messages that the server cannot take now wait here in order. `wish` is the kind of connection that
-    one of our servers is asked for: responses of a SOCKET connection wake the loop, those of rings must be polled.
-    `servers` are the ids of the users who may be behind the name: root and our own, if it is not given.
+    `on_event(bytes)` receives every event, and `on_lost()` is called once if the server disconnects. `max_message` is
+    the requested buffer size in bytes. `flow_control_max` is the highest flow control value that pauses requests
+    (section 1.4); unsent messages are queued in order.
+
+    `wish` is the connection type to request from a hashell server: SOCKET responses wake the event loop, whereas SHM
+    responses must be polled. `servers` are the user ids trusted to run the server, by default root and the current
+    user.
     """
 
     def __init__(
@@ -147,7 +149,7 @@ class IpcClient:
 
     @property
     def largest(self) -> int:
-        """Bytes of the largest message that can be sent on this connection."""
+        """The maximum message size on this connection, in bytes."""
         return self._transport.largest if self._transport else 0
 
     @property
@@ -157,12 +159,11 @@ class IpcClient:
     # -- connecting ---------------------------------------------------------------------------------------
 
     async def connect(self, wait: float = 0.0, patience: float | None = None) -> None:
-        """Connect, trying again for `wait` seconds while there is nobody or it is not ready.
+        """Connect, retrying for `wait` seconds while the server is absent or not ready.
 
-        Raises IpcError, and of these StrangerError when the name belongs to somebody else's process.
-
-        `patience` is how many seconds a server may take to accept us before it counts as frozen: TimeoutError. The
-        kernel takes connections in a frozen server's place, so that without it we wait for as long as it is frozen.
+        Raises IpcError, specifically StrangerError if an untrusted process holds the name. Raises TimeoutError if the
+        handshake takes more than `patience` seconds. Without that limit a hung server blocks the call indefinitely,
+        because the kernel still accepts connections for it.
         """
         loop = asyncio.get_running_loop()
         deadline = loop.time() + wait
@@ -175,7 +176,7 @@ class IpcClient:
                 raise
             except OSError as error:
                 if error.errno == errno.EADDRINUSE and snatched < _SNATCHED:
-                    # Somebody who reads the kernel's list of sockets was faster to take one of our names.
+                    # A process that watches the kernel's socket list bound one of our names first.
                     snatched += 1
                     continue
                 if error.errno not in _NOT_YET or loop.time() >= deadline:
@@ -220,7 +221,7 @@ class IpcClient:
             loop.add_reader(self._transport.events, self._event_readable)
 
     async def close(self) -> None:
-        """Disconnect when the server has taken what was sent, or after a second; `on_lost` is not called."""
+        """Disconnect once the server has read all requests, or after one second. `on_lost` is not called."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(_PARTING_SECONDS):
                 while self.connected and (self._queue or self._unread()):
@@ -228,7 +229,7 @@ class IpcClient:
         self._tear_down()
 
     def _unread(self) -> bool:
-        """Datagrams of ours wait in the server's socket, which loses them when it answers one that has left."""
+        """Return whether the server has unread requests, which it would lose on replying to a closed client."""
         if not isinstance(self._transport, _SocketTransport):
             return False
         return any(fcntl.ioctl(self._transport.messages, termios.TIOCOUTQ, bytes(4)))
@@ -277,10 +278,10 @@ class IpcClient:
     async def request(
         self, message: bytes | Sequence[bytes], timeout: float, accept: Callable[[bytes], bool] | None = None
     ) -> bytes:
-        """Send and wait for the message on the response channel; requests of one client are served in turn.
+        """Send a request and return its response. Concurrent requests are serialized.
 
-        A sequence is sent as the parts of one request. `accept` sees each response and returns True for the one that
-        ends the wait; without it responses are counted. Raises IpcError, TimeoutError.
+        A sequence is sent as the parts of one request. `accept` sees each response and returns True for the awaited
+        one; by default, late responses to abandoned requests are skipped. Raises IpcError or TimeoutError.
         """
         async with self._lock:
             self._waiter = asyncio.get_running_loop().create_future()
@@ -289,7 +290,7 @@ class IpcClient:
             try:
                 for part in [message] if isinstance(message, bytes) else message:
                     self.send(part)
-                # Not wait_for: before Python 3.12 it loses a cancellation that meets the answer.
+                # Not wait_for: before Python 3.12 it loses a cancellation that coincides with the reply.
                 async with asyncio.timeout(timeout):
                     if isinstance(self._transport, _ShmTransport):
                         return await self._poll(self._waiter)
@@ -323,7 +324,7 @@ class IpcClient:
                 self._queue.popleft()
 
     def _write(self, transport: _SocketTransport | _ShmTransport, message: bytes) -> bool:
-        """Hand one message over; False when it has to wait (and a retry is set up)."""
+        """Write one message. Return False, with a retry scheduled, if the server cannot accept it yet."""
         loop = asyncio.get_running_loop()
         if isinstance(transport, _ShmTransport):
             self._drain_responses()
@@ -361,7 +362,7 @@ class IpcClient:
     # -- receiving ----------------------------------------------------------------------------------------
 
     async def _poll(self, waiter: asyncio.Future[bytes]) -> bytes:
-        # The response ring has a semaphore and no file descriptor, so there is nothing to wait on but time.
+        # The response ring has a semaphore but no file descriptor, so it must be polled.
         pause = _FIRST_POLL_SECONDS
         while not waiter.done():
             if self._drain_responses():
@@ -466,7 +467,7 @@ class IpcClient:
             self._lose()
 
     def _take_wakeup(self) -> bool:
-        """Read the one byte that belongs to an event; False when the server has hung up."""
+        """Consume one event's wake-up byte. Return False if the server has disconnected."""
         if self._setup is None:
             return False
         try:

@@ -1,4 +1,4 @@
-"""Unix datagram sockets as libqb uses them: wide buffers, ordered sending, the sender's uid."""
+"""Unix datagram socket helpers for libqb IPC: buffer sizes, ordered sending and sender credentials."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from hashell.stack.wire.ipc.sendqueue import SendQueue
 
 _SO_SNDBUFFORCE = 32
 _SO_RCVBUFFORCE = 33
-#: Has room for nothing else, such as open files.
+# Fits credentials only, so that a peer cannot pass file descriptors.
 CREDENTIALS_SPACE = socket.CMSG_SPACE(qbframe.UCRED.size)
 _FULL = (errno.EAGAIN, errno.ENOBUFS, errno.ENOMEM)
 
@@ -34,18 +34,18 @@ def widen_buffers(sock: socket.socket, size: int) -> None:
 
 
 def largest_datagram(sock: socket.socket) -> int:
-    """Bytes of the largest datagram the kernel takes on this socket (its buffer less 32 bytes of overhead)."""
+    """Return the maximum datagram size of this socket: its send buffer minus 32 bytes of overhead."""
     return sock.getsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF) - 32
 
 
 def receive_datagram(sock: socket.socket, buffer: memoryview) -> tuple[bytes, int | None]:
-    """One datagram and the uid of its sender (None unless SO_PASSCRED is on). Raises OSError."""
+    """Return one datagram and its sender's uid (None unless SO_PASSCRED is on). Raises OSError."""
     size, ancillary, _flags, _address = sock.recvmsg_into([buffer], CREDENTIALS_SPACE)
     return bytes(buffer[:size]), sender_of(ancillary)
 
 
 def sender_of(ancillary: list[tuple[int, int, bytes]]) -> int | None:
-    """The uid in what came with a datagram, received with CREDENTIALS_SPACE on a socket with SO_PASSCRED."""
+    """Return the sender's uid from ancillary data received with SO_PASSCRED and CREDENTIALS_SPACE, or None."""
     for level, kind, raw in ancillary:
         if level == socket.SOL_SOCKET and kind == socket.SCM_CREDENTIALS and len(raw) >= qbframe.UCRED.size:
             return int(qbframe.UCRED.unpack_from(raw)[1])
@@ -64,7 +64,7 @@ class Outbox(SendQueue):
         self._writing = False
 
     def close(self) -> None:
-        """Stop sending and close the socket; what waits is lost."""
+        """Close the socket and discard the queued messages."""
         if not self._closed:
             super().close()
             self._sock.close()
@@ -84,13 +84,13 @@ class Outbox(SendQueue):
                 return True
             self._full = error.errno == errno.EAGAIN
             if error.errno not in _FULL:
-                # The receiver is gone; the connection's own socket tells when.
+                # The receiver is gone; the setup socket will report the disconnect.
                 self.clear()
             return False
         return True
 
     def connect(self) -> bool:
-        """Be in touch with the receiver; from then on the kernel takes messages to our socket from nobody else."""
+        """Connect to the receiver and return whether that succeeded. The kernel then rejects other senders."""
         if not self._connected:
             try:
                 self._sock.connect(self._peer)

@@ -28,7 +28,7 @@ FLOW_CONTROL_OFFSET = 4  #: of the request record, in the control file
 BUFFER_LIMIT = 16 * 1024 * 1024
 
 _SUN_PATH = 108
-#: At the end of a connection request is padding, which foreign servers do not read: the kind our client wishes for.
+# A hashell client puts its preferred connection type in the request's trailing padding, which libqb ignores.
 _PADDING = 20
 _WISH = 0x68615100
 #: Above any file descriptor of a daemon and below any heap address.
@@ -37,7 +37,7 @@ _DESCRIPTOR_LIMIT = 1 << 20
 
 @dataclass(frozen=True, slots=True)
 class Credentials:
-    """Who is at the other end, as the kernel tells."""
+    """The pid, uid and gid of a socket's peer, as reported by the kernel."""
 
     pid: int
     uid: int
@@ -63,9 +63,9 @@ class Handshake:
 
 
 def abstract_address(name: str) -> bytes:
-    """The abstract socket address of `name`, padded to the full length because the length counts (section 1.1).
+    """Return the abstract socket address of `name`, padded to full length as libqb does (section 1.1).
 
-    Raises ValueError when the name does not fit in 107 bytes.
+    The padding is part of the address. Raises ValueError if the name exceeds 107 bytes.
     """
     raw = name.encode()
     if len(raw) > _SUN_PATH - 1:
@@ -74,13 +74,13 @@ def abstract_address(name: str) -> bytes:
 
 
 def encode_connect_request(max_message: int, wish: int | None = SOCKET) -> bytes:
-    """The client's first message, section 1.3 step 1; `wish` is the kind of connection it would like best."""
+    """Encode a client's connection request (section 1.3, step 1). `wish` is the preferred connection type."""
     request = CONNECT_REQUEST.pack(AUTHENTICATE, CONNECT_REQUEST.size, max_message)
     return request if wish is None else request[:_PADDING] + (_WISH | wish).to_bytes(4, sys.byteorder)
 
 
 def decode_connect_request(data: bytes) -> tuple[int, int | None]:
-    """The buffer size a client asks for and its wish. Raises ValueError when the bytes are no connection request."""
+    """Return a connection request's buffer size and preferred connection type. Raises ValueError if invalid."""
     if len(data) != CONNECT_REQUEST.size:
         raise ValueError(f"connection request of {len(data)} bytes")
     ident, _size, max_message = CONNECT_REQUEST.unpack(data)
@@ -91,7 +91,7 @@ def decode_connect_request(data: bytes) -> tuple[int, int | None]:
 
 
 def encode_handshake(answer: Handshake) -> bytes:
-    """The server's answer of 12328 bytes, section 1.3 step 4."""
+    """Encode the server's 12328-byte reply to a connection request (section 1.3, step 4)."""
     return CONNECT_RESPONSE.pack(
         AUTHENTICATE,
         CONNECT_RESPONSE.size,
@@ -106,7 +106,7 @@ def encode_handshake(answer: Handshake) -> bytes:
 
 
 def decode_handshake(data: bytes) -> Handshake:
-    """Inverse of encode_handshake. Raises ValueError on anything else."""
+    """Decode the server's reply to a connection request. Raises ValueError if it is invalid."""
     if len(data) != CONNECT_RESPONSE.size:
         raise ValueError(f"handshake of {len(data)} bytes instead of {CONNECT_RESPONSE.size}")
     ident, _size, error, kind, max_message, handle, *names = CONNECT_RESPONSE.unpack(data)
@@ -117,12 +117,12 @@ def decode_handshake(data: bytes) -> Handshake:
 
 
 def message_id(data: bytes) -> int:
-    """The id of a message of at least 16 bytes."""
+    """Return the id in the header of a message, which must have at least 16 bytes."""
     return int(REQUEST_HEADER.unpack_from(data)[0])
 
 
 def check_size(data: bytes) -> str:
-    """What is wrong with the header of a received message, or ''."""
+    """Return an error text if a message's length does not match its header, otherwise ''."""
     if len(data) < REQUEST_HEADER.size:
         return f"message of {len(data)} bytes is shorter than its header"
     size = REQUEST_HEADER.unpack_from(data)[1]

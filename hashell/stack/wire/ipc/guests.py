@@ -1,7 +1,7 @@
-"""What each user has of one daemon, and how much he may have: connections, memory and the daemon's time.
+"""Per-user quotas on a daemon's connections, memory and CPU time (no I/O).
 
-Users who are not the cluster's own are its guests. What one of them takes is counted over all his connections, so that
-many clients get him no more than one. Pure; times are seconds of any clock that goes forward.
+Unprivileged users get lower limits than root and the cluster user. Usage is summed over all of a user's connections, so
+opening more gains nothing. Times are seconds on any monotonic clock.
 """
 
 from __future__ import annotations
@@ -11,23 +11,23 @@ from dataclasses import dataclass
 from typing import Protocol
 
 _MIB = 1024 * 1024
-_JOB_SECONDS = 0.02  #: between looks whether one has ended
+_JOB_SECONDS = 0.02  # polling interval while a background job runs
 _TRIFLE_SECONDS = 0.001
-#: Programs that wait for an answer must not take a daemon that holds them up for one that is dead.
+# Throttling must not last so long that a waiting client considers the daemon dead.
 _LONGEST_PAUSE_SECONDS = 5.0
 
 
 @dataclass(frozen=True, slots=True)
 class Allowance:
-    """What one user may have of a daemon at a time; None is without a limit."""
+    """The resource limits of one user. None means unlimited."""
 
     connections: int | None
-    greetings: int  #: connections that have not said yet what they want
+    greetings: int  # connections with an unfinished handshake
     buffers: int | None  #: bytes of the message buffers of all connections
     waiting: int  #: bytes of messages that the clients have not yet read, or have sent only in part
-    share: float  #: part of the daemon's time that his requests may take in the long run
-    credit: float  #: seconds that they may take at once
-    patient: bool  #: his next request waits while a long job is done for him
+    share: float  # long-term fraction of the daemon's time
+    credit: float  # seconds allowed in a burst
+    patient: bool  # pause the user's requests while a background job runs for that user
 
 
 GUEST = Allowance(
@@ -46,23 +46,23 @@ class Waiting(Protocol):
 
 
 class Account:
-    """What one user has."""
+    """One user's current resource usage in a daemon."""
 
     def __init__(self, allowance: Allowance) -> None:
         self.allowance = allowance
         self.connections = 0
         self.buffers = 0
-        self._jobs = 0  #: what is being done for him while others are served
+        self._jobs = 0  # running background jobs
         self._waiting: dict[Waiting, int] = {}
         self._total = 0
         self._used = self._since = 0.0
 
     def admits(self) -> bool:
-        """Whether he may have one more connection."""
+        """Return whether the user may open another connection."""
         return self.allowance.connections is None or self.connections < self.allowance.connections
 
     def buffer(self, wanted: int, least: int) -> int:
-        """Bytes of the buffer that a new connection gets: what it wants as long as there is room, else the least."""
+        """Return a new connection's buffer size: `wanted` bytes if the quota allows, otherwise at most `least`."""
         if self.allowance.buffers is None or self.buffers + wanted <= self.allowance.buffers:
             return wanted
         return min(wanted, least)
@@ -70,7 +70,7 @@ class Account:
     # -- messages that wait -------------------------------------------------------------------------------
 
     def waits(self, queue: Waiting, size: int) -> None:
-        """`size` bytes more (or less) wait in `queue`. Whoever lets most wait is given up when it gets too much."""
+        """Add `size` bytes, possibly negative, to `queue`. Over quota, disconnect the client with the most queued."""
         self._total += size
         left = self._waiting.get(queue, 0) + size
         if left:
@@ -84,21 +84,21 @@ class Account:
     # -- the daemon's time --------------------------------------------------------------------------------
 
     def begin(self) -> None:
-        """A job for him begins that is done beside the daemon's loop."""
+        """Record the start of a background job for this user."""
         self._jobs += 1
 
     def end(self) -> None:
-        """Such a job has ended."""
+        """Record the end of a background job."""
         self._jobs -= 1
 
     def worked(self, seconds: float, now: float) -> None:
-        """The daemon has worked for a request of his."""
+        """Charge the user for the CPU time spent on a request."""
         most = self.allowance.credit + _LONGEST_PAUSE_SECONDS * self.allowance.share
         self._used = min(self._owed(now) + seconds, most)
         self._since = now
 
     def pause(self, now: float) -> float:
-        """Seconds until his next request may be looked at, 0 for now."""
+        """Return the seconds to wait before reading the user's next request, or 0."""
         if self._jobs and self.allowance.patient:
             return _JOB_SECONDS
         over = self._owed(now) - self.allowance.credit
@@ -109,7 +109,7 @@ class Account:
 
 
 class Guests:
-    """The accounts of a daemon's users; `hosts` are the ids of those who are the cluster's own."""
+    """The quota accounts of a daemon's users. `hosts` are the privileged user ids."""
 
     def __init__(self, hosts: Iterable[int], guest: Allowance = GUEST, host: Allowance = HOST) -> None:
         self._hosts = frozenset(hosts)

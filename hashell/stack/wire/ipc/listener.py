@@ -1,7 +1,7 @@
-"""Where clients of one service arrive: who may not come in is told so at once, and nobody waits at the door for long.
+"""The listening socket of an IPC service: authorization, connection limits and handshake timeouts.
 
-A stranger costs the daemon next to nothing: his user is known before he says a word, few of those who say none are
-waited for, and files are left for the daemon's own work.
+Unauthorized clients cost the daemon almost nothing. Their credentials are checked before any data is read, few of their
+handshakes may be pending, and file descriptors are reserved for the daemon's own work.
 """
 
 from __future__ import annotations
@@ -26,12 +26,12 @@ _BACKLOG = 4096
 _BURST = 32
 _HANDSHAKE_SECONDS = 10.0
 _ACCEPT_PAUSE_SECONDS = 1.0
-#: Who was turned away may ask again so soon, and costs no look into the lists of users and groups until then.
+# Refusals are cached for this long, to avoid repeated user and group lookups.
 _REFUSAL_SECONDS = 1.0
 _REFUSALS = 200
-#: Refused clients who may be waited for until they have asked, so that they hear the reason.
+# The number of refused clients kept until they send their request, so that they receive the error code.
 _REFUSED = 16
-#: Parts of the files that a process may have open, up to which clients of guests and of the cluster's own are taken.
+# The fractions of RLIMIT_NOFILE up to which unprivileged and privileged clients are accepted.
 _GUESTS_FILES, _HOSTS_FILES = 0.5, 0.75
 
 log = logging.getLogger(__name__)
@@ -39,21 +39,21 @@ log = logging.getLogger(__name__)
 
 @dataclass(eq=False)
 class _Arrival:
-    """A client that has connected and not said yet what it wants."""
+    """A client that has connected but not yet sent its connection request."""
 
     setup: socket.socket
     who: Credentials
-    refused: int  #: 0, or the error that it will be told
+    refused: int  # 0, or the errno to reply with
     received: bytearray = field(default_factory=bytearray)
     timer: asyncio.TimerHandle | None = None
 
 
 class Listener:
-    """Listens on the abstract name `name`.
+    """Accepts connections on the abstract socket name `name`.
 
-    `authorise(credentials)` answers 0 or an errno to refuse with. `admit(setup, credentials, max_message, wish)` takes
-    over who has asked to come in: the buffer in bytes that he would like, and the kind of connection, None for any.
-    `held` is the descriptor of a socket that has the name already; it stays open.
+    `authorise(credentials)` returns 0, or an errno to refuse the client. `admit(setup, credentials, max_message, wish)`
+    takes over an accepted client, with its requested buffer size in bytes and connection type (None for any). `held` is
+    the descriptor of a socket already bound to the name; it stays open.
     """
 
     def __init__(
@@ -70,7 +70,7 @@ class Listener:
         self._admit = admit
         self._held = held
         self._listener: socket.socket | None = None
-        self._arrivals: dict[int, list[_Arrival]] = {}  #: by user, those who are refused under -1; the oldest first
+        self._arrivals: dict[int, list[_Arrival]] = {}  # by uid (-1 for refused clients), oldest first
         self._turned_away: dict[Credentials, float] = {}
 
     def open(self) -> None:
@@ -98,7 +98,7 @@ class Listener:
         return IpcNameInUse(name=self._name, holder=services.describe(who) if who else "")
 
     def close(self) -> None:
-        """Stop listening and hang up on who has not come in yet."""
+        """Stop listening and disconnect the clients with unfinished handshakes."""
         if self._listener is not None:
             asyncio.get_running_loop().remove_reader(self._listener)
             self._listener.close()
@@ -137,7 +137,7 @@ class Listener:
         loop = asyncio.get_running_loop()
         arrival.timer = loop.call_later(_HANDSHAKE_SECONDS, self._turn_out, arrival)
         loop.add_reader(setup, self._hear, arrival)
-        # Most clients have spoken by now; those who have not make room for the next.
+        # Most clients have sent their request by now. Over the limit, the oldest idle one is dropped.
         self._hear(arrival)
         if len(arrivals) > most:
             oldest = arrivals[0]
@@ -158,7 +158,7 @@ class Listener:
             log.warning("%s: clients of user id %d are refused, not allowed", self._name, who.uid)
         if refused:
             return refused
-        # The kernel gives the lowest free number, so that many files at least are open.
+        # The kernel assigns the lowest free descriptor, so at least that many files are open.
         files = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
         part = _GUESTS_FILES if self._guests.is_guest(who.uid) else _HOSTS_FILES
         short = files != resource.RLIM_INFINITY and setup.fileno() >= files * part
@@ -209,7 +209,7 @@ class Listener:
 
 
 def answer(setup: socket.socket, handshake: Handshake) -> bool:
-    """Tell a client how it was received; False when it has gone."""
+    """Send the handshake reply to a client. Return False if it has disconnected."""
     try:
         return setup.send(qbframe.encode_handshake(handshake), socket.MSG_NOSIGNAL) == qbframe.CONNECT_RESPONSE.size
     except OSError:

@@ -1,4 +1,4 @@
-"""Where IPC servers are found: names taken by others, and the folders of connections.
+"""The directories and files of IPC connections: their location, permissions and cleanup.
 
 See docs/reference/ipc.md 1.1, 1.3.
 """
@@ -20,7 +20,7 @@ from hashell.stack.wire.ipc.frame import Credentials
 
 _KIND_VARIABLE = "PCMK_ipc_type"
 _CHANNELS = ("control", "request", "response", "event")
-#: Access lists of files as the kernel has them (acl(5)): a version, then entries of tag, rights and id.
+# The kernel's POSIX ACL format (acl(5)): a version, then entries of tag, permissions and id.
 _ACL = "system.posix_acl_access"
 _ACL_VERSION = struct.pack("<I", 2)
 _ACL_ENTRY = struct.Struct("<HHI")
@@ -41,34 +41,35 @@ class IpcNameInUse(Diagnostic):
 
 
 def shared_place() -> str:
-    """Where connections have their files: a folder of all users, any of whom can fill it."""
+    """Return the default directory for connection files. It is world-writable, so any user can fill it up."""
     return "/dev/shm" if os.access("/dev/shm", os.W_OK) else "/tmp"
 
 
 def own_place(settings: NodeSettings, *, root: bool | None = None) -> Path:
-    """Where they have them when that is full: root in a folder of its own, the cluster's user in another."""
+    """Return the fallback for a full shared directory. Root and the cluster user have separate ones."""
     return settings.run_dir if (os.geteuid() == 0 if root is None else root) else settings.run_dir / "ipc"
 
 
 def make_folder(parent: str, fd: int, client_pid: int) -> str:
-    """The folder of one connection's files in `parent`, named as libqb names it. Raises OSError.
+    """Create and return a connection's directory in `parent`, named as libqb does. Raises OSError.
 
-    Its name is that of the connection's datagram sockets too, so nobody may guess it and bind them first.
+    The connection's datagram sockets use the same name, so it must be unguessable, or another process could bind them
+    first.
     """
     while True:
         folder = f"{parent}/qb-{os.getpid()}-{client_pid}-{fd}-{os.urandom(6).hex()}"
         with contextlib.suppress(FileExistsError):
             os.mkdir(folder, 0o700)
-            # Clients pass through to their files. What is in the folder is changed by us alone.
+            # Clients may traverse the directory, but only the server may change it.
             os.chmod(folder, 0o711)
             return folder
 
 
 def give_file(fd: int, client: Credentials, share_gid: int) -> None:
-    """Let the client, and nobody else but us, read and write a file of its connection.
+    """Grant only the client and the server read and write access to a connection file.
 
-    Whoever can write into a connection speaks as its client. A daemon that is not root cannot give files away, so it
-    names the client in an access list; the whole group `share_gid` gets in only where the file system has none.
+    Any user who can write to the file can impersonate the client. A non-root daemon cannot change the owner, so it sets
+    a POSIX ACL. The whole group `share_gid` gets access only if the file system lacks ACLs.
     """
     if client.uid in (0, os.geteuid()):
         return
@@ -87,15 +88,15 @@ def give_file(fd: int, client: Credentials, share_gid: int) -> None:
 
 
 def offered_kind(settings: NodeSettings) -> int:
-    """The kind of connection to offer: `PCMK_ipc_type=socket`, of the node or the environment, is without rings."""
+    """Return the connection type to offer: SOCKET if `PCMK_ipc_type=socket` is set, otherwise SHM."""
     wanted = settings.env.get(_KIND_VARIABLE) or os.environ.get(_KIND_VARIABLE, "")
     return qbframe.SOCKET if wanted.lower() == "socket" else qbframe.SHM
 
 
 def remove_stale_folders(settings: NodeSettings) -> None:
-    """Remove connection folders that killed servers of this prefix left behind; none of them may live.
+    """Remove connection directories left by killed servers with this IPC prefix. No such server may be running.
 
-    The prefix '' matches foreign servers as well: of those only folders whose server is dead are removed.
+    The empty prefix also matches other libqb servers, so in that case only directories of dead processes are removed.
     """
     ipc_prefix = settings.ipc_prefix
     places = Path("/dev/shm"), own_place(settings, root=True), own_place(settings, root=False)
@@ -107,15 +108,15 @@ def remove_stale_folders(settings: NodeSettings) -> None:
 
 
 def _remove_files(folder: Path, ipc_prefix: str) -> None:
-    """Empty a folder that has only files of this prefix. Raises OSError.
+    """Empty a directory that contains only files with this IPC prefix. Raises OSError.
 
-    It may be anybody's, who may put a link in its place at any moment: what was opened stays what it is.
+    Its owner could replace it with a symlink at any time, so all operations use one open descriptor.
     """
     handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC)
     try:
         files = sorted(os.listdir(handle))
         ours = os.getuid() in (0, os.fstat(handle).st_uid)
-        # One without files may be another server's, which is just making them.
+        # An empty directory may belong to another server that is about to create its files.
         if not ours or not files or not all(_belongs(file, ipc_prefix) for file in files):
             raise PermissionError(errno.EPERM, "not ours to remove")
         for file in files:

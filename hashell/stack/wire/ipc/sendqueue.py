@@ -1,4 +1,4 @@
-"""Messages that a client cannot take yet: an ordered queue, its retries, and when to give the client up."""
+"""An ordered queue of outgoing IPC messages, with retries and eviction of clients that stop reading."""
 
 from __future__ import annotations
 
@@ -18,23 +18,23 @@ _FLUSH_BURST = 200
 
 @dataclass(frozen=True, slots=True)
 class Unmade:
-    """A message that takes long to make: `make()` is called in a thread while others are served."""
+    """A message that is slow to build. `make()` runs in a thread, so that other clients are still served."""
 
     make: Callable[[], bytes]
 
 
 @dataclass(eq=False, slots=True)
 class _Item:
-    """One message that waits."""
+    """One queued message."""
 
     message: bytes | None  #: None until it is made
 
 
 class SendQueue:
-    """Hands messages over in order; subclasses write `hand_over` and, if they can, `await_room`.
+    """Sends messages in order. Subclasses implement `hand_over` and optionally `await_room`.
 
-    `give_up(reason)` is called when the receiver has taken nothing for 5 seconds while more messages wait than
-    it is allowed, or when 128 MiB wait.
+    `give_up(reason)` is called if the queue is over its limit and the receiver has read nothing for 5 seconds, or if
+    more than 128 MiB are queued.
     """
 
     def __init__(self, give_up: Callable[[str], None]) -> None:
@@ -51,7 +51,7 @@ class SendQueue:
         return len(self._queue)
 
     def share(self, account: Account) -> None:
-        """Count what waits here to the user of that account, whose clients together have a limit too."""
+        """Charge the queued bytes to a user's account, which limits all of that user's clients together."""
         self._account = account
 
     def _count(self, size: int) -> None:
@@ -60,15 +60,15 @@ class SendQueue:
             self._account.waits(self, size)
 
     def hand_over(self, message: bytes) -> bool:
-        """Give one message to the receiver, or lose it for good: True. False when it has to wait."""
+        """Try to send one message. Return True if it was sent or permanently dropped, and False to retry later."""
         raise NotImplementedError
 
     def await_room(self) -> None:
-        """Have `flush` called when a message may fit again."""
+        """Schedule `flush` for when the receiver may have room again."""
         self.retry_later()
 
     def stop_waiting(self) -> None:
-        """Undo await_room."""
+        """Cancel the flush scheduled by `await_room`."""
         if self._waiting:
             self._waiting.cancel()
             self._waiting = None
@@ -115,18 +115,18 @@ class SendQueue:
             self.flush()
 
     def clear(self) -> None:
-        """Forget what waits."""
+        """Discard the queued messages."""
         self._queue.clear()
         self._count(-self._bytes)
 
     def close(self) -> None:
-        """Stop sending; what waits is lost."""
+        """Stop sending and discard the queued messages."""
         self._closed = True
         self.stop_waiting()
         self.clear()
 
     def flush(self) -> None:
-        """Hand over what can be handed over now."""
+        """Send as many queued messages as the receiver accepts now."""
         self.stop_waiting()
         for _ in range(_FLUSH_BURST):
             if not self._queue or self._closed:

@@ -1,4 +1,4 @@
-"""A libqb IPC server on asyncio, for unmodified libqb clients and for ours (docs/reference/ipc.md 1.3 to 1.5, 1.7)."""
+"""An asyncio libqb IPC server for libqb's and hashell's clients (docs/reference/ipc.md 1.3 to 1.5, 1.7)."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ log = logging.getLogger(__name__)
 
 
 class Connection:
-    """One accepted client. `data` is free for the owner of the server."""
+    """An accepted client connection. The application may store its own state in `data`."""
 
     def __init__(self, server: IpcServer, setup: socket.socket, who: Credentials, max_message: int) -> None:
         self.pid, self.uid, self.gid = who.pid, who.uid, who.gid
@@ -49,7 +49,7 @@ class Connection:
         self._rest: asyncio.Handle | None = None
         self.account = server.guests.account(who.uid)
         self._paused = False
-        self._parted = False  #: the client has hung up; what it asked before is still done
+        self._parted = False  # the client has disconnected; its pending requests are still handled
         self._kept = 0
         self._warned = False
 
@@ -70,7 +70,7 @@ class Connection:
 
     @property
     def backlog(self) -> int:
-        """Events not yet taken by the client's end."""
+        """The number of events queued for the client."""
         return self._end.events.backlog if self._end else 0
 
     def has_unread_events(self) -> bool:
@@ -84,12 +84,12 @@ class Connection:
         if self._end and not self.closed:
             try:
                 self._end.set_flow_control(value)
-            except OSError as error:  # a full /dev/shm, which anybody can fill
+            except OSError as error:  # any user can fill /dev/shm
                 self._server._drop(self, f"its control file cannot be written: {error.strerror}")
 
     @property
     def announced_on_setup(self) -> bool:
-        """The client writes a byte to the setup socket for each request."""
+        """Whether the client writes a wake-up byte to the setup socket for each request."""
         return self._end is not None and self._end.announced_on_setup
 
     def close(self) -> None:
@@ -97,11 +97,11 @@ class Connection:
         self._server._drop(self, "closed by the server")
 
     def keep(self) -> None:
-        """A request of it is being thought about: the client counts as there, even if it leaves, until `let_go`."""
+        """Keep the connection alive until `let_go`, even if the client disconnects, while a request is in progress."""
         self._kept += 1
 
     def let_go(self) -> None:
-        """Undo one `keep`."""
+        """Release one `keep`, and finish closing if the client has disconnected."""
         self._kept -= 1
         if self._parted and not self.closed:
             self._part()
@@ -163,7 +163,7 @@ class Connection:
                 return
             self._server._deliver(self, message)
         if end is not None and end.announced_on_setup and self._rest is None:
-            # What announced the rest has been read already.
+            # The wake-up bytes for the remaining requests have already been consumed.
             self._rest = asyncio.get_running_loop().call_soon(self._read_rest)
 
     def _read_rest(self) -> None:
@@ -171,7 +171,7 @@ class Connection:
         self._readable()
 
     def _pause(self) -> bool:
-        """Leave the requests where they are while those of this user have taken more than his part of our time."""
+        """Stop reading requests while the user exceeds its CPU time quota. Return whether reading is paused."""
         if self._paused:
             return True
         loop = asyncio.get_running_loop()
@@ -193,7 +193,7 @@ class Connection:
         self._readable()
 
     def _part(self) -> None:
-        """The client has hung up. Whoever sends and leaves has asked all the same; nothing can come after it."""
+        """Handle a client's disconnect, first processing the requests that it had already sent."""
         self._parted = True
         asyncio.get_running_loop().remove_reader(self._setup)
         self._readable(_PARTING_MESSAGES)
@@ -201,13 +201,13 @@ class Connection:
             self._hang_up()
 
     def _hang_up(self) -> None:
-        """The client wants nothing more; it is forgotten as soon as nobody thinks about a request of it."""
+        """Mark the client as gone, and drop the connection unless a request is still in progress."""
         self._parted = True
         if not self._kept:
             self._server._drop(self, "")
 
     def warn(self, text: str) -> None:
-        """Log the first fault of this client; the rest only at debug level, so that garbage cannot fill the log."""
+        """Log this client's first error as a warning and the rest at debug level, so that it cannot flood the log."""
         log.log(logging.DEBUG if self._warned else logging.WARNING, "%r: %s", self, text)
         self._warned = True
 
@@ -226,15 +226,17 @@ class Connection:
 
 
 class IpcServer:
-    """Listens on the abstract name `name`.
+    """A libqb IPC server on the abstract socket name `name`.
 
-    `authorise(credentials)` answers 0 or an errno to refuse with; `on_connect(connection)`,
-    `on_message(connection, bytes)` (a whole message with its header) and `on_close(connection)` are plain
-    functions called on the loop. `max_message` is the smallest buffer granted, in bytes. `kind` is what clients
-    without a wish get: SHM where it can be served, or SOCKET. `guests` counts what each user has; servers of one
-    daemon share it. `share_gid` is the group whose members may be clients, where their files cannot be made their own.
-    `held` is the descriptor of a socket that has the name already, `own_place` a folder for the files of connections
-    when the one of all users is full.
+    `authorise(credentials)` returns 0, or an errno to refuse the client. `on_connect(connection)`,
+    `on_message(connection, bytes)` (a whole message with its header) and `on_close(connection)` are plain functions
+    called on the event loop.
+
+    `max_message` is the smallest buffer granted, in bytes. `kind` is the connection type for clients without a
+    preference: SHM where available, or SOCKET. `guests` holds the per-user quotas, shared by all servers of a daemon.
+    `share_gid` is the group given access to connection files if per-user access cannot be set. `held` is the descriptor
+    of a socket already bound to the name. `own_place` is the directory for connection files when the shared one is
+    full.
     """
 
     def __init__(
@@ -276,7 +278,7 @@ class IpcServer:
             self._drop(connection, "")
 
     def buffer(self, size: int) -> memoryview:
-        """The receive buffer shared by all connections, at least `size` bytes."""
+        """Return the receive buffer shared by all connections, grown to at least `size` bytes."""
         if len(self._buffer) < size:
             # Mapped, because a bytearray would write zeros to every page.
             self._buffer = memoryview(mmap.mmap(-1, size, mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS))

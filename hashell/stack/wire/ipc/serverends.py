@@ -1,6 +1,6 @@
-"""What lies between a server and one client, by kind: datagram sockets, or rings (docs/reference/ipc.md 1.4, 1.5).
+"""The server side of libqb's transports: datagram sockets and shared memory (docs/reference/ipc.md 1.4, 1.5).
 
-Both kinds have the same face: `handshake`, the queues `responses` and `events`, `take` for the next request,
+Both have the same interface: `handshake`, the queues `responses` and `events`, `take` for the next request,
 `set_flow_control` and `close`.
 """
 
@@ -19,7 +19,10 @@ from hashell.stack.wire.ipc.shmserver import RingBox, ServerRing
 
 
 class DatagramEnd:
-    """QB_IPC_SOCKET. `give(fd)` makes a new file the client's; `readable()` is called when there are requests."""
+    """The server side of a QB_IPC_SOCKET connection.
+
+    `give(fd)` grants the client access to a new file, and `readable()` is called when requests arrive.
+    """
 
     announced_on_setup = False
 
@@ -53,7 +56,7 @@ class DatagramEnd:
         self.listen(True)
 
     def listen(self, wanted: bool) -> None:
-        """Call `readable` when there are requests, or let them wait."""
+        """Enable or disable the `readable` callback for incoming requests."""
         assert self._requests is not None
         if wanted:
             asyncio.get_running_loop().add_reader(self._requests, self._readable)
@@ -61,7 +64,7 @@ class DatagramEnd:
             asyncio.get_running_loop().remove_reader(self._requests)
 
     def take(self, buffer: memoryview, uid: int, warn: Callable[[str], None]) -> bytes | None:
-        """The next request, None when there is none now, b"" for one that was refused. Raises OSError."""
+        """Return the next request, None if there is none, or b"" if another user sent it. Raises OSError."""
         assert self._requests is not None
         try:
             message, sender = receive_datagram(self._requests, buffer)
@@ -94,7 +97,7 @@ class DatagramEnd:
 
 
 class RingEnd:
-    """QB_IPC_SHM on the connection's own socket `setup`, which tells of requests and on which events are told."""
+    """The server side of a QB_IPC_SHM connection. The `setup` socket carries wake-ups for requests and events."""
 
     announced_on_setup = True
 
@@ -123,17 +126,17 @@ class RingEnd:
         self.event_fd = setup.fileno()  #: carries one byte for each event
 
     def listen(self, wanted: bool) -> None:
-        """The connection's own socket tells of requests."""
+        """Do nothing: requests are signalled on the setup socket, which the server watches."""
 
     def take(self, _buffer: memoryview, _uid: int, _warn: Callable[[str], None]) -> bytes | None:
-        """The next request, or None. Raises OSError when the ring is damaged."""
+        """Return the next request, or None. Raises OSError if the ring buffer is damaged."""
         return self._requests.read(self._max_message)
 
     def set_flow_control(self, value: int) -> None:
         self._requests.set_flow_control(value)
 
     def close(self) -> None:
-        """Leave the rings and remove their files."""
+        """Close the ring buffers and remove their files."""
         self.responses.close()
         self.events.close()
         for ring in self._rings:

@@ -1,7 +1,7 @@
-"""The local services: who may serve each name, and who has taken one that is not his.
+"""The names of the local IPC services, the users trusted to serve them, and lookup of a name's current holder.
 
-Names of abstract sockets belong to whoever binds them first, so a client looks at the user behind a socket before it
-says a word (docs/reference/ipc.md 2.6, 2.7 and 3).
+Any process can bind an abstract socket name first, so a client checks the server's user before sending anything
+(docs/reference/ipc.md 2.6, 2.7 and 3).
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ _PROBE_SECONDS = 1.0
 _STREAM = "0001"
 
 
-#: Services of the ring.
+# Corosync's services.
 RING = ("cmap", "cpg", "quorum", "votequorum", "cfg")
-#: Services of the resource manager, by the user whose process gives them: root, or the cluster's own as well.
+# Pacemaker's services: those that only root may serve, and those that the cluster user may serve too.
 OF_ROOT = ("pacemakerd", "stonith-ng", "lrmd")
 OF_CLUSTER = ("cib_rw", "cib_ro", "cib_shm", "attrd", "pengine", "crmd")
 #: Every name that a node serves.
@@ -46,7 +46,7 @@ class ServedByStranger(Diagnostic):
 
 
 def trusted_servers(settings: NodeSettings, service: str) -> frozenset[int]:
-    """Ids of the users whose process may be behind the name of `service`."""
+    """Return the user ids that are trusted to serve `service`."""
     if not settings.user:
         return frozenset((0, os.geteuid()))
     if service in OF_CLUSTER:
@@ -56,12 +56,12 @@ def trusted_servers(settings: NodeSettings, service: str) -> frozenset[int]:
 
 
 def served_by_stranger(name: str, who: Credentials) -> ServedByStranger:
-    """What to say of a process that has the socket `name` and may not."""
+    """Build the diagnostic for an untrusted process that holds the socket `name`."""
     return ServedByStranger(name=name, holder=describe(who), pid=who.pid)
 
 
 def describe(who: Credentials) -> str:
-    """A process and its user, for messages."""
+    """Describe a process and its user for an error message."""
     try:
         user = pwd.getpwuid(who.uid).pw_name
     except (KeyError, OverflowError):
@@ -78,7 +78,10 @@ def describe(who: Credentials) -> str:
 
 
 def holder_of(name: str) -> Credentials | None:
-    """Who has the socket `name`, listening or not; None when it is free. Pid 0 and uid -1 when that cannot be seen."""
+    """Return the credentials of the process bound to the socket `name`, or None if the name is free.
+
+    The process need not be listening. If it is not visible, the pid is 0 and the uid -1.
+    """
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as probe:
         probe.settimeout(_PROBE_SECONDS)
         with contextlib.suppress(OSError):
@@ -89,13 +92,13 @@ def holder_of(name: str) -> Credentials | None:
 
 
 def peer_of(sock: socket.socket) -> Credentials:
-    """Who is at the other end: for a client the user who listens, for a server the one who connected."""
+    """Return the credentials of a connected Unix socket's peer."""
     raw = sock.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, qbframe.UCRED.size)
     return Credentials(*qbframe.UCRED.unpack(raw))
 
 
 def _inode_of(name: str) -> str:
-    """The number of a socket that is bound to the name, from the kernel's list."""
+    """Return the inode of the socket bound to `name` according to /proc/net/unix, or ""."""
     wanted = qbframe.abstract_address(name).replace(b"\0", b"@").decode()
     with contextlib.suppress(OSError), open("/proc/net/unix", errors="replace") as table:
         for line in table:

@@ -28,7 +28,7 @@ _INT = struct.Struct("=i")
 
 
 class RingError(OSError):
-    """The ring is not in a state that its peer may leave it in."""
+    """The peer left the ring buffer in an invalid state."""
 
 
 class Ring:
@@ -56,7 +56,7 @@ class Ring:
 
     @property
     def connected(self) -> bool:
-        """Both ends have it open."""
+        """Whether both the client and the server have the ring buffer open."""
         return self._get(REF_COUNT) == 2
 
     @property
@@ -64,7 +64,7 @@ class Ring:
         return self._get(FLOW_CONTROL)
 
     def close(self) -> None:
-        """Unmap; the server removes the files."""
+        """Unmap the ring buffer. The server removes its files."""
         if self._header.closed:
             return
         self._put(REF_COUNT, 0)
@@ -107,7 +107,7 @@ class Ring:
         return True
 
     def read(self) -> bytes | None:
-        """The oldest unread message, or None. Raises RingError when the ring is damaged."""
+        """Return the oldest unread message, or None. Raises RingError if the ring buffer is damaged."""
         if self._libc.sem_trywait(self._sem) != 0:
             return None
         read = _WORD.unpack_from(self._header, 4)[0]

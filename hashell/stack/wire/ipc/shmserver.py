@@ -1,11 +1,10 @@
-"""Server end of QB_IPC_SHM: the rings of one client, as files that the client may spoil at will.
+"""The server side of QB_IPC_SHM ring buffers, hardened against clients that corrupt the files.
 
 See docs/reference/ipc.md 1.5.
 
-The client owns the files and can shorten them, and a mapped page without a file behind it kills the process that
-touches it. So everything is read and written through descriptors; the semaphore alone needs an address, and only
-the kernel uses it, which answers with an error instead of a signal. Positions of our own are kept here and never
-read back.
+The client owns the files and can truncate them, and touching a mapped page beyond the end of a file raises SIGBUS. All
+access therefore goes through file descriptors. Only the semaphore needs an address, and only the kernel dereferences
+it, which yields an error instead of a signal. The server keeps its own positions in memory and never reads them back.
 """
 
 from __future__ import annotations
@@ -35,12 +34,15 @@ _CONNECTED = 2
 
 
 def usable() -> bool:
-    """Whether rings can be served here at all."""
+    """Return whether this host supports serving shared-memory IPC."""
     return os.uname().machine in _FUTEX_CALLS and sys.maxsize > 2**32 and os.access("/dev/shm", os.W_OK)
 
 
 class ServerRing:
-    """One ring buffer that we create. `give(fd)` makes a new file the client's. Raises OSError, also when full."""
+    """A ring buffer created by the server. `give(fd)` grants the client access to a new file.
+
+    Raises OSError, for example if /dev/shm is full.
+    """
 
     def __init__(self, base: str, max_message: int, give: Callable[[int], None]) -> None:
         self.base = base
@@ -82,7 +84,7 @@ class ServerRing:
             raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
 
     def close(self) -> None:
-        """Mark the ring as left by us, forget and unlink it."""
+        """Mark the ring buffer as closed, unmap it and remove its files."""
         if self._header >= 0:
             with contextlib.suppress(OSError):
                 os.pwrite(self._header, bytes(4), shmring.REF_COUNT)
@@ -107,19 +109,19 @@ class ServerRing:
 
     @property
     def connected(self) -> bool:
-        """Both ends have it open."""
+        """Whether both the client and the server have the ring buffer open."""
         return self._field(shmring.REF_COUNT) == _CONNECTED
 
     @property
     def unread(self) -> int:
-        """Value of the semaphore: messages not yet read, as the client wants us to believe."""
+        """The number of unread messages according to the semaphore, which the client can falsify."""
         return min(self._field(shmring.SEMAPHORE), 0x7FFFFFFF)
 
     def set_flow_control(self, value: int) -> None:
         os.pwrite(self._header, value.to_bytes(4, sys.byteorder), shmring.FLOW_CONTROL)
 
     def _add(self, step: int) -> None:
-        """Change the semaphore by 1 or -1 and wake whoever sleeps on it."""
+        """Add 1 or -1 to the semaphore and wake a waiting process."""
         change = _OP_ADD | _COMPARE_NEVER | (step & 0xFFF) << 12
         word = ctypes.c_void_p(self._address)
         if self._libc.syscall(self._call, word, _FUTEX_WAKE_OP, 1, ctypes.c_void_p(0), word, change) < 0:
@@ -145,7 +147,7 @@ class ServerRing:
             os.pwrite(self._data, content[head:], 0)
 
     def fits(self, size: int) -> bool:
-        """Whether a message of `size` bytes can be in the ring at all."""
+        """Return whether a message of `size` bytes fits in the empty ring buffer."""
         return size + shmring.CHUNK_MARGIN <= self._words * 4
 
     def write(self, message: bytes) -> bool:
@@ -159,7 +161,7 @@ class ServerRing:
             free = (read - write - 1) % self._words
         if free * 4 < len(message) + shmring.CHUNK_MARGIN:
             return False
-        # In one piece: no reader looks at a chunk before the semaphore says that it is there.
+        # A single write is safe, because readers access a chunk only after the semaphore is posted.
         self._put(write, _PAIR.pack(len(message), shmring.COMMITTED) + message)
         self._position = (write + 2 + (len(message) + 3) // 4) % self._words
         os.pwrite(self._header, self._position.to_bytes(4, sys.byteorder), shmring.WRITE_POSITION)
@@ -167,7 +169,7 @@ class ServerRing:
         return True
 
     def read(self, limit: int) -> bytes | None:
-        """The oldest unread message, or None. Raises OSError when the ring is damaged or it exceeds `limit` bytes."""
+        """Return the oldest unread message, or None. Raises OSError if it is damaged or exceeds `limit` bytes."""
         if not self.unread:
             return None
         size, magic = _PAIR.unpack(self._get(self._position, 8))
@@ -176,14 +178,14 @@ class ServerRing:
         message = self._get(self._position + 2, size)
         self._put(self._position, _PAIR.pack(0, shmring.RECLAIMED))
         self._position = (self._position + 2 + (size + 3) // 4) % self._words
-        # In this order a full ring is never taken for one without room, nor overwritten before it has been read.
+        # This order ensures that the writer neither sees a drained buffer as full nor overwrites unread data.
         self._add(-1)
         os.pwrite(self._header, self._position.to_bytes(4, sys.byteorder), shmring.READ_POSITION)
         return message
 
 
 class RingBox(SendQueue):
-    """Sends through one ring; `setup` is given for events, each of which is announced there by one byte."""
+    """A send queue for one ring buffer. For events, pass the `setup` socket, which gets one wake-up byte each."""
 
     def __init__(self, ring: ServerRing, give_up: Callable[[str], None], setup: socket.socket | None = None) -> None:
         super().__init__(give_up)
@@ -213,7 +215,7 @@ class RingBox(SendQueue):
 def _create(path: str, size: int) -> int:
     fd = os.open(path, os.O_CREAT | os.O_EXCL | os.O_RDWR | os.O_CLOEXEC, 0o600)
     try:
-        # Memory that is promised but not there when it is needed would kill whoever has the file mapped.
+        # Allocate now: a sparse page that cannot be backed later would kill any process that maps the file.
         os.posix_fallocate(fd, 0, size)
     except OSError:
         os.close(fd)

@@ -1,4 +1,4 @@
-"""The byte on the connection's own socket that announces each message put into a ring (docs/reference/ipc.md 1.5)."""
+"""The wake-up bytes on the setup socket that announce each ring buffer message (docs/reference/ipc.md 1.5)."""
 
 from __future__ import annotations
 
@@ -10,8 +10,10 @@ _AT_ONCE = 4096
 
 
 class WakeBytes:
-    """Writes as many bytes as messages were announced: at once, or (`together`) those of one step of the loop in one
-    piece. What the socket does not take then follows later."""
+    """Writes one wake-up byte per message, retrying later if the socket is full.
+
+    With `together`, the bytes of one event loop iteration are batched into a single write.
+    """
 
     def __init__(self, setup: socket.socket, together: bool = False) -> None:
         self._setup = setup
@@ -21,7 +23,7 @@ class WakeBytes:
         self._due = False
 
     def announce(self) -> None:
-        """One more message is in the ring."""
+        """Signal that one more message is in the ring buffer."""
         self._owed += 1
         if not self._together:
             self._write()
@@ -30,7 +32,7 @@ class WakeBytes:
             asyncio.get_running_loop().call_soon(self._write)
 
     def close(self) -> None:
-        """Announce what is due, as far as that can be done now; write no more. The socket is left open."""
+        """Write the pending bytes if possible without blocking, then stop. The socket stays open."""
         if self._due and self._setup.fileno() >= 0:
             self._write()
         self._owed = 0
@@ -38,7 +40,7 @@ class WakeBytes:
 
     def _write(self) -> None:
         self._due = False
-        # A socket that is broken is noticed by whoever reads it.
+        # The socket's reader detects a broken connection.
         with contextlib.suppress(OSError):
             while self._owed:
                 self._owed -= self._setup.send(bytes(min(self._owed, _AT_ONCE)), socket.MSG_NOSIGNAL)

@@ -1,1 +1,1 @@
-"""Both ends of the executor's protocol, and the alerts that it runs."""
+"""The executor's IPC messages and client, and the dispatch of alerts through it."""

@@ -1,4 +1,4 @@
-"""Has the executor run the alert agents that the CIB names, for whichever daemon has something to tell of."""
+"""Alert dispatch for the daemons: runs the alert agents configured in the CIB through the executor."""
 
 from __future__ import annotations
 
@@ -22,17 +22,17 @@ from hashell.stack.wire.pacemaker.client import PacemakerClient
 
 _RECONNECT_SECONDS = 1.0
 _FAILURES = (IpcError, LrmdError, TimeoutError, OSError)
-#: Events that happen before the alerts are known; older ones are dropped.
+# The number of events buffered until the alert configuration is loaded; older ones are dropped.
 _KEPT_EVENTS = 100
 
 log = logging.getLogger(__name__)
 
 
 class Alerter:
-    """Follows the alerts of the CIB by a connection of its own, so that no daemon waits for it.
+    """Sends a daemon's alerts, tracking their configuration over a separate CIB connection so as not to block it.
 
-    `name` is the daemon's, for the connections. What cannot be told is logged and dropped: an alert must never hold
-    up the cluster.
+    `name` is the daemon's client name. An undeliverable alert is logged and dropped, because it must never delay the
+    cluster.
     """
 
     def __init__(self, settings: NodeSettings, name: str) -> None:
@@ -47,7 +47,7 @@ class Alerter:
         self._tasks.start(self._follow())
 
     def tell(self, event: AlertEvent) -> None:
-        """Run every agent that wants this event; returns at once."""
+        """Start every alert agent that selects this event, without waiting for it."""
         self._dispatch(event, time.time())
 
     def _dispatch(self, event: AlertEvent, wall: float) -> None:
@@ -118,7 +118,7 @@ class Alerter:
 
 
 def concerns_alerts(diff: etree._Element) -> bool:
-    """Whether a patchset may have changed the alerts: they, or what holds them, were touched."""
+    """Return whether a patchset touches the alerts section, directly or through a parent element."""
     for change in diff.iter("change"):
         path = change.get("path", "")
         if "/alerts" in path or (path in ("/cib", "/cib/configuration") and change.find(".//alerts") is not None):

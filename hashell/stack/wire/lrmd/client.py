@@ -30,7 +30,7 @@ from hashell.stack.wire.pacemaker.client import PacemakerClient
 
 
 class LrmdError(Exception):
-    """The executor refused: `rc` is its negative errno."""
+    """The executor rejected a request. `rc` is its negative errno."""
 
     def __init__(self, what: str, rc: int, detail: str = "") -> None:
         super().__init__(f"{what}: {detail or errno.errorcode.get(-rc, rc)}")
@@ -39,13 +39,13 @@ class LrmdError(Exception):
 
 
 class ExecutorCalls:
-    """What an executor can be asked for. Subclasses bring the requests there: to this node's, or that of a remote one.
+    """The executor's API. Subclasses implement `request` for the local executor or that of a remote node.
 
-    All raise LrmdError when the executor refuses, and what `request` raises when it cannot be reached.
+    All calls raise LrmdError if the executor rejects them, and propagate connection errors from `request`.
     """
 
     async def request(self, element: etree._Element) -> etree._Element:
-        """The executor's answer to a request."""
+        """Send a request and return the executor's reply."""
         raise NotImplementedError
 
     async def _ask(self, request: etree._Element, what: str) -> etree._Element:
@@ -55,7 +55,7 @@ class ExecutorCalls:
         return answer
 
     async def info(self, resource: str) -> AgentId | None:
-        """The agent of the resource that is registered under that id; None when there is none."""
+        """Return the agent of a registered resource, or None if it is not registered."""
         request, _ = command("lrmd_rsc_info", 0, "lrmd_rsc", lrmd_rsc_id=resource)
         try:
             answer = await self._ask(request, f"info of {resource}")
@@ -66,13 +66,13 @@ class ExecutorCalls:
         return read_agent(answer)
 
     async def register(self, resource: str, agent: AgentId, *, options: int = DROP_RECURRING) -> None:
-        """Register a resource; the same again is not an error."""
+        """Register a resource. Repeating a registration is not an error."""
         request, data = command("lrmd_rsc_register", options, "lrmd_rsc", lrmd_rsc_id=resource)
         describe_agent(data, agent)
         await self._ask(request, f"registration of {resource}")
 
     async def unregister(self, resource: str) -> bool:
-        """Forget the resource. True when done at once, False when an operation still runs (an event follows)."""
+        """Unregister a resource. Return False if a running operation delays this, in which case an event follows."""
         request, _ = command("lrmd_rsc_unregister", 0, "lrmd_rsc", lrmd_rsc_id=resource)
         try:
             await self._ask(request, f"removal of {resource}")
@@ -84,12 +84,12 @@ class ExecutorCalls:
         return True
 
     async def exec(self, op: Operation, *, options: int = NOTIFY_CHANGES_ONLY) -> int:
-        """Queue an operation; returns its call id, which its result comes with."""
+        """Queue an operation and return the call id that will identify its result."""
         answer = await self._ask(exec_request(op, options), f"{op.action} of {op.resource}")
         return integer_of(answer, "lrmd_rc")
 
     async def cancel(self, resource: str, action: str, interval_ms: int) -> bool:
-        """Cancel an operation. False when there is none; its cancelled result comes as an event."""
+        """Cancel an operation, or return False if it does not exist. The cancelled result arrives as an event."""
         request, _ = command(
             "lrmd_rsc_cancel",
             0,
@@ -108,7 +108,7 @@ class ExecutorCalls:
         return True
 
     async def get_recurring(self) -> list[Operation]:
-        """The recurring operations of all resources."""
+        """Return the recurring operations of all resources."""
         return [
             replace(read_operation(op), resource=rsc.get("lrmd_rsc_id") or "")
             for rsc in await self._resources()
@@ -116,7 +116,7 @@ class ExecutorCalls:
         ]
 
     async def registered(self) -> dict[str, AgentId]:
-        """The agents of all resources that are registered, by their ids."""
+        """Return the agents of all registered resources, by resource id."""
         names = [rsc.get("lrmd_rsc_id") or "" for rsc in await self._resources()]
         return {name: agent for name in names if (agent := await self.info(name)) is not None}
 
@@ -126,7 +126,7 @@ class ExecutorCalls:
         return (await self._ask(request, "recurring operations")).findall("lrmd_rsc")
 
     async def alert(self, ident: str, path: str, env: Mapping[str, str], *, timeout_ms: int = 30000) -> None:
-        """Have the executor run an alert agent; what comes of it is in the executor's log."""
+        """Run an alert agent through the executor, which logs the outcome."""
         request, data = command(
             "lrmd_alert_exec",
             NOTIFY_ORIG_ONLY,
@@ -159,7 +159,7 @@ class LrmdClient(ExecutorCalls):
         self._ipc = PacemakerClient(settings, "lrmd", on_event=self._event, on_lost=on_lost)
         self._metadata = PacemakerClient(settings, "lrmd")
         self._metadata_connecting = asyncio.Lock()
-        self.node_start_state = ""  #: what the executor says about standby or online at start
+        self.node_start_state = ""  # the start state that the executor reports: standby or online
 
     @property
     def connected(self) -> bool:
@@ -186,11 +186,11 @@ class LrmdClient(ExecutorCalls):
             self._on_result(op)
 
     async def metadata(self, agent: AgentId, *, timeout: float = 35.0) -> str:
-        """Metadata text of an agent, which must not hold up other requests: it has a connection of its own.
+        """Return an agent's metadata XML, using a separate connection so that other requests are not blocked.
 
-        Raises LrmdError with the reason when the agent has none.
+        Raises LrmdError with the reason if the agent provides none.
         """
-        # Several are asked for at once when a node begins: one connects, the others wait for that.
+        # Several requests run concurrently at node startup, and only one should connect.
         async with self._metadata_connecting:
             if not self._metadata.connected:
                 await self._metadata.connect()

@@ -21,12 +21,12 @@ _XML_NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_.\-]*\Z")
 
 
 def find(element: etree._Element, tag: str) -> etree._Element | None:
-    """The first descendant of that tag: clients wrap the data in lrmd_calldata."""
+    """Return the first descendant with this tag, at any depth because clients wrap data in lrmd_calldata."""
     return next(element.iter(tag), None)
 
 
 def read_parameters(element: etree._Element | None) -> dict[str, str]:
-    """Parameters below `element`: attributes of <attributes>, and <param name= value=/> for names XML cannot hold."""
+    """Return the parameters in `<attributes>`, including `<param>` children for names that are invalid in XML."""
     attributes = element.find("attributes") if element is not None else None
     if attributes is None:
         return {}
@@ -76,7 +76,7 @@ def read_agent(element: etree._Element) -> AgentId | None:
 
 
 def registration(name: str) -> etree._Element:
-    """The first request of a client."""
+    """Build the `register` request that a client sends first."""
     element = etree.Element("lrmd_command", t="lrmd", lrmd_op="register")
     element.set("lrmd_clientname", name)
     element.set("lrmd_protocol_version", PROTOCOL_VERSION)
@@ -84,7 +84,7 @@ def registration(name: str) -> etree._Element:
 
 
 def command(op: str, options: int, tag: str, **attributes: str) -> tuple[etree._Element, etree._Element]:
-    """A request and the element in it, named `tag`, that says what it is about."""
+    """Build a request, and return it together with its data element, which is named `tag`."""
     request = etree.Element("lrmd_command", t="lrmd", lrmd_op=op)
     request.set("lrmd_timeout", "0")
     request.set("lrmd_callopt", str(options))
@@ -96,7 +96,7 @@ def command(op: str, options: int, tag: str, **attributes: str) -> tuple[etree._
 
 
 def exec_request(op: Operation, options: int) -> etree._Element:
-    """The request to carry an operation out."""
+    """Build the request to execute an operation."""
     request, data = command(
         "lrmd_rsc_exec",
         options,
@@ -113,7 +113,7 @@ def exec_request(op: Operation, options: int) -> etree._Element:
 
 
 def read_operation(element: etree._Element) -> Operation:
-    """The operation that an `lrmd_rsc` or an event is about, without its result."""
+    """Parse the operation in an `lrmd_rsc` element or an event, without its result."""
     return Operation(
         element.get("lrmd_rsc_id") or "",
         element.get("lrmd_rsc_action") or "",
@@ -126,7 +126,7 @@ def read_operation(element: etree._Element) -> Operation:
 
 
 def result_event(op: Operation, kind: str = "lrmd_rsc_exec") -> etree._Element:
-    """The event that tells the result of an operation, or with the kind `lrmd_alert_exec` that of an alert agent."""
+    """Build the result event of an operation, or of an alert agent if `kind` is `lrmd_alert_exec`."""
     result = op.result
     event = etree.Element("lrmd_notify", {"lrmd_origin": "send_cmd_complete_notify"})
     for name, value in (
@@ -158,7 +158,7 @@ def result_event(op: Operation, kind: str = "lrmd_rsc_exec") -> etree._Element:
 
 
 def read_result(event: etree._Element) -> Operation | None:
-    """The operation whose result an event tells; None for an event of another kind."""
+    """Parse a result event into an operation with its result. Returns None for other events."""
     if event.get("lrmd_op") not in ("lrmd_rsc_exec", "lrmd_alert_exec"):
         return None
     op = read_operation(event)

@@ -1,1 +1,1 @@
-"""Pacemaker's own messages on that IPC: the frame, the envelope, a server and a client."""
+"""Pacemaker's protocol on top of libqb IPC: framing, the message envelope, a server and a client."""

@@ -25,16 +25,16 @@ log = logging.getLogger(__name__)
 
 
 class Denied(IpcError):
-    """A daemon does not do for this user what it was asked for."""
+    """A daemon denied a request because the user lacks permission."""
 
     def __init__(self, service: str) -> None:
         super().__init__(errno.EACCES, f"{service} does not do that for this user")
 
 
 class PacemakerClient:
-    """The client end of one Pacemaker endpoint: ours or the original's.
+    """An IPC connection to one Pacemaker service, whether hashell or Pacemaker serves it.
 
-    `on_event(element)` gets every event, `on_lost()` is called once when the server goes away.
+    `on_event(element)` receives every event, and `on_lost()` is called once if the server disconnects.
     """
 
     def __init__(
@@ -65,9 +65,9 @@ class PacemakerClient:
         return self._ipc.connected and self._format is not None
 
     async def connect(self, wait: float = 0.0, patience: float | None = None) -> None:
-        """Connect, trying again for `wait` seconds while nobody serves the name. Raises IpcError.
+        """Connect, retrying for `wait` seconds while the service is not listening.
 
-        TimeoutError when a server does not accept us in `patience` seconds.
+        Raises IpcError, or TimeoutError if the connection is not accepted within `patience` seconds.
         """
         self._format = None
         self._events.clear()
@@ -85,7 +85,7 @@ class PacemakerClient:
             raise IpcError(errno.ENOTCONN, f"{self.service}: the server closed the connection")
 
     async def request(self, element: etree._Element | str, timeout: float = _REQUEST_SECONDS) -> etree._Element:
-        """Send and return what comes on the response channel. Raises IpcError, TimeoutError (seconds)."""
+        """Send a request and return its response. Raises IpcError, or TimeoutError after `timeout` seconds."""
         ident = next(self._ids)
         response = _Response(ident)
         await self._ipc.request(self._encode(ident, pcmkframe.CLIENT_RESPONSE, element), timeout, response.feed)
@@ -95,7 +95,7 @@ class PacemakerClient:
             raise IpcError(errno.EPROTO, f"{self.service} answered something unreadable: {error}") from None
 
     def send(self, element: etree._Element | str) -> None:
-        """Send without waiting for an answer; whatever comes is an event. Raises IpcError."""
+        """Send a message without waiting. Any reply arrives as an event. Raises IpcError."""
         for part in self._encode(next(self._ids), 0, element):
             self._ipc.send(part)
 

@@ -9,16 +9,18 @@ from lxml import etree
 
 from hashell.model.version import FEATURE_SET
 
-#: Marks a question to the scheduler on which nothing depends yet; the original takes it for any other.
+# Marks a low-priority scheduler request whose result is not needed yet. Pacemaker ignores the mark.
 UNHURRIED = "unhurried"
-#: What the root of an envelope is called. In Pacemaker 2.1.5 to 2.1.9 it has the name of the function that made it.
+# The accepted root tags. Pacemaker 2.1.5 to 2.1.9 names the root after the function that created it.
 _ROOTS = frozenset({"message", "create_request_adv", "create_reply_adv"})
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Envelope:
-    """Who asks whom for what. `t` names the protocol, `origin` the place in the sender's code; an empty field is left
-    out of the message."""
+    """The routing header of a message: its task, sender and recipient.
+
+    `t` names the protocol, and `origin` the place in the sender's code. Empty fields are omitted from the XML.
+    """
 
     task: str
     reference: str
@@ -31,7 +33,7 @@ class Envelope:
     version: str = FEATURE_SET
 
     def element(self, data: etree._Element | None = None, extra: Mapping[str, str] | None = None) -> etree._Element:
-        """The message, with `data` in its `crm_xml` and the `extra` attributes at the end."""
+        """Build the `<message>` element, with `data` in its `crm_xml` and the `extra` attributes last."""
         message = etree.Element("message")
         for name, value in (
             ("origin", self.origin),
@@ -54,19 +56,19 @@ class Envelope:
 
 
 def is_envelope(element: etree._Element) -> bool:
-    """Whether an element is such a message, of any release."""
+    """Return whether an element is a message envelope of any supported Pacemaker release."""
     return element.tag in _ROOTS and bool(element.get("crm_task"))
 
 
 def make_reference(task: str, sys_from: str, now: float, counter: int) -> str:
-    """What names a request: `now` is seconds since 1970, `counter` the sender's own, from 0."""
+    """Return a request's unique reference. `now` is Unix time, and `counter` the sender's request count from 0."""
     return f"{task}-{sys_from}-{int(now)}-{counter}"
 
 
 def reply(
     to: etree._Element, data: etree._Element | None = None, *, origin: str = "hashell", version: str = FEATURE_SET
 ) -> etree._Element:
-    """The response to the request `to`: from and to swapped, the same task and reference."""
+    """Build the response to the request `to`, with the same task and reference and the direction reversed."""
     return Envelope(
         task=to.get("crm_task") or "",
         reference=to.get("reference") or "",
@@ -81,6 +83,6 @@ def reply(
 
 
 def payload(message: etree._Element) -> etree._Element | None:
-    """What stands in `crm_xml`, or None."""
+    """Return the element inside a message's `crm_xml`, or None."""
     wrapper = message.find("crm_xml")
     return wrapper[0] if wrapper is not None and len(wrapper) else None

@@ -32,7 +32,7 @@ DEFAULT_BUFFER = 131072
 #: Buffers that clients of a service ask for, in bytes (section 2.3); the rest ask for DEFAULT_BUFFER.
 CLIENT_BUFFERS = {"cib_ro": 524288, "cib_rw": 524288, "cib_shm": 524288, "pengine": 5242880}
 
-#: The fastest. A CIB of 900 kB takes 0.1 s, half as long as with the best, and nobody keeps the result.
+# The fastest level: a 900 kB CIB takes 0.1 s, half the time of the best level, and the result is not stored.
 _BZ2_LEVEL = 1
 
 
@@ -51,7 +51,7 @@ def identify_format(message: bytes) -> Format:
 
 
 class FrameError(ValueError):
-    """A message that cannot be understood. `ident` and `flags` are what could still be read of it, else 0."""
+    """A message is malformed. `ident` and `flags` come from its header if readable, and are otherwise 0."""
 
     def __init__(self, text: str, ident: int = 0, flags: int = 0) -> None:
         super().__init__(text)
@@ -61,7 +61,7 @@ class FrameError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Frame:
-    """One message of the connection, with what its header says."""
+    """A decoded IPC message with the id and flags from its header."""
 
     ident: int
     flags: int
@@ -75,7 +75,7 @@ def encode(ident: int, flags: int, text: bytes, limit: int = DEFAULT_BUFFER) -> 
 
 
 class LongText:
-    """A text that many clients get, compressed for the first of them. May be used from several threads."""
+    """A message body for many clients, compressed only once, on first use. Thread-safe."""
 
     def __init__(self, text: bytes, limit: int = DEFAULT_BUFFER) -> None:
         self.text = text
@@ -84,7 +84,7 @@ class LongText:
         self._lock = threading.Lock()
 
     def frame(self, ident: int, flags: int) -> bytes:
-        """A whole message with this text."""
+        """Return the text as a legacy-format message, compressed if it reaches the size limit."""
         plain = len(self.text) + 1
         if HEADER.size + plain < self._limit:
             return HEADER.pack(ident, HEADER.size + plain, 0, plain, 0, flags, VERSION) + self.text + b"\0"
@@ -140,5 +140,5 @@ def unpack(packed: bytes, plain_size: int, limits: TextLimits = FROM_OURS) -> by
 
 
 def text_of(element: etree._Element | str) -> bytes:
-    """The text of a message."""
+    """Serialize an XML element or string as the UTF-8 body of a message."""
     return (element if isinstance(element, str) else compact(element)).encode()

@@ -32,13 +32,13 @@ from hashell.stack.wire.pacemaker.frame import Format, text_of
 from hashell.stack.wire.pacemaker.multipart import Reassembler, split
 from hashell.stack.wire.pacemaker.users import cluster_guests, cluster_ids, groups_of, user_name
 
-#: Text of requests that costs a user a second of his part of our time, beside what it takes here: changes are made on
-#: every node.
+# Request bytes charged as one second of a user's time quota, on top of the local CPU time, because every node must
+# apply a change.
 _BYTES_A_SECOND = 4 * 1024 * 1024
 
-#: Whom access rules do not bind.
+# The user, besides root, who is exempt from ACLs.
 CLUSTER_USER = "hacluster"
-#: Requests of one client that may wait for those before them to be judged.
+# The maximum number of one client's requests queued behind ACL checks.
 _HELD = 500
 
 log = logging.getLogger(__name__)
@@ -46,7 +46,7 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Request:
-    """One message of a client."""
+    """A parsed client request with the id and flags from its header."""
 
     id: int
     flags: int
@@ -54,7 +54,7 @@ class Request:
 
     @property
     def wants_response(self) -> bool:
-        """The client waits on the response channel for exactly one message."""
+        """Whether the client expects exactly one message on the response channel."""
         return bool(self.flags & pcmkframe.CLIENT_RESPONSE)
 
 
@@ -90,11 +90,11 @@ class _RequestBuffer:
 
 
 class Client:
-    """One client of a PacemakerServer. `data` is free for the daemon."""
+    """A client of a PacemakerServer. The daemon may store its own state in `data`."""
 
     def __init__(self, server: PacemakerServer, connection: Connection) -> None:
         self.id = str(uuid.uuid4())
-        self.name = str(connection.pid)  #: what it calls itself; its pid as text until the daemon learns better
+        self.name = str(connection.pid)  # the name that the client announces; initially its pid
         self.pid, self.uid, self.gid = connection.pid, connection.uid, connection.gid
         self.user = user_name(connection.uid)
         self.privileged = server.is_privileged(connection.uid)
@@ -107,7 +107,7 @@ class Client:
         self._format = Format.LEGACY  #: that of the client's latest request
         self._proxied = False
         self._answered: int | None = None
-        self._held: list[asyncio.Task[None]] = []  #: requests that access rules are asked about, and those behind them
+        self._held: list[asyncio.Task[None]] = []  # requests awaiting an ACL check, and those queued behind them
 
     def __repr__(self) -> str:
         return f"{self.service} client {self.name}[{self.pid}]"
@@ -118,12 +118,15 @@ class Client:
 
     @property
     def acl_user(self) -> str:
-        """Whose access rules count: an embedded node's daemons run as the user who started it, and are none the less
-        the cluster's own."""
+        """The user name for ACL checks.
+
+        Privileged non-root clients count as the cluster user, because an embedded node's daemons run as the user who
+        started it.
+        """
         return CLUSTER_USER if self.privileged and self.uid else self.user
 
     def respond(self, request: Request, element: etree._Element | str) -> None:
-        """Answer on the response channel; nothing when the client does not wait or has been answered."""
+        """Send the response to a request, unless the client expects none or has already received it."""
         if not request.wants_response or self._answered == request.id:
             return
         self._answered = request.id
@@ -141,7 +144,7 @@ class Client:
     def ack(
         self, request: Request, status: int, *, tag: str = "ack", function: str = "hashell", **attributes: str
     ) -> None:
-        """The `<ack>` of section 2.4; `status` is an exit code. Extra attributes use `_` for `-`."""
+        """Respond with an `<ack>` (section 2.4). `status` is an exit code. Extra attributes use `_` for `-`."""
         element = etree.Element(tag, function=function, line="0", status=str(int(status)))
         for name, value in attributes.items():
             element.set(name.replace("_", "-"), str(value))
@@ -149,18 +152,18 @@ class Client:
 
     @property
     def account(self) -> Account:
-        """What its user has of this daemon, over all his clients."""
+        """The quota account shared by all connections of this client's user."""
         return self._connection.account
 
     def close(self) -> None:
         self._connection.close()
 
     def keep(self) -> None:
-        """Let the client count as there until `let_go`, even if it leaves: a request of it is being thought about."""
+        """Keep the client alive until `let_go`, even if it disconnects, while a request is in progress."""
         self._connection.keep()
 
     def let_go(self) -> None:
-        """Undo one `keep`."""
+        """Release one `keep`, and finish closing if the client has disconnected."""
         self._connection.let_go()
 
     def _event(self, element: etree._Element | str, flags: int) -> None:
@@ -174,12 +177,12 @@ class Client:
 
 
 class PacemakerServer:
-    """Serves one Pacemaker endpoint, `service` being the original's name such as `cib_rw`.
+    """The IPC server for one Pacemaker service, such as `cib_rw`.
 
-    `on_request(client, request)` may be a plain function or a coroutine function; `on_connect(client)` and
-    `on_close(client)` are plain ones. What the `gate` does not let through goes to `on_refused(client, request,
-    verdict)`, which answers in the words of the service. A client's requests are carried out in their order. Servers of
-    one daemon share `guests`.
+    `on_request(client, request)` may be a plain or coroutine function; `on_connect(client)` and `on_close(client)` are
+    plain functions. Requests that `gate` rejects go to `on_refused(client, request, verdict)`, which replies in the
+    service's own format. Each client's requests are handled in order. The servers of one daemon share the quotas in
+    `guests`.
     """
 
     def __init__(
@@ -196,7 +199,7 @@ class PacemakerServer:
     ) -> None:
         self.service = service
         self.clients: dict[str, Client] = {}
-        self.refusal = 0  #: the error that new clients are turned away with, as while shutting down; 0 lets them in
+        self.refusal = 0  # errno for refusing new clients, for example during shutdown; 0 accepts them
         self._settings = settings
         self._on_request = on_request
         self._on_close = on_close
@@ -204,7 +207,7 @@ class PacemakerServer:
         self._on_refused = on_refused or _refuse_bluntly
         self._gate = gate
         self._events = itertools.count(1)
-        self._long: pcmkframe.LongText | None = None  #: what is being sent, perhaps to many
+        self._long: pcmkframe.LongText | None = None  # the current large payload, shared by its recipients
         self._tasks: set[asyncio.Task[None]] = set()
         group = cluster_ids(settings)[1]
         self._ipc = IpcServer(
@@ -232,7 +235,7 @@ class PacemakerServer:
         return next(self._events)
 
     def frame(self, ident: int, flags: int, text: bytes) -> bytes | Unmade:
-        """A message with that text. A long one is compressed while we go on, and once for all who get it now."""
+        """Encode a message. A long one is compressed in a thread, once for all recipients of a broadcast."""
         if len(text) < pcmkframe.DEFAULT_BUFFER // 2:
             return pcmkframe.encode(ident, flags, text)
         if self._long is None or self._long.text != text:
@@ -244,7 +247,7 @@ class PacemakerServer:
         self._long = None
 
     def is_privileged(self, uid: int) -> bool:
-        """Root, the cluster user, or the one we run as (section 2.6)."""
+        """Return whether `uid` is root, the cluster user or the daemon's own user (section 2.6)."""
         return uid in (0, os.getuid()) or uid == cluster_ids(self._settings)[0]
 
     def _authorise(self, who: Credentials) -> int:
@@ -296,7 +299,7 @@ class PacemakerServer:
         if is_refused(self._settings, request.element) or is_guest_refused(self._settings, client.user):
             self._refuse(client, frame.ident, frame.flags, "the daemon has ended of it before")
             return
-        # The CIB manager says itself what is wrong with a configuration, and how deep it is.
+        # The CIB manager checks the nesting depth itself and reports its own error.
         if not self.service.startswith("cib_") and too_deep(request.element, MESSAGE_LEVELS):
             self._refuse(client, frame.ident, frame.flags, f"it has more than {MESSAGE_LEVELS} levels")
             return
@@ -311,7 +314,7 @@ class PacemakerServer:
             task = self._start(self._after(list(client._held[-1:]), client, request, verdict), client, request)
             client._held.append(task)
             client.keep()
-            client.account.begin()  # asking costs the CIB manager a look at all it has: one at a time for a guest
+            client.account.begin()  # an ACL check reads the whole CIB: one at a time per unprivileged user
             task.add_done_callback(functools.partial(self._judged, client, asyncio.get_running_loop().time()))
         else:
             log.warning("%r: too many requests at once; disconnected", client)
@@ -328,7 +331,7 @@ class PacemakerServer:
     async def _after(
         self, before: list[asyncio.Task[None]], client: Client, request: Request, verdict: Verdict
     ) -> None:
-        """Carry a request out, or refuse it, when those before it have been judged."""
+        """Run the ACL check if needed, wait for the client's earlier requests, then handle or refuse this one."""
         assert self._gate is not None
         if verdict is Verdict.ASK:
             verdict = await self._gate.ask(client.user, request.element)
@@ -366,7 +369,7 @@ class PacemakerServer:
 
 
 def _refuse_bluntly(client: Client, request: Request, verdict: Verdict) -> None:
-    """In the way of the envelope's services, which drop what has no task."""
+    """Refuse a request with an error ack. Like the envelope-based services, ignore one without a task."""
     if request.element.get("crm_task"):
         client.ack(request, ExitCode.INSUFFICIENT_PRIV if verdict is Verdict.DENIED else ExitCode.INVALID_PARAM)
 

@@ -1,4 +1,4 @@
-"""Users of this machine, as the cluster sees them: its own user and group, guests, and a user's groups."""
+"""Lookups of local Unix accounts: the cluster user and group, and the names and groups of clients."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from hashell.stack.wire.ipc.guests import Guests
 
 
 def user_name(uid: int) -> str:
-    """The user's name, or the number as text when nobody has it."""
+    """Return the user name for a uid, or the uid as text if it has no passwd entry."""
     try:
         return pwd.getpwuid(uid).pw_name
     except KeyError:
@@ -21,7 +21,7 @@ def user_name(uid: int) -> str:
 
 
 def cluster_ids(settings: NodeSettings) -> tuple[int | None, int | None]:
-    """User and group id of the cluster's own user; None for what this machine does not know."""
+    """Return the cluster user's uid and the cluster group's gid, each None if it does not exist on this host."""
     user = group = None
     if settings.user:
         with contextlib.suppress(KeyError):
@@ -32,13 +32,13 @@ def cluster_ids(settings: NodeSettings) -> tuple[int | None, int | None]:
 
 
 def cluster_guests(settings: NodeSettings) -> Guests:
-    """Accounts of a daemon's users, of whom only root, the cluster's own user and the one we run as are no guests."""
+    """Create a daemon's per-user quotas, in which root, the cluster user and its own user are privileged."""
     user = cluster_ids(settings)[0]
     return Guests((0, os.getuid()) if user is None else (0, os.getuid(), user))
 
 
 def groups_of(who: Credentials) -> list[int]:
-    """All groups of a client: its primary one and those its user belongs to."""
+    """Return a client's primary group id and its user's supplementary group ids."""
     try:
         return os.getgrouplist(pwd.getpwuid(who.uid).pw_name, who.gid)
     except KeyError:
@@ -46,7 +46,7 @@ def groups_of(who: Credentials) -> list[int]:
 
 
 def unix_groups(user: str) -> tuple[str, ...]:
-    """Names of the UNIX groups of a user; empty for a user this machine does not know."""
+    """Return the names of a user's Unix groups, or () for an unknown user."""
     try:
         entry = pwd.getpwnam(user)
     except KeyError:

@@ -1,1 +1,1 @@
-"""The link of a daemon to those of its kind on the other nodes."""
+"""Messaging over CPG between instances of the same daemon on different nodes."""

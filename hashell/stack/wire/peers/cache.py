@@ -1,9 +1,9 @@
-"""The peer cache of one daemon: who is a member of the cluster and of its CPG group (pure).
+"""A daemon's peer cache: the members of the cluster and of its CPG group (no I/O).
 
 See docs/reference/daemons.md 1.5.
 
-Two sources speak: CPG confchgs of the daemon's own group (online bit) and, for the controller, the quorum view
-(state). With `auto_reap` the group decides both, and a peer that leaves it is forgotten.
+CPG membership changes of the daemon's group set `online`. In the controller, the quorum service sets `state`. With
+`auto_reap`, the group determines both, and a peer that leaves it is removed.
 """
 
 from __future__ import annotations
@@ -21,13 +21,13 @@ _BELIEVE_GROUP_AFTER_SECONDS = 60.0
 
 @dataclass(slots=True, eq=False)
 class Peer:
-    """One node. Times are seconds of the caller's clock, 0 = not now."""
+    """A node in the peer cache. The `when_*` times are seconds on the caller's clock, or 0 outside that state."""
 
     nodeid: int
     name: str = ""
     state: str = ""  #: MEMBER, LOST or '' = not known yet
     online: bool = False  #: in this daemon's CPG group
-    resumed: bool = False  #: it came last as the same process that had left a moment before
+    resumed: bool = False  # its last join was by the same process, shortly after leaving
     ring_id: int = 0
     expected: str = ""  #: join state the controller expects of it
     when_member: float = 0.0
@@ -41,13 +41,13 @@ class Peer:
 
     @property
     def active(self) -> bool:
-        """Member of the cluster and of the group."""
+        """Whether the node is a member of both the cluster and the CPG group."""
         return self.state == MEMBER and self.online
 
 
 @dataclass(frozen=True, slots=True)
 class GroupChange:
-    """What a confchg meant. Lists are in the order of the confchg."""
+    """The peers affected by a CPG membership change, in the order of the confchg event."""
 
     members: list[Peer]
     joined: list[Peer]
@@ -56,7 +56,10 @@ class GroupChange:
 
 
 class PeerCache:
-    """`listed` are the names of the node list by node id: they and our own stand whatever a message says."""
+    """The nodes known to a daemon, with their names and membership states.
+
+    `listed` has the nodelist's names by node id. Messages cannot override these or the local name.
+    """
 
     def __init__(
         self, local_nodeid: int, local_name: str, *, listed: Mapping[int, str] | None = None, auto_reap: bool = True
@@ -75,7 +78,7 @@ class PeerCache:
     # -- looking up ---------------------------------------------------------------------------------------
 
     def get(self, nodeid: int) -> Peer:
-        """The peer with this node id, made when it is new."""
+        """Return the peer with this node id, creating it if necessary."""
         peer = self._peers.get(nodeid)
         if peer is None:
             peer = self._peers[nodeid] = Peer(nodeid, self._names.get(nodeid, ""))
@@ -85,28 +88,31 @@ class PeerCache:
         return self._peers.get(nodeid)
 
     def by_name(self, name: str) -> Peer | None:
-        """The peer with this name; case does not count."""
+        """Return the peer with this name, ignoring case, or None."""
         wanted = name.lower()
         found = [peer for peer in self._peers.values() if peer.name.lower() == wanted]
         return max(found, key=lambda peer: (peer.online, peer.nodeid in self._listed), default=None)
 
     def peers(self) -> list[Peer]:
-        """All peers by node id."""
+        """Return all peers, sorted by node id."""
         return [self._peers[nodeid] for nodeid in sorted(self._peers)]
 
     def active(self) -> list[Peer]:
-        """Active peers by node id."""
+        """Return the peers that are in both the cluster and the CPG group, sorted by node id."""
         return [peer for peer in self.peers() if peer.active]
 
     def online(self) -> list[Peer]:
-        """The members of the group by node id."""
+        """Return the members of the CPG group, sorted by node id."""
         return [peer for peer in self.peers() if peer.online]
 
     # -- learning -----------------------------------------------------------------------------------------
 
     def list_names(self, listed: Mapping[int, str]) -> list[Peer]:
-        """A new node list; the peers whose name it changes. Whoever is not in it keeps the name it had, unless the
-        list gives that to another id: the machine was removed, and has joined anew."""
+        """Apply a new nodelist and return the peers that it renames.
+
+        An unlisted node keeps its name unless the list gives it to another id, as when a node was removed and added
+        again.
+        """
         self._listed = {**listed, self.local_nodeid: self._listed[self.local_nodeid]}
         taken = {name.lower() for name in self._listed.values()}
         for nodeid in [n for n, name in self._names.items() if n not in self._listed and name.lower() in taken]:
@@ -120,10 +126,10 @@ class PeerCache:
         return renamed
 
     def learn_name(self, nodeid: int, name: str) -> bool:
-        """Remember the name that a message header gives its sender; '' tells nothing.
+        """Record the sender name from a message header. An empty name is ignored.
 
-        False when the name is not believed: the node list has another one for that node, or another node has it.
-        A process of the node that is no daemon of ours can say anything, and must not rename the node.
+        Returns False if the nodelist names that node differently or another node has the name. Any process on a node
+        can send such a header, and it must not be able to rename the node.
         """
         if not name:
             return True
@@ -138,11 +144,11 @@ class PeerCache:
         return True
 
     def name_of(self, nodeid: int) -> str:
-        """The name of a node, also of one that is not in the cache; '' when it was never heard."""
+        """Return a node's name, even if the node is not in the cache, or '' if it is unknown."""
         return self._names.get(nodeid, "")
 
     def forget(self, nodeid: int, name: str = "") -> list[Peer]:
-        """Remove a node that is gone for good, by id or, with id 0, by name; active peers stay. What was removed."""
+        """Remove an inactive node by id, or by name if the id is 0, and return the removed peers."""
         gone = [
             peer
             for peer in self.peers()
@@ -157,7 +163,7 @@ class PeerCache:
         return gone
 
     def confchg(self, members: list[tuple[int, int]], left: list[tuple[int, int]], now: float) -> GroupChange:
-        """Members and leavers of the group as pairs of node id and pid."""
+        """Apply a CPG membership change, given as (node id, pid) pairs, and return the affected peers."""
         present = {nodeid for nodeid, _pid in members}
         gone: list[Peer] = []
         for nodeid, pid in left:
@@ -171,7 +177,7 @@ class PeerCache:
                 self._set_state(peer, LOST, now)
                 if nodeid != self.local_nodeid:
                     del self._peers[nodeid]
-        if len(gone) > len(present):  # we may be the one that was away, and for longer than it seems
+        if len(gone) > len(present):  # this node may be the one that was cut off, and for longer than it seems
             self._lives.forget()
         current: list[Peer] = []
         joined: list[Peer] = []
@@ -190,11 +196,14 @@ class PeerCache:
         return GroupChange(current, joined, gone, self.local_nodeid not in present)
 
     def paused(self) -> None:
-        """This process did not run for a while: what it reads now may have happened long ago."""
+        """Discard the recorded departure times after a stall of this process, because queued events may be old."""
         self._lives.forget()
 
     def quorum_view(self, ring_id: int, members: list[int], now: float) -> list[Peer]:
-        """The nodes of the ring; an empty first view is ignored. Peers whose state changed, by node id."""
+        """Apply the quorum service's member list, and return the peers whose state changed, sorted by node id.
+
+        An empty first list is ignored.
+        """
         if not members and not any(peer.state for peer in self._peers.values()):
             return []
         changed = []

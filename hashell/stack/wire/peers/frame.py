@@ -21,7 +21,7 @@ _BZ2_LEVEL = 4
 
 
 class Daemon(IntEnum):
-    """Who sends or is meant, section 1.1."""
+    """The daemon type of a message's sender or recipient (section 1.1)."""
 
     UNKNOWN = 0
     ATTRD = 1
@@ -47,12 +47,12 @@ _BY_GROUP = {
 
 
 def daemon_type(group: str) -> Daemon:
-    """The number of a daemon by its group or message type; UNKNOWN for any other word."""
+    """Return the daemon type for a CPG group name or message type, or UNKNOWN."""
     return _BY_GROUP.get(group, Daemon.UNKNOWN)
 
 
 class Dropped(Exception):
-    """A received message that is not for us (`silent`) or not a message at all."""
+    """A received message is malformed, or (with `silent`) addressed to another node."""
 
     def __init__(self, reason: str, *, silent: bool = False) -> None:
         super().__init__(reason)
@@ -61,7 +61,7 @@ class Dropped(Exception):
 
 @dataclass(frozen=True, slots=True)
 class ClusterMessage:
-    """What a frame says: the text without its NUL, and who sent it."""
+    """A message between daemons: its text without the final NUL, its sender and its recipient."""
 
     text: bytes
     sender_nodeid: int
@@ -69,15 +69,15 @@ class ClusterMessage:
     sender_pid: int = 0
     sender_type: int = 0
     ident: int = 0
-    to_nodeid: int = 0  #: 0 = everybody
-    to_name: str = ""  #: '' = everybody
+    to_nodeid: int = 0  # 0 = all nodes
+    to_name: str = ""  # '' = all nodes
     to_type: int = 0
 
 
 def encode(message: ClusterMessage) -> bytes:
-    """A frame to send; the sender's node id goes as 0 because the receiver knows it from CPG.
+    """Encode a message as a CPG frame. The sender's node id is sent as 0, because CPG supplies it.
 
-    Raises ValueError on a node name of 256 bytes or more.
+    Raises ValueError for a node name of 256 bytes or more.
     """
     to_name, own_name = message.to_name.encode(), message.sender_name.encode()
     if max(len(to_name), len(own_name)) > NAME_LIMIT:
@@ -112,7 +112,7 @@ def encode(message: ClusterMessage) -> bytes:
 
 
 def decode(data: bytes, cpg_nodeid: int, local_nodeid: int, local_name: str) -> ClusterMessage:
-    """A received frame after the checks of section 1.2, in their order. Raises Dropped."""
+    """Decode a CPG frame, applying the checks of section 1.2 in order. Raises Dropped."""
     if len(data) < HEADER_SIZE:
         raise Dropped(f"{len(data)} bytes are shorter than the header")
     (

@@ -35,14 +35,16 @@ log = logging.getLogger(__name__)
 
 
 class ClusterLink:
-    """Membership of one CPG group, `group` being the daemon's message type such as `cib`.
+    """A daemon's connection to its CPG group. `group` is the daemon's message type, such as `cib`.
 
-    `on_message(sender, element)` gets every message meant for us (our own broadcasts too) with `src` set to the
-    sender's name; `on_peers(members, joined, left)` each change of the group, our own joining first;
-    and with nobody joined or left, that a member's name has become known; `on_quorum(quorate, ring_id, member ids)`
-    the ring; `on_lost()` is called once when the membership daemon goes away or the group has us no more. The
-    controller switches `auto_reap` off (section 1.5). `before_joining` is carried out when our name is known and
-    before the group hears of us. Without `peers_follow_quorum`, only the group changes the peer cache.
+    `on_message(sender, element)` receives every message for this node, including its own broadcasts, with `src` set to
+    the sender's name. `on_peers(members, joined, left)` reports each group change, starting with this node's join;
+    empty `joined` and `left` mean that node names changed. `on_quorum(quorate, ring_id, member ids)` reports the
+    cluster membership. `on_lost()` is called once if the membership daemon disconnects or this node is evicted from the
+    group.
+
+    The controller disables `auto_reap` (section 1.5). `before_joining` runs once the local name is known, before the
+    group is joined. Without `peers_follow_quorum`, only the group changes the peer cache.
     """
 
     def __init__(
@@ -64,16 +66,16 @@ class ClusterLink:
         self.cluster_name = ""
         self.quorate = False
         self.ring_id = 0
-        self.fallen: frozenset[int] = frozenset()  #: who left the group last because its node left the ring
+        self.fallen: frozenset[int] = frozenset()  # node ids that left in the last change because their node went down
         self.nodes: dict[int, str] = {}  #: names of the node list by node id, '' where it has none
-        self._voters: frozenset[int] = frozenset()  #: nodes that only vote are none for a resource manager
+        self._voters: frozenset[int] = frozenset()  # hidden from the resource manager's membership
         self._settings = settings
         self._auto_reap, self._before_joining = auto_reap, before_joining
         self._peers_follow_quorum = peers_follow_quorum
         self._cache: PeerCache | None = None
         self._on_message, self._on_peers = on_message, on_peers
         self._on_quorum, self._on_lost = on_quorum, on_lost
-        self._misnamed: set[int] = set()  #: nodes that called themselves by a name not theirs, said once
+        self._misnamed: set[int] = set()  # nodes already logged for sending a wrong name
         self._idents = itertools.count(1)
         self._list: NodeList | None = None
         self._cpg: CpgClient | None = None
@@ -92,7 +94,7 @@ class ClusterLink:
 
     @property
     def names(self) -> dict[int, str]:
-        """By node id the names that the node list gives; a node without one tells it itself."""
+        """The node names in the nodelist, by node id. Nodes without one announce theirs in messages."""
         return {nodeid: name for nodeid, name in self.nodes.items() if name}
 
     @property
@@ -100,15 +102,15 @@ class ClusterLink:
         return self._up
 
     async def token_timeout(self) -> float:
-        """That of the ring as it runs, in seconds; 0 when nobody tells."""
+        """Return the runtime token timeout in seconds, or 0 if it is unavailable."""
         return await self._list.token_timeout() if self._list else 0.0
 
     # -- connecting ---------------------------------------------------------------------------------------
 
     async def connect(self, unless: asyncio.Event | None = None) -> bool:
-        """Learn who we are, follow the quorum if asked, and join; tries again until membership answers.
+        """Identify the local node, subscribe to quorum if requested, and join the group, retrying until that works.
 
-        False when `unless` is set before that. Raises HashellError when the node list cannot be used.
+        Returns False if `unless` is set first. Raises HashellError if the nodelist is invalid.
         """
         if unless is None:
             await self._connect_patiently()
@@ -186,7 +188,7 @@ class ClusterLink:
         if not self._up:
             return
         self._up = False
-        # Before that it is for the attempt to connect to fail, and to be made again.
+        # Before the join, the connection attempt fails and is retried instead.
         if self._joined or self._asked_to_join:
             self._joined = self._asked_to_join = False
             if self._on_lost:
@@ -195,14 +197,14 @@ class ClusterLink:
     # -- sending ------------------------------------------------------------------------------------------
 
     def send(self, element: etree._Element, *, to: str | None = None, to_daemon: str | None = None) -> None:
-        """Send to all members of the group, or to the one named `to`; ordered, also to ourselves.
+        """Send to all group members, including this node, or only to the node `to`. Delivery is totally ordered.
 
-        Does nothing once the link is lost: the daemon has been told by then.
+        Does nothing once the link is lost, which `on_lost` has reported by then.
         """
         if not self._up or self._cpg is None:
             log.debug("not sent, the link is down: %s", element.tag)
             return
-        if to and len(to.encode()) > cpgframe.NAME_LIMIT:  # clients name nodes as they like
+        if to and len(to.encode()) > cpgframe.NAME_LIMIT:  # clients can pass arbitrary node names
             log.warning("not sent, no node has a name of %d bytes: %s", len(to.encode()), element.tag)
             return
         target = self.peers.by_name(to) if to else None
@@ -240,7 +242,7 @@ class ClusterLink:
         if is_refused(self._settings, element):
             log.warning("refused a message of node %d that this daemon has ended of: %s", nodeid, element.tag)
             return
-        if too_deep(element, MESSAGE_LEVELS):  # the others cannot read it: whoever did would differ from them
+        if too_deep(element, MESSAGE_LEVELS):  # other nodes cannot parse it, so accepting it would diverge from them
             log.warning("dropped a message of node %d with more than %d levels", nodeid, MESSAGE_LEVELS)
             return
         sender = self.peers.get(nodeid)
@@ -283,7 +285,7 @@ class ClusterLink:
             self._lost()
 
     def _listed(self, listed: Listed) -> None:
-        """The node list was changed: a node of it may come, or be there already."""
+        """Apply a changed nodelist, and notify the daemon if any node or name changed."""
         if not self._up:
             return
         self._voters = listed.voters

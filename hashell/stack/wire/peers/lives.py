@@ -1,12 +1,12 @@
-"""Telling a node that was only silent for a moment from one that was started anew (pure).
+"""Distinguishes a node that was briefly unreachable from one that restarted (no I/O).
 
-It matters for fencing: the success of a device covers all that ran on a node before its power was cut, however often
-the node left the ring until then, but nothing that runs since it was started again.
+This matters for fencing: a successful fence action covers everything that ran on the node before the power cut, however
+often it left the ring until then, but nothing that started after the reboot.
 """
 
 from __future__ import annotations
 
-#: No machine is switched off and on, boots and starts its cluster in this time.
+# No host can power-cycle, boot and start the cluster within this time.
 _SHORT_SECONDS = 5.0
 
 
@@ -20,10 +20,10 @@ class Lives:
         self._left[nodeid] = (pid, now)
 
     def goes_on(self, nodeid: int, pid: int, now: float) -> bool:
-        """The node joins: is that the life in which it left? False when nobody can tell."""
+        """Return whether a joining node is the same process that left moments ago. Returns False if in doubt."""
         before, since = self._left.pop(nodeid, (0, 0.0))
         return pid == before != 0 and now - since <= _SHORT_SECONDS
 
     def forget(self) -> None:
-        """It is not known how long those were away who come now."""
+        """Discard all recorded departures, because their times are no longer reliable."""
         self._left.clear()

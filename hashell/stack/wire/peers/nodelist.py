@@ -1,4 +1,4 @@
-"""The node list of corosync.conf as the ring's map has it, followed while it is changed."""
+"""The nodelist of corosync.conf, read from cmap and tracked across reloads."""
 
 from __future__ import annotations
 
@@ -37,14 +37,14 @@ class DuplicateNodeName(Diagnostic):
 
 @dataclass(frozen=True)
 class Listed:
-    """The nodes of the list that run resources, and those that only vote: their machines run the ring alone."""
+    """The configured nodes: those that run resources, and the voters, which run only the membership daemon."""
 
     names: dict[int, str]  #: by node id, '' where the list has only an address
     voters: frozenset[int] = frozenset()
 
 
 class NodeList:
-    """`on_change(listed)` gets the nodes each time that the list was changed."""
+    """Tracks the nodelist in cmap, and calls `on_change(listed)` after each change."""
 
     def __init__(self, settings: NodeSettings, on_change: Callable[[Listed], None]) -> None:
         self._cmap = CmapClient(settings, on_event=self._notified)
@@ -54,16 +54,16 @@ class NodeList:
         self._reading = False
 
     async def connect(self) -> tuple[Listed, str]:
-        """Begin to follow the list; its nodes, and the name of the cluster.
+        """Start tracking the nodelist, and return its nodes and the cluster name.
 
-        Raises HashellError, IpcError, CorosyncError.
+        Raises HashellError, IpcError or CorosyncError.
         """
         await self._cmap.connect()
         await self._cmap.track("nodelist.", _ALL)
         return await read_nodes(self._cmap), str(await self._cmap.get("totem.cluster_name") or "")
 
     async def token_timeout(self) -> float:
-        """That of the ring as it runs, in seconds; 0 when the ring does not tell."""
+        """Return the runtime token timeout in seconds, or 0 if it is unavailable."""
         try:
             return integer(str(await self._cmap.get("runtime.config.totem.token"))) / 1000
         except (IpcError, CorosyncError, CodecError, TimeoutError):
@@ -74,7 +74,7 @@ class NodeList:
         await self._cmap.close()
 
     def _notified(self, _key: cmap.Notify) -> None:
-        """One reading for all keys of a change."""
+        """Schedule a reload of the nodelist, coalescing the notifications for all keys of one change."""
         self._stale = True
         if not self._reading:
             self._reading = True
@@ -95,10 +95,7 @@ class NodeList:
 
 
 async def read_nodes(cmap: CmapClient) -> Listed:
-    """The node list of cmap (docs/reference/ipc.md 1.5).
-
-    Raises HashellError on a name given twice.
-    """
+    """Read the nodelist from cmap (docs/reference/ipc.md 1.5). Raises HashellError for a duplicate name."""
     names: dict[int, str] = {}
     voters: set[int] = set()
     for position in itertools.count():

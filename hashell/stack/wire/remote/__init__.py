@@ -1,1 +1,1 @@
-"""The wire between a cluster node and a remote node: messages in TLS, as Pacemaker Remote speaks it."""
+"""The Pacemaker Remote protocol: messages over TLS between a cluster node and a remote node."""

@@ -1,4 +1,4 @@
-"""What both ends of a connection with a remote node prove themselves with: a key that they share, or certificates."""
+"""TLS credentials for Pacemaker Remote connections: a pre-shared key or X.509 certificates."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from hashell.model.commandcodes import ExitCode
 from hashell.model.diagnostics import Diagnostic, HashellError
 
 DEFAULT_KEY = Path("/etc/pacemaker/authkey")
-#: The variable that names another file for the key.
+# The environment variable that overrides the key's path.
 KEY = "PCMK_authkey_location"
 #: Certificates are used when all of these are set, otherwise the key.
 CERTIFICATES = ("PCMK_ca_file", "PCMK_cert_file", "PCMK_key_file")
@@ -46,20 +46,20 @@ class Certificates:
     authority: str
     own: str
     key: str
-    revoked: str = ""  #: list of certificates that count no more; '' = none
+    revoked: str = ""  # certificate revocation list; '' = none
 
 
 @dataclass(frozen=True)
 class Credentials:
-    """Certificates if there are any, else the key: both ends must have the same kind."""
+    """The certificates if configured, otherwise the pre-shared key. Both ends must use the same kind."""
 
     key: bytes = field(default=b"", repr=False)
     certificates: Certificates | None = None
-    priorities: str = "NORMAL"  #: the ciphers that may be used, in the words of GnuTLS
+    priorities: str = "NORMAL"  # the allowed ciphers, as a GnuTLS priority string
 
 
 def read_credentials(environment: Mapping[str, str], key: Path = DEFAULT_KEY) -> Credentials:
-    """What the environment of the daemons says (`PCMK_*`), with the key file read. Raises HashellError."""
+    """Load the credentials that the `PCMK_*` environment variables select. Raises HashellError."""
     priorities = environment.get("PCMK_tls_priorities") or "NORMAL"
     authority, own, secret = (environment.get(name, "") for name in CERTIFICATES)
     if authority and own and secret:

@@ -1,7 +1,7 @@
-"""Messages on the connection with a remote node: a header of 40 bytes, then XML with a final NUL. Pure.
+"""Pacemaker Remote message framing: a 40-byte header, then XML with a final NUL.
 
-Header and payload travel in TLS records of their own. The original's first read has room for little more than a header:
-what else is in that record stays in its TLS library, where it does not look again, and it never answers.
+The header and payload are sent in separate TLS records. Pacemaker's first read takes little more than a header; the
+rest of that record would stay unnoticed in its TLS library, and it would never reply.
 """
 
 from __future__ import annotations
@@ -13,26 +13,26 @@ from hashell.stack.wire.pacemaker.frame import unpack
 
 MAGIC = 0xBADADBBD
 VERSION = 1
-#: magic, version, number of the message, flags, size of all, place, packed and plain size of the payload
+# magic, version, message id, flags, total size, payload offset, compressed and uncompressed payload size
 _FIELDS = "IIQQIIII"
 SIZE = struct.calcsize(f"={_FIELDS}")
 _SWAPPED = int.from_bytes(MAGIC.to_bytes(4, "little"), "big")
-#: Header fields that later versions may add before the payload.
+# Allows for header fields that later versions may add.
 _LONGEST_HEADER = 4096
 
 
 class RemoteFrameError(ValueError):
-    """What comes is no message of a remote node, or one that nobody can want."""
+    """Received data is not a valid Pacemaker Remote message, or exceeds the size limit."""
 
 
 def encode(number: int, text: bytes) -> tuple[bytes, bytes]:
-    """Header and payload of a message, each for a record of its own. `number` counts the messages of a sender."""
+    """Return a message's header and payload, to send as separate TLS records. `number` is the message id."""
     payload = text + b"\0"
     return struct.pack(f"={_FIELDS}", MAGIC, VERSION, number, 0, SIZE + len(payload), SIZE, 0, len(payload)), payload
 
 
 class MessageReader:
-    """Puts messages together from what arrives, in whatever pieces."""
+    """Reassembles Pacemaker Remote messages from a byte stream."""
 
     def __init__(self, limits: TextLimits = FROM_OURS) -> None:
         self._limits = limits
@@ -40,11 +40,11 @@ class MessageReader:
 
     @property
     def halfway(self) -> bool:
-        """A message has begun and not ended."""
+        """Whether a partial message is buffered."""
         return bool(self._received)
 
     def feed(self, data: bytes) -> list[bytes]:
-        """The texts that are whole now, without their NUL. Raises RemoteFrameError."""
+        """Add received bytes and return the completed messages without their NUL. Raises RemoteFrameError."""
         self._received += data
         texts = []
         while (text := self._take()) is not None:
@@ -67,7 +67,7 @@ class MessageReader:
         return payload.rstrip(b"\0")
 
     def _header(self) -> tuple[int, int, int, int]:
-        """Size of all, place, packed and plain size of the payload, once they can be true."""
+        """Validate the header and return the total size, payload offset, compressed size and uncompressed size."""
         magic = int.from_bytes(self._received[:4], "little")
         if magic not in (MAGIC, _SWAPPED):
             raise RemoteFrameError(f"a message begins with {magic:#010x}, as none of a remote node does")

@@ -1,7 +1,6 @@
-"""TLS by GnuTLS, the library of Pacemaker itself: bytes go in and come out, the sockets are somebody else's.
+"""A ctypes binding to GnuTLS, the library that Pacemaker uses. It works on buffers; the caller does the I/O.
 
-Python's own TLS is OpenSSL, which takes no shared key of more than 512 bytes; the key that Pacemaker recommends has
-4096.
+Python's ssl module uses OpenSSL, which limits pre-shared keys to 512 bytes, whereas Pacemaker recommends 4096.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ _SERVER, _CLIENT, _NONBLOCK = 1, 2, 8
 _BY_CERTIFICATE, _BY_KEY = 1, 4
 _RAW_KEY, _PEM, _REQUIRED, _WRITING_ENDS = 0, 1, 2, 1
 _AGAIN, _REHANDSHAKE = -28, -37
-_ALERTS = (-12, -16)  #: the peer says why it refuses
+_ALERTS = (-12, -16)  # the peer sent a TLS alert
 _RECORD = 16384
 
 
@@ -45,7 +44,7 @@ class PrioritiesUnusable(Diagnostic):
 
 
 class TlsError(Exception):
-    """The library or the peer refuses; the text is the library's."""
+    """GnuTLS reported an error, or the peer sent a TLS alert."""
 
 
 class _Datum(c.Structure):
@@ -91,7 +90,7 @@ _FUNCTIONS: tuple[tuple[str, Any, list[Any]], ...] = (
 
 @functools.cache  # hundreds of connections need them
 def _load_library(name: str) -> Any:
-    """The functions of GnuTLS without `gnutls_` in their names. Raises HashellError where it is not installed."""
+    """Load GnuTLS and return its functions without the `gnutls_` prefix. Raises HashellError if it is missing."""
     try:
         library = c.CDLL(name)
     except OSError:
@@ -100,7 +99,7 @@ def _load_library(name: str) -> Any:
     for function, result, arguments in _FUNCTIONS:
         functions[function] = library[f"gnutls_{function}"]
         functions[function].restype, functions[function].argtypes = result, arguments
-    # A variable with a function in it: what GnuTLS frees must be had from there.
+    # gnutls_malloc is a function pointer variable. Memory that GnuTLS frees must be allocated through it.
     allocate = c.c_void_p.in_dll(library, "gnutls_malloc").value or 0
     return SimpleNamespace(**functions, allocate=c.CFUNCTYPE(c.c_void_p, c.c_size_t)(allocate))
 
@@ -110,7 +109,7 @@ def _words(library: Any, code: int) -> str:
 
 
 class Tls:
-    """The credentials of one end as the library keeps them; sessions are made of it. Raises HashellError."""
+    """The GnuTLS credentials of a client or server, from which sessions are created. Raises HashellError."""
 
     def __init__(self, credentials: Credentials, *, server: bool = False) -> None:
         self.library = _load_library(_LIBRARY)
@@ -170,9 +169,10 @@ class Tls:
 
 
 class TlsSession:
-    """One connection. Feed what arrives, then `handshake` until it is done and `read`; send what `take` gives.
+    """One TLS connection, without socket I/O.
 
-    `close` must be called in the end.
+    Pass received bytes to `feed`, call `handshake` until it completes and then `read`, and send the bytes that `take`
+    returns. Always call `close` at the end.
     """
 
     def __init__(self, tls: Tls) -> None:
@@ -192,17 +192,17 @@ class TlsSession:
         library.transport_set_pull_function(self._session, self._functions[1])
 
     def feed(self, data: bytes) -> None:
-        """Take what has come from the peer."""
+        """Buffer encrypted bytes received from the peer."""
         self._incoming += data
 
     def take(self) -> bytes:
-        """What is to be sent to the peer now."""
+        """Return and clear the encrypted bytes to send to the peer."""
         data = bytes(self._outgoing)
         self._outgoing.clear()
         return data
 
     def handshake(self) -> bool:
-        """Go on as far as possible; True when it is done. Raises TlsError."""
+        """Advance the TLS handshake and return whether it is complete. Raises TlsError."""
         code = self._library.handshake(self._session)
         if code == _AGAIN:
             return False
@@ -212,7 +212,7 @@ class TlsSession:
         return True
 
     def read(self) -> bytes | None:
-        """What the next record says; None until more has come, b'' when the peer has ended. Raises TlsError."""
+        """Return the next record's plaintext, None if more input is needed, or b'' at EOF. Raises TlsError."""
         room = c.create_string_buffer(_RECORD)
         while True:
             length = self._library.record_recv(self._session, room, _RECORD)
@@ -222,16 +222,16 @@ class TlsSession:
                 return c.string_at(room, self._check(length))
 
     def write(self, data: bytes) -> None:
-        """Put `data` into records of its own. Raises TlsError."""
+        """Encrypt `data` into separate TLS records. Raises TlsError."""
         while data:
             data = data[self._check(self._library.record_send(self._session, data, len(data))) :]
 
     def end(self) -> None:
-        """Tell the peer that nothing more will come."""
+        """Queue a TLS close_notify for the peer."""
         self._library.bye(self._session, _WRITING_ENDS)
 
     def close(self) -> None:
-        """Free what the library holds; nothing else may be called afterwards."""
+        """Free the GnuTLS session. No other method may be called afterwards."""
         if self._session:
             self._library.deinit(self._session)
             self._session = c.c_void_p()

@@ -1,7 +1,7 @@
-"""What messages on the connection with a remote node have beside those of the executor: marks, and relayed IPC.
+"""Pacemaker Remote's additions to the executor's messages: message types and ids, and proxied IPC.
 
-Programs on a remote node reach the cluster's daemons through the node that holds the connection. Each of their
-connections is a session, named by the remote node (docs/reference/ipc.md 3.6 has the executor's own messages).
+Programs on a remote node reach the cluster's daemons through the node that hosts the connection. Each such IPC
+connection is a session, named by the remote node. See docs/reference/ipc.md 3.6 for the executor's own messages.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ _KIND, _NUMBER = "lrmd_remote_msg_type", "lrmd_remote_msg_id"
 
 
 def marked(element: etree._Element, kind: str, number: int = 0) -> etree._Element:
-    """A copy that says what it is on this connection: the reply has the number of its request, a notification 0."""
+    """Return a copy with the remote message type and id set. A reply has its request's id, a notification 0."""
     found = copy(element)
     found.set(_NUMBER, str(number))
     found.set(_KIND, kind)
@@ -24,12 +24,12 @@ def marked(element: etree._Element, kind: str, number: int = 0) -> etree._Elemen
 
 
 def kind_of(element: etree._Element) -> str:
-    """REQUEST, REPLY or NOTIFY; '' when the message does not say."""
+    """Return a message's type: REQUEST, REPLY, NOTIFY, or '' if it has none."""
     return element.get(_KIND) or ""
 
 
 def number_of(element: etree._Element) -> int:
-    """The number of a request, or of the one that a reply is for."""
+    """Return a message's id, which in a reply is that of the request."""
     text = element.get(_NUMBER) or ""
     return int(text) if text.isdecimal() else 0
 
@@ -37,20 +37,20 @@ def number_of(element: etree._Element) -> int:
 def from_remote(
     op: str, session: str, content: etree._Element | None = None, *, server: str = "", **attributes: str
 ) -> etree._Element:
-    """A notification about relayed IPC for the cluster node; `attributes` without `lrmd_ipc_`."""
+    """Build a proxied IPC notification for the cluster node. `attributes` get the prefix `lrmd_ipc_`."""
     head = {"lrmd_ipc_op": op, **({"lrmd_ipc_server": server} if server else {})}
     return _fill(_proxy(head, session, attributes), content)
 
 
 def to_remote(op: str, session: str = "", content: etree._Element | None = None, **attributes: str) -> etree._Element:
-    """The same from the cluster node for the remote one, as a request."""
+    """Build a proxied IPC request for the remote node. `attributes` get the prefix `lrmd_ipc_`."""
     found = _proxy({"lrmd_ipc_op": op}, session, attributes)
     found.set("lrmd_op", "ipc_fwd")
     return _fill(found, content)
 
 
 def content_of(element: etree._Element) -> etree._Element | None:
-    """The message of a program or a daemon that is relayed in this one."""
+    """Return the IPC message wrapped in a proxy message, or None."""
     holder = element.find("lrmd_ipc_msg")
     return holder[0] if holder is not None and len(holder) else None
 

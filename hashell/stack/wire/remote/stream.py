@@ -1,5 +1,4 @@
-"""One connection with a remote node on asyncio, from either end. It never waits for the peer: half a message is kept
-until the rest comes, and holds up nobody else."""
+"""An asyncio Pacemaker Remote connection, for either end. Partial messages are buffered, so it never blocks."""
 
 from __future__ import annotations
 
@@ -22,16 +21,16 @@ from hashell.stack.wire.remote.frame import MessageReader, RemoteFrameError, enc
 from hashell.stack.wire.remote.gnutls import Tls, TlsError, TlsSession
 
 PORT = 3121
-#: What an attempt to connect ends with. Not every text is a name, nor every number a port.
+# The errors of a failed connection attempt, including an invalid host name or port.
 UNREACHED = (OSError, ValueError, OverflowError)
 _HANDSHAKE_SECONDS = 10.0
 _HALF_MESSAGE_SECONDS = 60.0  #: without another byte
 _PARTING_SECONDS = 5.0
 #: Connections that may wait for their handshake at a time.
 _WAITING = 64
-#: Bytes that may wait for a peer who does not read.
+# The maximum bytes buffered for a peer that does not read.
 _UNREAD = 64 * 1024 * 1024
-#: Seconds without a word until the kernel asks whether the peer is there, between its questions, and how many.
+# TCP keepalive: idle seconds, seconds between probes, and the number of probes.
 _KEEPALIVE = ((socket.TCP_KEEPIDLE, 30), (socket.TCP_KEEPINTVL, 10), (socket.TCP_KEEPCNT, 3))
 
 log = logging.getLogger(__name__)
@@ -76,7 +75,7 @@ class RemoteStream(asyncio.Protocol):
         self.on_message = on_message
         self.on_closed = on_closed
         self.peer = ""  #: address of the other end
-        self.open = False  #: both ends trust each other, and neither has left
+        self.open = False  # the TLS handshake succeeded, and the connection is still up
         self.distrust = False  #: one end has refused the other's key, certificate or ciphers
         self._on_open = on_open
         self._tls = tls
@@ -98,7 +97,7 @@ class RemoteStream(asyncio.Protocol):
         on_message: Callable[[etree._Element], None] = lambda _element: None,
         on_closed: Callable[[str], None] = lambda _reason: None,
     ) -> RemoteStream:
-        """A connection to the remote node at that address, ready to `send`. Raises HashellError."""
+        """Connect to a remote node and return the stream after the TLS handshake. Raises HashellError."""
         decided, refused = asyncio.Event(), ""
 
         def fail(reason: str) -> None:
@@ -121,14 +120,14 @@ class RemoteStream(asyncio.Protocol):
         if refused and stream.distrust:
             raise HashellError(RemoteKeyRefused(host=host, port=port, reason=refused))
         if refused:
-            # The original hangs up so when the key is another, and a container's port while nothing listens in there.
+            # Pacemaker just disconnects on a wrong key. So does a container's port while nothing listens inside.
             reason = f"{refused}; does it have the same key?"
             raise HashellError(RemoteUnreachable(host=host, port=port, reason=reason))
         stream.on_closed = on_closed
         return stream
 
     def send(self, element: etree._Element) -> None:
-        """Send a message; nothing when the connection has ended."""
+        """Send a message, or do nothing if the connection is closed."""
         if not self.open or self._session is None:
             return
         for record in encode(next(self._numbers), text_of(element)):
@@ -138,7 +137,7 @@ class RemoteStream(asyncio.Protocol):
             self._fail("the other end does not read what it is sent")
 
     def close(self) -> None:
-        """Leave when what was sent has gone out, or after some seconds."""
+        """Close the connection once the buffered data is sent, or abort it after a few seconds."""
         if self.open and self._session is not None:
             self._session.end()
         self._flush()
@@ -152,7 +151,7 @@ class RemoteStream(asyncio.Protocol):
             self._hang_up()
             return
         sock = transport.get_extra_info("socket")
-        with contextlib.suppress(OSError):  # whoever has connected may be gone again
+        with contextlib.suppress(OSError):  # the peer may already have disconnected
             # A message is two writes: the kernel would hold the second back until the first is acknowledged.
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
@@ -205,7 +204,7 @@ class RemoteStream(asyncio.Protocol):
 
     def _deliver(self, text: bytes) -> None:
         if not self.open:
-            return  # left while those before it were looked at
+            return  # closed while handling an earlier message
         try:
             element = parse_foreign(text, FROM_OURS)
         except (ForeignTextError, etree.XMLSyntaxError) as error:
@@ -234,7 +233,7 @@ class RemoteStream(asyncio.Protocol):
             self.on_closed(reason)
 
     def _hang_up(self) -> None:
-        """Have nothing to do with the connection any more, whoever ended it."""
+        """Release the TLS session and close the transport, without calling `on_closed`."""
         self._stop_waiting()
         self.open, self._ended = False, True
         if self._session is not None:
@@ -247,10 +246,10 @@ class RemoteStream(asyncio.Protocol):
 
 
 def serve_with(tls: Tls, accept: Callable[[RemoteStream], Any]) -> Callable[[], RemoteStream]:
-    """For `loop.create_server`: streams of which `accept` gets each that has proved itself.
+    """Return a protocol factory for `loop.create_server` that passes each authenticated stream to `accept`.
 
-    Anybody can connect. So that nobody takes all the files that a process may have open, few are waited for, and the
-    one that has taken longest goes first.
+    Any host can connect, so pending handshakes are limited to prevent file descriptor exhaustion. The oldest is dropped
+    first.
     """
     waiting: dict[RemoteStream, None] = {}
 

@@ -1,1 +1,1 @@
-"""Both ends of the fencer's protocol."""
+"""The fencer's IPC messages and client."""

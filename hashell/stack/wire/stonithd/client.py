@@ -1,5 +1,4 @@
-"""Client of the fencer (`stonith-ng`, docs/reference/ipc.md 3.5), as the controller, the executor and the shell use
-it."""
+"""The fencer's client (`stonith-ng`, docs/reference/ipc.md 3.5), used by the controller, executor and shell."""
 
 from __future__ import annotations
 
@@ -46,13 +45,13 @@ class FenceOutcome:
 
     @property
     def why(self) -> str:
-        """The reason of a failure, also where none was given."""
+        """The failure reason, derived from the status if the fencer gave none."""
         return Outcome(ExecStatus(self.status), self.rc, self.reason).why
 
 
 @dataclass(frozen=True)
 class FenceDevice:
-    """One device that the fencer has, as it tells its clients."""
+    """A registered fence device, as the fencer reports it to clients."""
 
     id: str
     agent: str
@@ -105,9 +104,9 @@ class FencerClient:
     async def connect(
         self, wait: float = 0.0, notifications: Sequence[str] | None = None, patience: float | None = None
     ) -> None:
-        """Connect, register and ask for notifications (by default those NOTIFICATIONS names, if wanted at all).
+        """Connect, register and subscribe to `notifications` (by default NOTIFICATIONS, if `on_notify` is set).
 
-        TimeoutError when the fencer does not accept us in `patience` seconds.
+        Raises TimeoutError if the connection is not accepted within `patience` seconds.
         """
         await self._ipc.connect(wait, patience)
         hello = etree.Element("stonith_command", t=TYPE, st_op="register", st_clientname=self._name)
@@ -140,7 +139,7 @@ class FencerClient:
             kind = element.get("subt") or element.get("st_op") or ""
             inner = next(element.iter(kind), None) if kind else None
             if inner is not None:
-                # The frame has the result, its content what was done.
+                # The outer element carries the result, and the inner one describes the operation.
                 inner.attrib.update({name: element.get(name, "") for name in _RESULT if name in element.attrib})
             self._on_notify(kind, inner if inner is not None else element)
 
@@ -182,7 +181,7 @@ class FencerClient:
         return _outcome(await self._call("st_fence", data, options=options, timeout=timeout, delay=delay))
 
     async def confirm(self, node: str) -> FenceOutcome:
-        """Say that a human has made sure that `node` is off."""
+        """Report the user's manual confirmation that `node` is powered off."""
         return await self.fence(node, "off", 0, options=CallOption.ALLOW_SELF | CallOption.MANUAL_ACK)
 
     async def execute(self, device: str, action: str, timeout: float, *, target: str = "") -> FenceOutcome:
@@ -208,7 +207,7 @@ class FencerClient:
     async def devices(
         self, target: str = "", action: str = "off", timeout: float = 120, *, options: int = 0
     ) -> list[FenceDevice]:
-        """Devices registered on this node, or those of the whole answer that can fence `target`."""
+        """Return the fence devices registered on this node, or only those that can fence `target`."""
         data = etree.Element("st_device_id", st_origin="hashell")
         if target:
             data.set("st_target", target)
@@ -226,7 +225,7 @@ class FencerClient:
         ]
 
     async def history(self, target: str = "") -> list[FenceOp]:
-        """Known fencing operations, newest first."""
+        """Return the fencing history, newest first."""
         answer = await self._call("st_fence_history", self._history_data(target))
         return [op for entry in answer.iter("st_execute") if (op := read_history_entry(entry)) is not None]
 

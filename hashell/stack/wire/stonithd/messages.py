@@ -1,5 +1,7 @@
-"""The fencer's messages: commands of clients, its replies and notifications, and what fencers say to each other
-(docs/reference/ipc.md 3.5; docs/reference/daemons.md 5.3). Pure."""
+"""The fencer's messages: client commands, replies, notifications and peer messages.
+
+See docs/reference/ipc.md 3.5 and docs/reference/daemons.md 5.3.
+"""
 
 from __future__ import annotations
 
@@ -15,25 +17,25 @@ from hashell.model.xmltext import representable
 from hashell.stack.wire.stonithd.operation import FenceOp, Outcome, State
 
 TYPE = "stonith-ng"
-#: Our attribute of a notification: the node may have been back since this was asked for, and whatever was done to it
-#: may have been done before. It says when that was, in seconds of this machine's monotonic clock; 0 = nobody knows.
+# hashell extension on a notification: the target may have rejoined since the request, and the fencing may predate that.
+# The value is the time of the request on this host's monotonic clock, in seconds; 0 = unknown.
 BACK_SINCE = "hashell-back-since"
-#: On the node itself: its reboot was asked for before this fencer came to the others, who all say `BACK_SINCE`.
+# On the target itself: the reboot was requested before this fencer joined its peers, which all report `BACK_SINCE`.
 CAME_SINCE = "hashell-came-since"
-#: On the node itself: this fencer has heard the request, so it is about the present life of the node.
+# On the target itself: this fencer received the request, so it applies to the node's current boot.
 ASKED_SINCE = "hashell-asked-since"
-#: In a greeting: what tells this fencer from all others. In an order to reset itself: the fencer that was meant.
+# In a greeting: this fencer instance's unique id. In a self-fencing order: the id of the intended instance.
 MARK = "hashell-mark"
 #: In a greeting: this fencer was started together with its node.
 FIRST = "hashell-first"
-#: Our attribute of a greeting: the milliseconds after which a watchdog resets the sender's node, 0 for never.
+# hashell extension on a greeting: the milliseconds after which a watchdog resets the sender's node, 0 for never.
 RESETS_IN = "hashell-resets-in"
 #: In an order to fence: another device has already acted for this operation, so the order must not be skipped.
 CONTINUES = "hashell-continues"
 
 
 class CallOption(IntFlag):
-    """st_callopt."""
+    """The flags in a fencer request's `st_callopt` attribute."""
 
     VERBOSE = 1
     ALLOW_SELF = 2
@@ -50,7 +52,7 @@ class CallOption(IntFlag):
 
 
 def command(op: str, call: str, options: int, timeout: float, data: etree._Element | None) -> etree._Element:
-    """A client's command; the timeout is in seconds."""
+    """Build a client's `<stonith_command>`. The timeout is in seconds."""
     element = etree.Element("stonith_command", t=TYPE, st_op=op, st_callid=call, st_callopt=str(int(options)))
     element.set("st_timeout", str(round(timeout)))
     if data is not None:
@@ -59,7 +61,10 @@ def command(op: str, call: str, options: int, timeout: float, data: etree._Eleme
 
 
 def find_data(element: etree._Element, attribute: str) -> etree._Element | None:
-    """The first element from the message itself inwards that has the attribute: clients wrap differently."""
+    """Return the first element in `st_calldata` with this attribute, else the message if it has it, else None.
+
+    The search is needed because clients nest their data differently.
+    """
     data = element.find("st_calldata")
     for found in data.iter(etree.Element) if data is not None else ():
         if found.get(attribute) is not None:
@@ -82,7 +87,7 @@ def set_outcome(element: etree._Element, outcome: Outcome) -> None:
 
 
 def read_outcome(element: etree._Element) -> Outcome:
-    """op-status and rc-code, or what st_rc of an older peer stands for."""
+    """Parse a result from `op-status` and `rc-code`, or from the legacy `st_rc` of an older peer."""
     reason = element.get("exit-reason") or ""
     if element.get("op-status") is not None:
         try:
@@ -98,7 +103,7 @@ def read_outcome(element: etree._Element) -> Outcome:
 
 
 def reply(request: etree._Element, outcome: Outcome, data: etree._Element | None = None) -> etree._Element:
-    """The reply to a command of a client or peer."""
+    """Build the reply to a command from a client or peer."""
     element = etree.Element("st-reply", st_origin="fenced_construct_reply", t=TYPE)
     set_outcome(element, outcome)
     element.set("st_rc", str(outcome.legacy))
@@ -111,7 +116,7 @@ def reply(request: etree._Element, outcome: Outcome, data: etree._Element | None
 
 
 def refusal(request: etree._Element, *, denied: bool) -> etree._Element:
-    """The reply to a command that is not carried out: its sender may not have it done, or nobody knows it."""
+    """Build the error reply to a command that is `denied` or unknown."""
     op = request.get("st_op") or request.get("crm_task") or ""
     rc, why = ExitCode.PROTOCOL, f"Unknown IPC request type '{op}'"
     if denied:
@@ -120,7 +125,7 @@ def refusal(request: etree._Element, *, denied: bool) -> etree._Element:
 
 
 def execution_reply(request: etree._Element, device: str, outcome: Outcome, output: str = "") -> etree._Element:
-    """The reply to st_execute of a client or st_fence of a peer, sent when the agent has ended."""
+    """Build the reply to a client's st_execute or a peer's st_fence, once the fence agent has finished."""
     origin = request.get("st_origin") if request.get("st_remote_op") else None
     element = etree.Element("st-reply", st_origin=origin or "construct_async_reply", t=TYPE)
     element.set("st_op", request.get("st_op") or "")
@@ -137,7 +142,7 @@ def execution_reply(request: etree._Element, device: str, outcome: Outcome, outp
 
 
 def relay(op: FenceOp, command: etree._Element, data: etree._Element, timeout: int) -> etree._Element:
-    """The request to another fencer to own the fencing of this node, as a client has asked for it."""
+    """Build the `st_relay` message that hands a client's request to fence this node over to another fencer."""
     message = etree.Element("stonith_command", t=TYPE, st_op="st_relay")
     copy_attributes(command, message, ("st_callid", "st_callopt", "st_clientid", "st_clientname"))
     copy_attributes(data, message, ("st_device_action", "st_delay", "st_tolerance"))
@@ -158,7 +163,7 @@ def timeout_update(op: FenceOp, call_id: str, seconds: int) -> etree._Element:
 
 
 def describe_fence(op: FenceOp, *, result: bool) -> etree._Element:
-    """The st_notify_fence element of an operation; with its result when it goes to peers."""
+    """Build an operation's `st_notify_fence` element. With `result`, used for peers, it includes the outcome."""
     element = etree.Element("st_notify_fence", state=str(int(op.state)), st_target=op.target)
     element.set("st_device_action", op.action)
     if op.delegate:
@@ -174,7 +179,7 @@ def describe_fence(op: FenceOp, *, result: bool) -> etree._Element:
 
 
 def fence_broadcast(op: FenceOp) -> etree._Element:
-    """What the owner tells all fencers when an operation has ended."""
+    """Build the broadcast with which an operation's owner reports its result to all fencers."""
     element = etree.Element("st-reply", t="st_notify", subt="broadcast", st_op="st_notify", count="1")
     etree.SubElement(element, "st_calldata").append(describe_fence(op, result=True))
     return element
@@ -209,7 +214,7 @@ def history_entry(op: FenceOp, *, with_id: bool) -> etree._Element:
 
 
 def read_history_entry(element: etree._Element) -> FenceOp | None:
-    """The inverse of history_entry; None when something essential is missing. Clients are not told ids."""
+    """Parse a fencing history entry, or return None if it is incomplete. Entries sent to clients have no id."""
     get = element.get
     target, action, origin = get("st_target"), get("st_device_action"), get("st_origin")
     try:

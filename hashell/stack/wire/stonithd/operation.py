@@ -1,4 +1,4 @@
-"""A fencing operation as all fencers of the cluster and their clients know it. Pure."""
+"""The record of a fencing operation and its outcome, shared by fencers and their clients."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _LEFT = " left while it was in charge of it"
 
 
 class State(IntEnum):
-    """st_state: how far an operation is (docs/reference/daemons.md 5.3)."""
+    """The progress of a fencing operation, as in `st_state` (docs/reference/daemons.md 5.3)."""
 
     QUERY = 0
     EXECUTING = 1
@@ -27,7 +27,7 @@ class State(IntEnum):
 
 @dataclass(frozen=True)
 class Outcome:
-    """How an operation ended; `rc` is an exit code."""
+    """The result of a fencing operation. `rc` is an exit code."""
 
     status: ExecStatus
     rc: int
@@ -39,7 +39,7 @@ class Outcome:
 
     @property
     def why(self) -> str:
-        """The reason of a failure, also where none was given: the original gives none for an agent that says no."""
+        """The failure reason, derived from the status if missing. Pacemaker gives none when an agent fails."""
         unsaid = f"the agent returned {self.rc}" if self.status == ExecStatus.DONE else self.status.name
         return self.reason or unsaid.lower().replace("_", " ")
 
@@ -63,19 +63,19 @@ NO_DEVICE = Outcome(ExecStatus.NO_FENCE_DEVICE, 1)
 
 
 def abandoned(owner: str) -> Outcome:
-    """What a fencer takes for the end of an operation when it loses the owner; it may be the one that is lost."""
+    """Return the failure assumed when an operation's owner leaves. The local node may be the one that was cut off."""
     return Outcome(ExecStatus.ERROR, 1, owner + _LEFT)
 
 
 def not_off(target: str) -> Outcome:
-    """Somebody has confirmed that a node is off which is heard: its resources would run twice."""
+    """Return the rejection of a manual confirmation for a live node, whose resources would otherwise run twice."""
     reason = f"{target} is on, the cluster hears it: switch it off first, or have it fenced"
     return Outcome(ExecStatus.INVALID, ExitCode.UNSAFE, reason)
 
 
 @dataclass
 class FenceOp:
-    """One operation. `completed` is seconds since the epoch, 0 while it is pending."""
+    """One fencing operation. `completed` is seconds since the epoch, or 0 while it is pending."""
 
     id: str
     target: str
@@ -88,15 +88,15 @@ class FenceOp:
     completed: float = 0.0
     outcome: Outcome | None = None
     created: float = 0.0
-    arrival: int | None = None  #: the last one of the target in the ring by then; None where nobody has counted
-    lost: bool = False  #: the target was away from the ring by then
-    heard_at: float = 0.0  #: by the clock that nobody sets, when we heard of it
-    outvoted: bool = False  #: we were without quorum since
+    arrival: int | None = None  # the target's latest arrival in the ring at request time; None if not tracked
+    lost: bool = False  # the target was not a member at request time
+    heard_at: float = 0.0  # monotonic time at which this fencer learned of the operation
+    outvoted: bool = False  # this node has been without quorum since then
     rejoins: int = 0  #: how often a new fencer of the target has joined since
 
     @staticmethod
     def asked_for(request: etree._Element, ident: str, target: str, action: str, origin: str, wall: float) -> FenceOp:
-        """A new one, for the client that a request or a peer's message names."""
+        """Create an operation on behalf of the client named in a request or peer message."""
         client = request.get("st_clientid") or "", request.get("st_clientname") or ""
         return FenceOp(ident, target, action, origin, *client, created=wall)
 
@@ -106,15 +106,15 @@ class FenceOp:
 
     @property
     def outlived(self) -> bool:
-        """Whether the target may have been started anew since, whatever the ring says."""
+        """Whether the target may have restarted since the request, even if the membership does not show it."""
         return self.outvoted or self.rejoins > 0
 
     @property
     def given_up(self) -> bool:
-        """Is its end only `abandoned`, and no word of its owner?"""
+        """Whether the failure was only assumed because the owner left, instead of reported by the owner."""
         return self.outcome is not None and self.outcome.reason.endswith(_LEFT)
 
     @property
     def by_controller(self) -> bool:
-        """Did the cluster itself ask for it, and no user?"""
+        """Whether a controller requested the operation, as opposed to a user."""
         return self.client_name.partition(".")[0] in CONTROLLER_NAMES

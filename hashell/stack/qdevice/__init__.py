@@ -1,1 +1,1 @@
-"""The quorum device of a node: asks a corosync-qnetd for its vote, and casts it (model net)."""
+"""The quorum device daemon (model net), which obtains a vote from corosync-qnetd and casts it in votequorum."""

@@ -1,7 +1,7 @@
-"""Certificates of the quorum device: those that the original's tools made, or PEM files.
+"""The quorum device's TLS certificates, from corosync-qdevice's PKCS#12 bundle or from PEM files.
 
-`corosync-qdevice-net-certutil -M` and `-m` leave `qdevice-net-node.p12` beside the original's own store: the cluster's
-certificate with its key, and the authority of the quorum server. Without that file `ca.pem` and `node.pem` are read.
+`corosync-qdevice-net-certutil -M` and `-m` leave `qdevice-net-node.p12` in the NSS database directory. It holds the
+cluster's certificate and key, and the quorum server's CA. Without that file, `ca.pem` and `node.pem` are read.
 """
 
 from __future__ import annotations
@@ -22,13 +22,13 @@ FOLDER = Path("/etc/corosync/qdevice/net")
 STORE = "nssdb"
 PEM_FOLDER = "tls"
 BUNDLE = "qdevice-net-node.p12"
-_PASSWORD = "pwdfile.txt"  #: beside the bundle; the original's tools leave it empty
+_PASSWORD = "pwdfile.txt"  # next to the bundle; Corosync's tools leave it empty
 
 
 def tls_context(folder: Path) -> ssl.SSLContext:
-    """What a connection to the server needs, from `folder` (/etc/corosync/qdevice/net).
+    """Create the TLS context for corosync-qnetd from the certificates in `folder` (/etc/corosync/qdevice/net).
 
-    Raises OSError when nothing is there or a file cannot be read, ValueError for a file that is not what it should be.
+    Raises OSError if they are missing or unreadable, and ValueError if they are invalid.
     """
     bundle = folder / STORE / BUNDLE
     if bundle.exists():
@@ -49,7 +49,7 @@ def _from_bundle(path: Path) -> ssl.SSLContext:
     password = path.parent / _PASSWORD
     words = password.read_bytes().strip() if password.exists() else b""
     with warnings.catch_warnings():
-        warnings.simplefilter("ignore", UserWarning)  # the original's tools write BER, which is read with a warning
+        warnings.simplefilter("ignore", UserWarning)  # Corosync's tools write BER, which causes a warning
         try:
             key, own, others = pkcs12.load_key_and_certificates(path.read_bytes(), words)
         except ValueError as error:
@@ -67,14 +67,14 @@ def _from_bundle(path: Path) -> ssl.SSLContext:
 
 def _context(cafile: str | None = None, cadata: str | None = None) -> ssl.SSLContext:
     context = ssl.create_default_context(cafile=cafile, cadata=cadata)
-    # The authorities that the original's tools make lack key identifiers, which newer Pythons insist on.
+    # CA certificates from Corosync's tools lack the key identifiers that newer Python versions require.
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     return context
 
 
 @contextlib.contextmanager
 def _unnamed_file(data: bytes) -> Iterator[str]:
-    """A name for data that never reaches a disk: OpenSSL takes keys from files only."""
+    """Yield the path of an in-memory file containing `data`, because the ssl module loads keys only from files."""
     descriptor = open_memory("certificate")
     try:
         os.write(descriptor, data)

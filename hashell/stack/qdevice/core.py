@@ -38,7 +38,7 @@ class State(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class QdeviceConfig:
-    """quorum.device of one node. Times in seconds."""
+    """One node's settings from the quorum.device section. Times are in seconds."""
 
     cluster: str
     node_id: int
@@ -67,17 +67,17 @@ class QdeviceConfig:
 
 @dataclass(frozen=True, slots=True)
 class Connect(Effect):
-    """Open the connection; `connected` or `closed` follows."""
+    """Connect to corosync-qnetd, then call the core's `connected` or `closed`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Close(Effect):
-    """Drop the connection; `closed` must not follow."""
+    """Close the connection without calling the core's `closed`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Secure(Effect):
-    """Begin TLS on the connection; `secured` or `closed` follows."""
+    """Start TLS on the connection, then call the core's `secured` or `closed`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +87,7 @@ class Send(Effect):
 
 @dataclass(frozen=True, slots=True)
 class Cast(Effect):
-    """Tell votequorum that the device is alive, and its vote, for this ring."""
+    """Send votequorum the device's heartbeat and its vote for this ring."""
 
     yes: bool
     ring: RingIdPair
@@ -95,14 +95,14 @@ class Cast(Effect):
 
 @dataclass(frozen=True, slots=True)
 class Examine(Effect):
-    """Run the commands of the heuristics in place of those that run still; `examined` follows with this number."""
+    """Run the heuristics commands, cancelling any earlier run, then call the core's `examined` with `number`."""
 
     number: int
     seconds: float
 
 
 class Qdevice:
-    """One node's device. Each input returns list[Effect]; `now` is not needed: timers come back by name."""
+    """The quorum device of one node. Each input returns a list of effects; timers are identified by name."""
 
     def __init__(self, config: QdeviceConfig) -> None:
         self.config = config
@@ -126,7 +126,7 @@ class Qdevice:
     # ----------------------------------------------------------------- inputs
 
     def start(self) -> list[Effect]:
-        """The ring, its members and the configured nodes are known: look for the server."""
+        """Start connecting to the server. Call once the ring, its members and the nodelist are known."""
         self._connect()
         return self._take()
 
@@ -142,7 +142,7 @@ class Qdevice:
         return self._take()
 
     def closed(self, reason: str) -> list[Effect]:
-        """The connection could not be opened, or is gone."""
+        """Handle a failed or lost connection: vote no and schedule a reconnect."""
         self._down(reason, close=False)
         return self._take()
 
@@ -174,7 +174,7 @@ class Qdevice:
         return self._take()
 
     def examined(self, number: int, passed: bool) -> list[Effect]:
-        """The heuristics have ended: all commands well and in time, or not."""
+        """Handle the result of a heuristics run. `passed` means that all commands succeeded in time."""
         if number != self._examination or self.state is not State.RUNNING:
             return self._take()
         before, self.heuristics = self.heuristics, Heuristics.PASS if passed else Heuristics.FAIL
@@ -190,7 +190,7 @@ class Qdevice:
         return self._take()
 
     def nodelist(self, ring: RingIdPair, members: tuple[int, ...]) -> list[Effect]:
-        """Votequorum has a new ring; it waits for our vote on it."""
+        """Handle a new ring, on which votequorum awaits the device's vote."""
         self.ring, self.members = ring, members
         if self.state is State.RUNNING:
             self._stop_vote()
@@ -200,7 +200,7 @@ class Qdevice:
         return self._take()
 
     def quorum(self, quorate: bool, nodes: tuple[tuple[int, int], ...]) -> list[Effect]:
-        """Votequorum's verdict; `nodes` with the state of each, the device itself (0) not wanted."""
+        """Forward the quorum state and the (node id, state) pairs to the server, omitting the device itself (id 0)."""
         self.quorate = quorate
         self.nodes = tuple((node, state) for node, state in nodes if node)
         if self.state is State.RUNNING and self._listed:
@@ -208,7 +208,7 @@ class Qdevice:
         return self._take()
 
     def configuration(self, nodes: tuple[int, ...]) -> list[Effect]:
-        """The nodelist of corosync.conf."""
+        """Record the configured node ids, and send them to the server if they changed."""
         changed, self.configured = nodes != self.configured, nodes
         if changed and self.state is State.RUNNING:
             self._send(m.config_list(self._next(), False, nodes))
@@ -268,7 +268,7 @@ class Qdevice:
             self._send(m.quorum_list(self._next(), self.quorate, self.nodes))
 
     def _present(self) -> None:
-        """Tell the server of the ring, after the heuristics if there are any."""
+        """Send the current membership to the server, after running the heuristics if they are enabled."""
         self._listed = False
         if self.config.heuristics == "off":
             self._list_members()
@@ -337,6 +337,6 @@ class Qdevice:
         return effects
 
     def check_invariants(self) -> None:
-        """Raise AssertionError where the state contradicts itself."""
+        """Raise AssertionError if the state is inconsistent."""
         assert self._echoed <= self._echo or self.state is not State.RUNNING
         assert not (self.state is State.DOWN and self.vote), "a vote without a server"

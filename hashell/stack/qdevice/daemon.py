@@ -1,4 +1,4 @@
-"""The quorum device's daemon: its settings from cmap, the ring from votequorum, the server over TCP."""
+"""The quorum device daemon: reads its settings from cmap, tracks votequorum and connects to corosync-qnetd."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ log = logging.getLogger("qdevice")
 
 
 async def read_config(client: CmapClient, node_id: int) -> QdeviceConfig:
-    """The settings. Raises HashellError(BadDevice) for ones that cannot work."""
+    """Read the quorum.device settings from cmap. Raises HashellError(BadDevice) if they are invalid."""
 
     async def text(key: str, default: str) -> str:
         value = await client.get(key)
@@ -94,7 +94,7 @@ async def read_config(client: CmapClient, node_id: int) -> QdeviceConfig:
 
 
 async def _read_heuristics(text: Callable[[str, str], Awaitable[str]]) -> tuple[str, list[float]]:
-    """Their mode; the seconds that they have, those for a new ring, and those between two runs.
+    """Return the heuristics mode and [timeout, sync_timeout, interval] in seconds.
 
     Raises HashellError(BadDevice).
     """
@@ -116,7 +116,7 @@ async def _read_heuristics(text: Callable[[str, str], Awaitable[str]]) -> tuple[
 
 
 async def passes(command: str, seconds: float) -> bool:
-    """Whether a program with its arguments ends with status 0 within the time; what it prints is not looked at."""
+    """Run a heuristics command and return whether it exits with status 0 in time. Its output is ignored."""
     try:
         process = await RunningProcess.begin(shlex.split(command), env=os.environ, cwd=Path("/"))
     except (OSError, ValueError) as error:
@@ -152,9 +152,9 @@ class QdeviceDaemon(Daemon[Qdevice]):
         return Qdevice(self._config)
 
     async def start(self) -> None:
-        """Register with votequorum and look for the server; end at once when no device is configured any more.
+        """Register with votequorum and connect to the server, or exit if no quorum device is configured.
 
-        Raises HashellError, IpcError, CorosyncError.
+        Raises HashellError, IpcError or CorosyncError.
         """
         cfg = self.own(CfgClient(self.settings))
         for client in (self._cmap, self._votes, cfg):
@@ -186,7 +186,7 @@ class QdeviceDaemon(Daemon[Qdevice]):
         await super().close()
 
     def _lost(self) -> None:
-        """The ring is gone, or has the device no more."""
+        """Exit because the membership daemon is gone or the device was removed from its configuration."""
         self.end(ExitCode.OK if self.stop.is_set() else ExitCode.ERROR)
 
     async def _nodes(self) -> tuple[int, ...]:
@@ -206,7 +206,7 @@ class QdeviceDaemon(Daemon[Qdevice]):
             self.perform(core.quorum(bool(event.quorate), event.nodes))
 
     def _changed(self, change: cmap.Notify) -> None:
-        """A node came or went, or the device was taken out: then the next start of this daemon sees that."""
+        """Reload a changed nodelist, or exit if the device was removed, which the restarted daemon then detects."""
         if change.name.rstrip(b"\0") == _MODEL.encode():
             self._lost()
         else:
@@ -224,7 +224,7 @@ class QdeviceDaemon(Daemon[Qdevice]):
         self._examination = self.tasks.start(self._run_heuristics(effect))
 
     async def _run_heuristics(self, effect: Examine) -> None:
-        """Run all commands of the heuristics at once; each must end well in time."""
+        """Run all heuristics commands in parallel, and report to the core whether all succeeded in time."""
         async with asyncio.TaskGroup() as group:
             runs = [group.create_task(passes(command, effect.seconds)) for command in self._commands]
         self.perform(self.core.examined(effect.number, all(run.result() for run in runs)))
@@ -233,7 +233,7 @@ class QdeviceDaemon(Daemon[Qdevice]):
         try:
             await self._votes.poll(NAME, effect.yes, effect.ring)
         except CorosyncError as error:
-            # The ring has changed meanwhile: its own event is on the way and is voted on anew.
+            # The ring has changed in the meantime. Its event will trigger a new vote.
             log.debug("vote not taken: %s", error)
         except (OSError, TimeoutError) as error:
             log.warning("votequorum does not answer: %s", error)
@@ -293,5 +293,8 @@ class QdeviceDaemon(Daemon[Qdevice]):
 
 
 async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
-    """Run until `stop` is set or the ring is lost; the exit code. Raises HashellError when it cannot start."""
+    """Run until `stop` is set or the membership daemon is lost, and return the exit code.
+
+    Raises HashellError if it cannot start.
+    """
     return await QdeviceDaemon(settings, stop).run()

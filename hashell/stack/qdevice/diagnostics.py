@@ -1,4 +1,4 @@
-"""What can be wrong with a quorum device, worded once."""
+"""Diagnostics for the quorum device."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from hashell.model.diagnostics import Diagnostic
 
 
 class BadDevice(Diagnostic):
-    """Settings of quorum.device that cannot work."""
+    """The quorum.device settings are invalid."""
 
     code: ClassVar[str] = "H411"
     exit_code: ClassVar[ExitCode] = ExitCode.CONFIG

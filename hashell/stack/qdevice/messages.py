@@ -1,7 +1,7 @@
-"""Messages between a quorum device and corosync-qnetd, as they are seen between the originals.
+"""The quorum device protocol, as observed between corosync-qdevice and corosync-qnetd.
 
-A message is type (u16), length of what follows (u32), then options: number (u16), length (u16), value. All numbers
-are big-endian. A node in a list is an option whose value is options again.
+A message has a type (u16), a body length (u32) and options, each with a number (u16), length (u16) and value. All
+numbers are big-endian. A node in a list is an option that contains nested options.
 """
 
 from __future__ import annotations
@@ -97,18 +97,18 @@ RingIdPair = tuple[int, int]
 
 
 class MessageError(ValueError):
-    """Bytes that are no message of this protocol."""
+    """Received data is not a valid qnetd message."""
 
 
 @dataclass(frozen=True, slots=True)
 class Received:
-    """One message; an option that comes several times (nodes) has all its values."""
+    """A decoded qnetd message. Each option maps to a list of values, because some (nodes) repeat."""
 
     kind: int
     options: dict[int, list[bytes]] = field(default_factory=dict)
 
     def number(self, option: Option) -> int | None:
-        """The value of a numeric option, None if it is absent. Raises MessageError for one wider than 32 bits."""
+        """Return a numeric option, or None if it is absent. Raises MessageError if it is wider than 32 bits."""
         values = self.options.get(option)
         if not values or not values[0]:
             return None
@@ -146,7 +146,7 @@ def encode(kind: Kind, pairs: Iterable[tuple[int, bytes]]) -> bytes:
 
 
 def decode(buffer: bytearray) -> Received | None:
-    """Take the first message off the buffer; None while it is not all there. Raises MessageError."""
+    """Remove and return the first message in the buffer, or None if it is incomplete. Raises MessageError."""
     if len(buffer) < _HEAD.size:
         return None
     kind, size = _HEAD.unpack_from(buffer)
@@ -183,7 +183,7 @@ def start_tls(seq: int) -> bytes:
 
 
 def tie_breaker(word: str) -> bytes:
-    """lowest, highest or a node id."""
+    """Encode a tie_breaker setting: `lowest`, `highest` or a node id."""
     mode = {"lowest": 1, "highest": 2}.get(word, 3)
     return _u8(mode) + _u32(int(word) if mode == 3 else 0)
 
@@ -203,7 +203,7 @@ def init(seq: int, node: int, algorithm: int, heartbeat_ms: int, breaker: str, r
 
 
 def keep_partition(seq: int, on: bool) -> bytes:
-    """May a partition that lost the device's vote in a tie keep it from a new one?"""
+    """Encode the keep_active_partition_tie_breaker option, which favours the active partition in a tie."""
     return encode(Kind.SET_OPTION, [(Option.SEQUENCE, _u32(seq)), (Option.KEEP_PARTITION, _u8(on))])
 
 
@@ -240,7 +240,7 @@ def heuristics_change(seq: int, heuristics: int) -> bytes:
 
 
 def quorum_list(seq: int, quorate: bool, nodes: Sequence[tuple[int, int]]) -> bytes:
-    """`nodes` are (node id, state), state as votequorum numbers it: 1 member, 2 dead, 3 leaving."""
+    """Encode the quorum node list. `nodes` are (node id, votequorum state): 1 member, 2 dead, 3 leaving."""
     return encode(
         Kind.NODE_LIST,
         [

@@ -1,1 +1,1 @@
-"""corosync.conf: read, checked, changed in place and written anew."""
+"""Parsing, validation, in-place editing and generation of corosync.conf."""

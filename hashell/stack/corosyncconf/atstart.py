@@ -1,4 +1,4 @@
-"""What a ring takes from corosync.conf only when it starts: a reload leaves it as it was."""
+"""The corosync.conf settings that take effect only after a restart, not on a reload."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 
 from hashell.stack.corosyncconf.text import CorosyncText
 
-#: Nodes that differ in one of these do not hear each other.
+# Nodes that differ in one of these cannot communicate.
 _SPLITS: Final = ("totem.transport", "totem.ip_version")
 _PORT: Final = "totem.interface.mcastport"
 _TOTEM: Final = (*_SPLITS, "totem.cluster_name", "totem.netmtu", "totem.threads", "totem.rrp_mode")
@@ -18,21 +18,21 @@ _DEFAULTS: Final = {"totem.transport": "knet"}
 
 
 class Kept(NamedTuple):
-    """Keys whose new values wait for a start: of all nodes together, or of one after the other."""
+    """Changed keys that need a restart: of all nodes at once (`together`), or a rolling one (`singly`)."""
 
     together: list[str]
     singly: list[str]
 
 
 def is_kept(key: str) -> bool:
-    """Whether the map of a ring that runs goes on to show the old value of this key, as Corosync's does."""
+    """Return whether cmap keeps this key's old value after a reload, as it does in Corosync."""
     return key in _TOTEM or key.startswith("system.")
 
 
 def kept(before: str, text: str) -> Kept:
-    """What a ring that began with the file `before` does not take from `text`.
+    """Return the keys that differ between the files `before` and `text` and need a restart.
 
-    Knet takes another port while it runs, the other transports do not.
+    Only knet can change its port at runtime.
     """
     old, new = CorosyncText(before), CorosyncText(text)
     paths = {f"{section.path}.{key}": None for one in (old, new) for section in one.sections() for key in section.keys}
@@ -47,7 +47,7 @@ def _values(conf: CorosyncText, path: str) -> list[str]:
 
 
 def still_kept(running: Mapping[str, object], text: str) -> Kept:
-    """What a ring has not taken from the file, by the values under `totem.` in its map."""
+    """Return the restart-only `totem.` keys whose running cmap values differ from the file `text`."""
     conf = CorosyncText(text)
     changed = [key for key in _TOTEM if str(running.get(key, _DEFAULTS.get(key, ""))) != _values(conf, key)[0]]
     return Kept([key for key in changed if key in _SPLITS], [key for key in changed if key not in _SPLITS])

@@ -1,4 +1,4 @@
-"""What can be wrong in corosync.conf and with the ring's files, worded once."""
+"""Diagnostics for corosync.conf and the membership daemon's files."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError, Severity
 
 
 class ConfSyntax(Diagnostic):
-    """A line that is no part of the grammar; `problem` in corosync's words."""
+    """A syntax error in corosync.conf, worded as Corosync reports it."""
 
     code = "H401"
     exit_code = ExitCode.CONFIG
@@ -20,7 +20,7 @@ class ConfSyntax(Diagnostic):
 
 
 class ConfValue(Diagnostic):
-    """A key with a value that it cannot have."""
+    """A key in corosync.conf has an invalid value."""
 
     code = "H402"
     exit_code = ExitCode.CONFIG
@@ -38,7 +38,7 @@ class ConfValue(Diagnostic):
 
 
 class ConfRule(Diagnostic):
-    """Values that are each possible but not together, or something that must be there and is not."""
+    """Settings in corosync.conf conflict, or a required one is missing."""
 
     code = "H403"
     exit_code = ExitCode.CONFIG
@@ -57,7 +57,7 @@ class ConfUnreadable(Diagnostic):
 
 
 class RingFileFault(Diagnostic):
-    """A file or socket of the ring daemon other than its configuration; `reason` names it."""
+    """The membership daemon cannot use a state file or socket."""
 
     code = "H409"
     exit_code = ExitCode.OSFILE
@@ -67,7 +67,7 @@ class RingFileFault(Diagnostic):
 
 
 class UnknownKey(Diagnostic):
-    """A key nobody reads: kept, but probably a misspelling."""
+    """corosync.conf has an unknown key. It is kept, but is probably misspelled."""
 
     code = "H405"
     severity = Severity.WARNING
@@ -80,7 +80,7 @@ class UnknownKey(Diagnostic):
 
 
 class ShortConsensus(Diagnostic):
-    """Corosync's members, which know no patience, go by this timeout alone."""
+    """The consensus timeout is too short for Corosync members, which have no separate grace period."""
 
     code = "H412"
     severity = Severity.WARNING
@@ -91,7 +91,7 @@ class ShortConsensus(Diagnostic):
 
 
 class ShortPings(Diagnostic):
-    """What is left to the answer to a ping, if the file does not say, is half the token timeout."""
+    """knet_ping_timeout, which defaults to half the token timeout, is too short for Corosync."""
 
     code = "H413"
     severity = Severity.WARNING
@@ -121,7 +121,7 @@ class NotSupported(Diagnostic):
 
 
 class ChangeRefused(ConfRule):
-    """A change that the file does not allow, such as a second node of the same name."""
+    """An edit of corosync.conf is not allowed, such as adding a second node with the same name."""
 
     code = "H410"
     exit_code = ExitCode.ERROR

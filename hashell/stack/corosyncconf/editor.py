@@ -1,6 +1,6 @@
-"""Changing the text of a corosync.conf in place: values, nodes and links; comments and layout stay.
+"""In-place editing of the values, nodes and links in corosync.conf, preserving comments and layout.
 
-A section that occurs several times (`nodelist.node`, `totem.interface`) is meant by its index, the first by default.
+A repeated section (`nodelist.node`, `totem.interface`) is selected by index, the first by default.
 """
 
 from __future__ import annotations
@@ -27,15 +27,15 @@ _ENCRYPTION = ("transport", "crypto_cipher", "crypto_hash")
 
 
 def _is_section(path: str) -> bool:
-    """Whether Corosync reads a section of that path, which a file may lack; nodes are added with their addresses."""
+    """Return whether `path` is a known section that may be created empty. Nodes may not, as they need addresses."""
     return path in SECTIONS and not path.startswith("nodelist")
 
 
 class CorosyncEditor(CorosyncText):
-    """The text of one corosync.conf that is being changed."""
+    """An editable corosync.conf text."""
 
     def set(self, path: str, value: str, index: int = 0) -> None:
-        """Change or add a value, with its section where Corosync knows one of that name. Raises HashellError."""
+        """Change or add a value, creating its section if it is a known one. Raises HashellError."""
         name, _, key = path.rpartition(".")
         if not self.of(name) and index == 0 and _is_section(name):
             self._add_section(name.rpartition(".")[0], name.rpartition(".")[2], {})
@@ -72,9 +72,9 @@ class CorosyncEditor(CorosyncText):
             del self.lines[sections[index].keys[key][1]]
 
     def settle_encryption(self, given: Collection[str]) -> None:
-        """After a change of the paths `given`, bring the other values of totem's encryption in line with them.
+        """Adjust the other crypto settings to match after the user changed the paths in `given`.
 
-        A cipher goes with a hash, and neither goes without the transport knet.
+        A cipher requires a hash, and both require the knet transport.
         """
         transport, cipher, digest = (self.value(f"totem.{key}") for key in _ENCRYPTION)
         if transport not in ("", "knet") and "totem.transport" in given:
@@ -107,10 +107,9 @@ class CorosyncEditor(CorosyncText):
         del self.lines[section.start : section.end + 1]
 
     def add_node(self, name: str, address: str, further: Sequence[str] = (), *, only_ring: bool = False) -> int:
-        """Add a node with the next free id, which is returned; `further`: its addresses on the other links.
-        `only_ring`: it votes and runs nothing.
+        """Add a node and return its new node id. Raises HashellError.
 
-        Raises HashellError.
+        `further` are its addresses on the other links. `only_ring` makes it a voter.
         """
         known = self.nodes()
         if name in self.names():
@@ -132,7 +131,7 @@ class CorosyncEditor(CorosyncText):
         return number
 
     def _lengthen_consensus(self) -> None:
-        """Have a consensus timeout that is long enough for the number of nodes."""
+        """Raise totem.consensus if it is too short for the number of nodes."""
         nodes, token, consensus = len(self.names()), self._token(), self.value("totem.consensus")
         if token is None or not (consensus or "0").isdigit():
             return
@@ -140,7 +139,7 @@ class CorosyncEditor(CorosyncText):
             self.set("totem.consensus", str(least_consensus(token, nodes)))
 
     def _token(self) -> int | None:
-        """The token timeout in force, in milliseconds; None if the file has no number there."""
+        """Return the effective token timeout in milliseconds, or None if its settings are not numeric."""
         given = self.value("totem.token", "3000"), self.value("totem.token_coefficient", "650")
         if not all(value.isdigit() for value in given):
             return None
@@ -148,7 +147,7 @@ class CorosyncEditor(CorosyncText):
         return token + max(0, len(self.names()) - 2) * coefficient
 
     def settle_pings(self) -> None:
-        """Give links the ping times that a short token timeout asks for, where the file has none."""
+        """Add explicit knet ping times to links that lack them, if the token timeout makes the defaults too short."""
         token = self._token()
         if token is None or self.value("totem.transport", "knet") != "knet":
             return
@@ -158,7 +157,7 @@ class CorosyncEditor(CorosyncText):
                 self.update_link(number, {}, ping_options(token))
 
     def remove_node(self, name: str) -> None:
-        """Raises HashellError when there is no such node."""
+        """Remove a node and adjust the quorum settings. Raises HashellError if it is not in the nodelist."""
         for section, known in zip(self.of("nodelist.node"), self.names()):
             if known == name:
                 self._drop_section(section)
@@ -177,7 +176,7 @@ class CorosyncEditor(CorosyncText):
         self._votes()
 
     def remove_device(self) -> None:
-        """Raises HashellError when there is none."""
+        """Remove the quorum device and adjust the quorum settings. Raises HashellError if there is none."""
         found = self.of("quorum.device")
         if not found:
             raise refused("there is no quorum device in corosync.conf", "`corosync show` shows the file")
@@ -185,7 +184,11 @@ class CorosyncEditor(CorosyncText):
         self._votes()
 
     def _votes(self) -> None:
-        """Two votes need the special rule, anything else must not have it; lms gives all nodes but one a vote each."""
+        """Update two_node, expected_votes and the quorum device's votes to match the nodelist.
+
+        two_node is set only for two nodes without a device. With lms, the device gets one vote fewer than there are
+        nodes.
+        """
         if not self.of("quorum"):
             return
         nodes = len(self.nodes())
@@ -202,7 +205,7 @@ class CorosyncEditor(CorosyncText):
             self.set("quorum.expected_votes", str(nodes))
 
     def add_link(self, addresses: Mapping[str, str], options: Mapping[str, str]) -> int:
-        """Give every node an address on a new link; its number. Raises HashellError."""
+        """Add a link with an address for every node, and return its number. Raises HashellError."""
         transport = self.value("totem.transport", "knet")
         if transport != "knet":
             raise refused(
@@ -221,7 +224,7 @@ class CorosyncEditor(CorosyncText):
     def update_link(
         self, number: int, addresses: Mapping[str, str], options: Mapping[str, str], *, new: bool = False
     ) -> None:
-        """Change addresses and options of a link; an option without a value goes. Raises HashellError."""
+        """Change a link's addresses and options. An empty value removes the option. Raises HashellError."""
         if not new and number not in self.links():
             raise refused(f"there is no link {number}", f"links: {' '.join(map(str, self.links()))}")
         self._check(addresses, options)
@@ -255,7 +258,7 @@ class CorosyncEditor(CorosyncText):
                 raise refused(f"a link has no option {key}", f"options: {' '.join(LINK_OPTIONS)}")
 
     def remove_link(self, number: int) -> None:
-        """Raises HashellError for the last link."""
+        """Remove a link's addresses and options. Raises HashellError if it does not exist or is the only link."""
         links = self.links()
         if number not in links:
             raise refused(f"there is no link {number}", f"links: {' '.join(map(str, links))}")

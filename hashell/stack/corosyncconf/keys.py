@@ -19,7 +19,7 @@ _RANGES = {
 
 @dataclass(frozen=True, slots=True)
 class KeyRule:
-    """Type of one key; `words` are the only values of a string key, if there are any, and `error` corosync's text."""
+    """The type of one key. `words`, if set, are its allowed values, and `error` is Corosync's message for others."""
 
     type: CmapType = CmapType.STRING
     words: tuple[str, ...] = ()
@@ -70,7 +70,7 @@ TOTEM: Mapping[str, KeyRule] = {
         error="Invalid compression model. Should be zlib, lz4, lz4hc, lzo2, lzma, bzip2 or zstd",
     ),
     "link_mode": KeyRule(words=("passive", "active", "rr")),
-    "hashell_token": KeyRule(words=("file", "auto")),  # ours: the ring chooses `token` itself; Corosync ignores it
+    "hashell_token": KeyRule(words=("file", "auto")),  # hashell only: auto tunes `token`; Corosync ignores it
     "ip_version": KeyRule(words=("ipv4", "ipv6", "ipv4-6", "ipv6-4"), error="Invalid ip_version type"),
 }
 
@@ -86,7 +86,7 @@ INTERFACE: Mapping[str, KeyRule] = {
 NODE: Mapping[str, KeyRule] = {
     **_numbers(CmapType.U32, "nodeid quorum_votes"),
     **_strings("name " + " ".join(f"ring{i}_addr" for i in range(MAX_LINKS))),
-    "only_ring": _YES_NO,  # ours: a voter, a node that has a vote and runs nothing
+    "only_ring": _YES_NO,  # hashell only: marks a voter, which runs no resources
 }
 
 QUORUM: Mapping[str, KeyRule] = {
@@ -133,7 +133,7 @@ SECTIONS: Mapping[str, Mapping[str, KeyRule]] = {
     "uidgid": _strings("uid gid"),
 }
 
-#: top-level sections in which every key is somebody else's
+# sections that belong to other programs, whose keys are not checked
 FREE_SECTIONS = ("resources", "nozzle", "pload", "aisexec", "service", "amf", "quorum.device.")
 
 #: lower bounds in ms, with corosync's name for each

@@ -1,4 +1,4 @@
-"""The grammar of corosync.conf, which knows lines only (docs/reference/totem.md 6.1)."""
+"""The line-based grammar of corosync.conf (docs/reference/totem.md 6.1)."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ _NO_BREAK_SPACES = re.compile("[\xa0\udca0]")  # in UTF-8 and in Latin-1
 
 
 class Kind(Enum):
-    """What a line is; its mark decides, in this order."""
+    """The type of a corosync.conf line, determined by testing for each delimiter in this order."""
 
     EMPTY = auto()  #: or a comment
     SECTION = auto()  #: `name {`
@@ -25,7 +25,7 @@ _MARKS = ((Kind.SECTION, "{"), (Kind.VALUE, ":"), (Kind.END, "}"))
 
 
 def read_line(raw: str) -> tuple[Kind, str, str]:
-    """What a line is, and the words before and after its mark."""
+    """Return a line's type and the text before and after its delimiter."""
     line = raw.strip(_BLANK)
     if not line or line.startswith("#"):
         return Kind.EMPTY, "", ""

@@ -1,4 +1,4 @@
-"""The links of the ring and their encryption, as corosync.conf gives them (docs/reference/totem.md 4.1 and 6.2)."""
+"""The link and encryption settings in corosync.conf, with their defaults (docs/reference/totem.md 4.1 and 6.2)."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ PONG_COUNT = 2
 
 
 def crypto_names(conf: Conf) -> tuple[str, str]:
-    """(cipher, hash); secauth stands for the usual pair."""
+    """Return the configured (cipher, hash). `secauth: on` defaults them to aes256 and sha256."""
     strong = conf.text("totem.secauth") == "on"
     return (
         conf.text("totem.crypto_cipher", "aes256" if strong else "none"),
@@ -22,17 +22,17 @@ def crypto_names(conf: Conf) -> tuple[str, str]:
 
 
 def link_numbers(conf: Conf, nodes: Sequence[ConfNode]) -> list[int]:
-    """The links that the nodelist has, ascending."""
+    """Return the link numbers used in the nodelist, sorted."""
     return sorted({n for node in nodes for n in range(MAX_LINKS) if conf.has(f"nodelist.node.{node.pos}.ring{n}_addr")})
 
 
 def link_port(conf: Conf, number: int) -> int:
-    """UDP port of a link: its own setting, or one more for each link."""
+    """Return a link's UDP port: its mcastport, or by default 5405 plus the link number."""
     return conf.number(f"totem.interface.{number}.mcastport", DEFAULT_PORT + number)
 
 
 def ping_times(conf: Conf, link: int, token_ms: int) -> tuple[int, int]:
-    """(interval, timeout) of a link's pings in ms: their own settings, or parts of the token timeout."""
+    """Return a link's ping (interval, timeout) in ms, by default derived from the token timeout."""
     prefix = f"totem.interface.{link}."
     count = max(1, conf.number(prefix + "knet_pong_count", PONG_COUNT))
     interval = conf.number(prefix + "knet_ping_interval", token_ms // (count * 2))

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-#: To the system's log, which is there everywhere: Corosync does not start when the folder of its log file is missing,
-#: and each distribution has another one.
+# Log to syslog: Corosync does not start if its log directory is missing, and that directory differs between
+# distributions.
 _LOGGING = (
     "# of Corosync; hashelld writes to /var/log/hashell/hashell.log",
     "to_logfile: no",
@@ -23,8 +23,10 @@ def new_text(
     totem: Sequence[str] = (),
     logging: Sequence[str] = _LOGGING,
 ) -> str:
-    """A corosync.conf for nodes (name -> address), ids from 1 in their order; encrypted where the transport can.
-    `totem`: further lines of that section."""
+    """Return a corosync.conf for `nodes` (name to address), numbered from 1, with encryption if using knet.
+
+    `totem` has extra lines for the totem section.
+    """
     listed = "".join(
         f"    node {{\n        ring0_addr: {address}\n        name: {node}\n        nodeid: {number}\n    }}\n"
         for number, (node, address) in enumerate(nodes.items(), start=1)

@@ -1,4 +1,4 @@
-"""The nodelist of corosync.conf: its nodes, their ids, and which of them is this machine.
+"""The nodelist of corosync.conf: parsing, validation and identification of the local node.
 
 See docs/reference/totem.md 6.3.
 """
@@ -23,7 +23,7 @@ class ConfNode:
     name: str
     addresses: tuple[str, ...]
     votes: int
-    only_ring: bool = False  #: a voter, whose machine runs the ring and no resources
+    only_ring: bool = False  # a voter, which runs only the membership daemon
 
     @property
     def label(self) -> str:
@@ -31,7 +31,7 @@ class ConfNode:
 
 
 def required_nodes(conf: Conf) -> list[ConfNode]:
-    """The nodelist, without which our ring does not run. Raises HashellError when there is none, or a rule broken."""
+    """Return the nodelist, which hashell requires. Raises HashellError if it is missing or invalid."""
     nodes = read_nodes(conf)
     if not nodes:
         raise HashellError(
@@ -41,7 +41,7 @@ def required_nodes(conf: Conf) -> list[ConfNode]:
 
 
 def read_nodes(conf: Conf) -> list[ConfNode]:
-    """The nodelist. Raises HashellError when it breaks a rule."""
+    """Return the nodes of the nodelist, if any. Raises HashellError if it is invalid."""
     nodes: list[ConfNode] = []
     errors: list[Diagnostic] = []
     pos = 0
@@ -125,8 +125,10 @@ def _family(address: str) -> int:
 def find_local(
     conf: Conf, nodes: list[ConfNode], name: str, hostname: str, is_local: Callable[[str], bool]
 ) -> ConfNode:
-    """This machine's entry: by `name` if one is given, else by host name (whole, then without its domain), else by
-    an address that is ours. Raises HashellError(NoLocalNode)."""
+    """Return the local node's entry. Raises HashellError(NoLocalNode) if there is none.
+
+    It is matched by `name` if given, otherwise by full host name, short host name, and finally a local address.
+    """
     for wanted in (name,) if name else (hostname, hostname.partition(".")[0]):
         for node in nodes:
             if wanted and wanted in (node.name, *node.addresses[:1]):

@@ -1,4 +1,7 @@
-"""corosync.conf: text to typed cmap keys, every error with its line (docs/reference/totem.md 6.1)."""
+"""The corosync.conf parser, which yields typed cmap keys and errors with line numbers.
+
+See docs/reference/totem.md 6.1.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,7 @@ _SHOWN = 160
 
 @dataclass(slots=True)
 class Conf:
-    """A corosync.conf that could be read: its keys as cmap has them, and the line each came from."""
+    """A parsed corosync.conf: its values by cmap key, and the line number of each."""
 
     file: str = ""
     values: dict[str, CmapValue] = field(default_factory=dict)
@@ -40,7 +43,7 @@ class Conf:
         return key in self.values
 
     def place(self, key: str = "") -> Place:
-        """Where a key stands, or the file."""
+        """Return a key's location for a diagnostic, or only the file if the key is absent."""
         return Place(file=self.file, line=self.lines.get(key, 0))
 
 
@@ -102,7 +105,7 @@ class _Parser:
             self.put(key, "", key, value, line)
 
     def store(self, path: str, section: _Section) -> None:
-        """A section is complete: give its keys their names."""
+        """Store the items of a completed section under their full cmap key names."""
         plain = {k: v for k, v, _ in section.items}
         prefix = path + "."
         if path == "nodelist.node":
@@ -188,13 +191,13 @@ class _Parser:
 
 
 def printable(words: str) -> str:
-    """Text for a message from a file that may hold anything: bytes that are no text as ?, and not too long."""
+    """Sanitize file content for an error message: replace unprintable characters with ? and truncate it."""
     shown = "".join(c if c.isprintable() else "?" for c in words[:_SHOWN])
     return shown + ("…" if len(words) > _SHOWN else "")
 
 
 def parse_conf(content: str, file: str = "") -> Conf:
-    """The keys of a corosync.conf. Raises HashellError with all its errors, in the order of their lines."""
+    """Parse the text of a corosync.conf. Raises HashellError with all errors, in line order."""
     parser = _Parser(file)
     line = 0
     for line, raw in enumerate(content.split("\n"), start=1):

@@ -24,7 +24,7 @@ class Section:
 
 
 class CorosyncText:
-    """The text of one corosync.conf that has been read without errors."""
+    """Read access by path to the text of a syntactically valid corosync.conf."""
 
     def __init__(self, text: str) -> None:
         self.lines = text.rstrip("\n").split("\n")
@@ -33,7 +33,7 @@ class CorosyncText:
         return "\n".join(self.lines) + "\n"
 
     def sections(self) -> list[Section]:
-        """Every section in order of its first line."""
+        """Return all sections in file order."""
         found: list[Section] = []
         open_: list[Section] = []
         for number, raw in enumerate(self.lines):
@@ -52,13 +52,13 @@ class CorosyncText:
         return [s for s in self.sections() if s.path == path]
 
     def get(self, path: str) -> list[str]:
-        """The values of a path, one for each section that has it; of a section, its `key: value` pairs."""
+        """Return a key's value from each section that has it, or for a section path, its `key: value` pairs."""
         section, _, key = path.rpartition(".")
         found = [s.keys[key][0] for s in self.of(section) if key in s.keys]
         return found or [f"{k}: {v}" for s in self.of(path) for k, (v, _) in s.keys.items()]
 
     def value(self, path: str, default: str = "") -> str:
-        """The first value of a path."""
+        """Return the first value at `path`, or `default`."""
         return next(iter(self.get(path)), default)
 
     @property
@@ -67,18 +67,18 @@ class CorosyncText:
         return self.value("totem.cluster_name")
 
     def nodes(self) -> list[dict[str, str]]:
-        """The keys of each node of the node list."""
+        """Return the keys and values of each node in the nodelist."""
         return [{k: v for k, (v, _) in s.keys.items()} for s in self.of("nodelist.node")]
 
     def names(self) -> list[str]:
         return [n.get("name") or n.get("ring0_addr", "") for n in self.nodes()]
 
     def voters(self) -> list[str]:
-        """The nodes that only vote and run no resources."""
+        """Return the names of the nodes that only vote and run no resources."""
         return [name for name, node in zip(self.names(), self.nodes()) if node.get("only_ring") == "yes"]
 
     def links(self) -> dict[int, dict[str, str]]:
-        """Address of each node by link number."""
+        """Return each link's addresses by node name, keyed by link number."""
         found: dict[int, dict[str, str]] = {}
         for name, node in zip(self.names(), self.nodes()):
             for number in range(MAX_LINKS):
@@ -101,24 +101,24 @@ class CorosyncText:
         )
 
     def shared_addresses(self) -> list[str]:
-        """Addresses that more than one link or node has."""
+        """Return the addresses that more than one link or node uses."""
         listed = [address for of_link in self.links().values() for address in of_link.values()]
         return [address for address in dict.fromkeys(listed) if listed.count(address) > 1]
 
     def is_open(self) -> bool:
-        """Whether anybody who reaches the network of this ring can send it packets."""
+        """Return whether the cluster accepts unauthenticated packets from its network."""
         return is_open(*(self.value(f"totem.{key}") for key in ("transport", "secauth", "crypto_hash")))
 
 
 def is_open(transport: str, secauth: str, digest: str) -> bool:
-    """Whether a ring with these values in its totem section takes unsigned packets; "" stands for a missing value."""
+    """Return whether these totem settings accept unauthenticated packets. Pass "" for an unset value."""
     if transport not in ("", "knet"):
         return True
     return digest == "none" if digest else secauth != "on"
 
 
 def cluster_in(conf: str) -> CorosyncText | None:
-    """The cluster of a corosync.conf; None if it describes none, as the sample of a distribution does."""
+    """Parse a corosync.conf, or return None if it has only loopback nodes, like a distribution's sample file."""
     text = CorosyncText(conf)
     return None if all(_loopback(node.get("ring0_addr", "")) for node in text.nodes()) else text
 

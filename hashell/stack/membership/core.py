@@ -67,13 +67,13 @@ class RingConfig:
 
 
 class RingNode:
-    """A pure node of the ring.
+    """The state machine of one ring member. It does no I/O.
 
     Inputs, each returning list[Effect]:
       start(now)                        once, when packets can be sent and received
       packet(data, source, now)         a datagram; `source` is for logs only. Broken ones raise PacketError
       timer(name, now)                  a timer set by SetTimer has run out (names are unique in the node)
-      leave(now)                        tell the ring goodbye; send what it returns, then stop
+      leave(now)                        announce departure; send the returned packets, then stop
       cpg_join(client, group, pid, now, flags=0), cpg_leave(client, now), cpg_disconnect(client, now)
       cpg_mcast(client, data, now), cpg_partial(client, data, total, kind, now)
         `client` is any number the caller chose for a connection, `group` bytes of at most 128 (Pacemaker's names
@@ -90,11 +90,11 @@ class RingNode:
     A SendPacket to this node itself (dest == its id, or 0) must come back to it through packet(): no ring forms
     otherwise. After a crash build a new RingNode with the last StoreRingId's seq as `ring_seq`.
 
-    While any member has a lease, nobody here hears of a loss before `silence` seconds have passed since the last token
-    of the old ring, and the services of all members wait for each other until then. Where there are no leases, nobody
-    waits. `told_silence` is the longest that another member told.
+    While any member has a fencing lease, a lost node is not reported locally until `silence` seconds after the last
+    token of the old ring, and the services of all members wait for each other until then. Without leases there is no
+    delay. `told_silence` is the longest delay that another member has announced.
 
-    State to look at: node_id, quorate, members, ring (RingId of the last completed synchronisation), synchronising,
+    Readable state: node_id, quorate, members, ring (RingId of the last completed synchronisation), synchronising,
     cpg.membership(group).
     """
 

@@ -63,11 +63,11 @@ def _resolve(conf: Conf, node: ConfNode, link: int, name: str, names: Names) -> 
     try:
         return names.address(name, prefer)
     except (OSError, ValueError) as error:
-        why = getattr(error, "strerror", None) or "it is no name"
+        why = getattr(error, "strerror", None) or "invalid host name"
         raise HashellError(
             ConfRule(
                 place=conf.place(f"nodelist.node.{node.pos}.ring{link}_addr"),
-                problem=f"ring{link}_addr {printable(name)} has no address: {why}",
+                problem=f"cannot resolve ring{link}_addr {printable(name)}: {why}",
                 advice="give a numeric address or add the name to /etc/hosts",
             )
         ) from None

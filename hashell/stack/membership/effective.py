@@ -80,7 +80,7 @@ def milliseconds(conf: Conf, node_count: int) -> dict[str, int]:
     errors: list[Diagnostic] = []
     for key, (least, label) in LOWER_BOUNDS.items():
         if values[key] < least:
-            derived = "" if conf.has(f"totem.{key}") else " (it follows from totem.token)"
+            derived = "" if conf.has(f"totem.{key}") else " (it is derived from totem.token)"
             problem = f"The {label} parameter ({values[key]} ms) may not be less than ({least} ms)."
             errors.append(
                 ConfRule(place=conf.place(f"totem.{key}"), problem=problem, advice=f"raise totem.{key}{derived}")
@@ -90,7 +90,9 @@ def milliseconds(conf: Conf, node_count: int) -> dict[str, int]:
         errors.append(ConfRule(place=conf.place(f"totem.{key}"), problem=problem, advice="lower it, or totem.token"))
     if values["window_size"] + values["max_messages"] >= QUEUE_SLOTS:
         problem = f"window_size and max_messages together may not be {QUEUE_SLOTS} or more"
-        errors.append(ConfRule(place=conf.place("totem.window_size"), problem=problem, advice="leave them out"))
+        errors.append(
+            ConfRule(place=conf.place("totem.window_size"), problem=problem, advice="remove both to use the defaults")
+        )
     if values["token_warning"] > 100:
         problem = f"The token warning parameter ({values['token_warning']}%) must be between 0 (disabled) and 100."
         errors.append(ConfRule(place=conf.place("totem.token_warning"), problem=problem, advice="give a percentage"))
@@ -202,7 +204,7 @@ def vote_config(conf: Conf, local: ConfNode, nodes: list[ConfNode], barrier: int
         )
     total += device.votes if device else 0
     if total > MOST:
-        problem = f"{total} votes are more than can be counted"
+        problem = f"the total of {total} votes is too large"
         raise HashellError(ConfRule(place=conf.place("nodelist"), problem=problem, advice="lower quorum_votes"))
     expected = conf.number("quorum.expected_votes", total)
     config = VoteConfig(

@@ -134,7 +134,7 @@ class RingHost:
             ring.Die: self._die,
         }
 
-    # ------------------------------------------------------------------- life
+    # -------------------------------------------------------------- lifecycle
 
     async def start(self) -> None:
         """Open the transport and the local services, and start discovering other nodes. Raises HashellError."""
@@ -179,7 +179,7 @@ class RingHost:
             write(value)
         except OSError as error:
             # A node that comes back with an old ring id could take part in a ring that it has left.
-            log.critical("the ring's state cannot be stored in %s: %s; leaving", self.settings.ring_dir, error)
+            log.critical("cannot store the ring state in %s: %s; leaving the cluster", self.settings.ring_dir, error)
             self.stop(int(ExitCode.CANTCREAT))
 
     def _die(self, _effect: ring.Die) -> None:
@@ -222,7 +222,7 @@ class RingHost:
             self._notice_stall()
             self.timers.catch_up("token")
         if is_refused(self.settings, data):
-            self._rejected("refused", source, "this daemon has ended of it before")
+            self._rejected("refused", source, "the same packet crashed this daemon before")
             return
         try:
             effects = self.node.packet(data, source, self.now())
@@ -230,7 +230,7 @@ class RingHost:
             self._rejected(error.kind, source, error.text)
             return
         except Exception as error:
-            internal_error(error, f"a packet of {source} could not be handled", data)
+            internal_error(error, f"cannot handle a packet from {source}", data)
             return
         self.perform(effects)
         if self.after_token and self.node.totem.rotations != rotations:
@@ -251,14 +251,14 @@ class RingHost:
         key = (kind, source)
         if key not in self._complained and len(self._complained) < COMPLAINTS:
             self._complained.add(key)
-            log.warning("Message received from %s was ignored: %s (%s, said once)", source, text, kind)
+            log.warning("Message received from %s was ignored: %s (%s, logged once)", source, text, kind)
 
     def _timer(self, name: str) -> None:
         self.perform(self.node.timer(name, self.now()))
 
     def _flushed(self, count: int) -> None:
         if count:
-            log.info("%d waiting ring packets were thrown away", count)
+            log.info("discarded %d queued Totem packets", count)
 
     # ---------------------------------------------------------- configuration
 
@@ -317,7 +317,7 @@ class RingHost:
         old, keys = self.node.cmap.values, dict(fresh)
         for key in sorted({*old, *fresh}):
             if is_kept(key) and old.get(key) != fresh.get(key):
-                log.warning("%s has changed in corosync.conf; the ring takes it only when it starts", key)
+                log.warning("%s has changed in corosync.conf; the change takes effect only after a restart", key)
                 keys.pop(key, None)
                 if key in old:
                     keys[key] = old[key]
@@ -334,7 +334,7 @@ class RingHost:
                 log.error("a link of the reloaded configuration cannot be used: %s", error)
                 return
             if changed:
-                log.info("the ring's key has changed")
+                log.info("the cluster authkey has changed")
                 self.node.cfg.change_key()
 
     def _change_key(self, phase: int) -> None:

@@ -40,11 +40,9 @@ def unsuited(votes: VoteConfig | None, nodes: int) -> str:
     Leases block every partition without a majority of the nodes, so such a partition must never be quorate.
     """
     if votes is None:
-        return "the ring has no quorum provider"
+        return "the cluster has no quorum provider"
     if nodes < _FEWEST:
-        return (
-            f"a lease needs {_FEWEST} nodes, and `cluster join -c NODE --voter` on a small machine makes it the third"
-        )
+        return f"a lease needs {_FEWEST} nodes; add a small host as a voter with `cluster join -c NODE --voter`"
     for name in ("two_node", "auto_tie_breaker", "last_man_standing", "allow_downscale"):
         if getattr(votes, name):
             return f"with {name}, half of the nodes or fewer may have quorum"
@@ -75,12 +73,12 @@ class LeaseHolder:
         lease = Lease(host.node.node_id, config.members, compute_report_delay(self._timing.brisk().bridge))
         self.ring = RingLease(host.node, lease, self, host.perform, os.getpid())
 
-    # ------------------------------------------------------------------- life
+    # -------------------------------------------------------------- lifecycle
 
     async def start(self) -> None:
         """Adopt the filter left by a previous daemon. A new filter is created only once leases are requested."""
         if self.host.settings.embedded:
-            self._failure = "an embedded node has no cards of its own"
+            self._failure = "an embedded node has no network interfaces of its own"
         else:
             self._open(Filter.find)
         self.host.after_token = self.ring.after_packet
@@ -102,7 +100,7 @@ class LeaseHolder:
                 found.deadline = 0
             self._cards = CardKeeper(found, self.host.settings.address_dir)
         except OSError as error:
-            self._failure = f"this kernel keeps no lease for us: {error.strerror or error}"
+            self._failure = f"cannot set up the lease filter in this kernel: {error.strerror or error}"
 
     async def close(self) -> None:
         if self._timer:
@@ -127,7 +125,7 @@ class LeaseHolder:
         """
         if self._timer:
             self._timer.cancel()
-        self.ring.refusal = "the ring daemon ends"
+        self.ring.refusal = "the membership daemon is stopping"
         end = self.host.now() + _GOODBYE
         abandoned = self.ring.wanted and self._filter is not None and bool(self._filter.started())
         while not abandoned and self.ring.lease.closed and self.host.now() < end:
@@ -212,7 +210,10 @@ class LeaseHolder:
             else []
         )
         if self._stale and not known:
-            log.warning("this node was left out: %s silent here until started anew", ", ".join(self._stale))
+            log.warning(
+                "this node was excluded from the membership; traffic from %s stays blocked until the resource restarts",
+                ", ".join(self._stale),
+            )
 
     def _publish(self) -> None:
         """Publish the lease state in cmap.
@@ -225,13 +226,14 @@ class LeaseHolder:
         if until is None:
             state, reason = "none", lease.obstacle
         elif self._stale:
-            state, reason = "muted", f"it was left out, and {self._stale[0]} was not started anew since"
+            state = "muted"
+            reason = f"the node was excluded from the membership, and {self._stale[0]} has not been restarted since"
         else:
             state, reason = "held", ""
             if until <= not_before_now():
-                reason = "silent until there is a majority"
+                reason = "blocked until there is a majority"
             elif mute := lease.missing():
-                reason = f"{self.ring.name_of(mute[0])} has said nothing of one yet"
+                reason = f"{self.ring.name_of(mute[0])} has not announced its lease terms yet"
 
         def tell() -> None:
             cmap.put_text(f"{KEYS}reason", reason)

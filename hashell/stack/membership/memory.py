@@ -18,7 +18,7 @@ _CAP_IPC_LOCK = 14  # exempts a process from RLIMIT_MEMLOCK (linux/capability.h)
 def lock_memory() -> str:
     """Lock the current and future pages of this process, and return the outcome as text for the log."""
     if not _unlimited():
-        return "not locked, it can be swapped out: this process has a limit of locked memory"
+        return "not locked, it can be swapped out: RLIMIT_MEMLOCK is not unlimited"
     if ctypes.CDLL(None, use_errno=True).mlockall(_CURRENT | _FUTURE | _ONFAULT):
         return f"not locked, it can be swapped out: {os.strerror(ctypes.get_errno())}"
     return "locked"

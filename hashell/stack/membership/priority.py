@@ -63,5 +63,7 @@ class RealTime:
 
     def _gave_way(self) -> None:
         _nice(_FIRST)
-        log.warning("the ring's daemon did not pause for %.1f s: others come first for %.0f s", SPIN, _REST)
+        log.warning(
+            "the membership daemon ran for %.1f s without sleeping; dropping real-time priority for %.0f s", SPIN, _REST
+        )
         self._loop.call_later(_REST, self.take)

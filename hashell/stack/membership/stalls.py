@@ -16,9 +16,9 @@ BEAT = TICK / BEATS
 LEAST = 0.3  # seconds; shorter delays are normal on a busy host
 
 SUSPENDED = "the machine was suspended"
-STARVED = "others had the processor"
+STARVED = "other processes occupied the CPU"
 STOPPED = "the process was stopped"
-BUSY = "one step of its own took so long"
+BUSY = "an internal operation took too long"
 
 
 @dataclass(frozen=True, slots=True)

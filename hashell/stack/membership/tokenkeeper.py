@@ -68,7 +68,9 @@ class TokenKeeper:
 
     def _given_up(self, token: float) -> None:
         if self._need:
-            log.warning("this node was given up and came back by itself: it asks for a longer token timeout for a day")
+            log.warning(
+                "this node was wrongly declared lost and has rejoined; requesting a longer token timeout for one day"
+            )
             self._need.false_alarm(token, time.time())
 
     def _remember(self, text: str) -> None:
@@ -81,7 +83,7 @@ class TokenKeeper:
         try:
             self.host.storage.store_token_need(text)
         except OSError as error:
-            log.warning("the token timeout that this node needs cannot be remembered: %s", error.strerror)
+            log.warning("cannot save this node's required token timeout: %s", error.strerror)
 
     def _publish(self) -> None:
         cmap, node = self.host.node.cmap, self.host.node

@@ -108,7 +108,7 @@ class CommonToken:
         token = max(needed, default=file)
         if token != node.timing.token:
             change = f"token timeout {token * 1000:.0f} ms instead of {node.timing.token * 1000:.0f} ms"
-            self.perform([LogLine("notice", f"{change}, as the members of this ring need it")])
+            self.perform([LogLine("notice", f"{change}, adjusted automatically for the current members")])
             node.choose_token(token)
 
 

@@ -94,7 +94,7 @@ class Service:
         assert isinstance(client, int)
         try:
             if is_refused(self.host.settings, data):
-                raise CodecError("the daemon has ended of this request before")
+                raise CodecError("the same request crashed this daemon before")
             request = self.codec.requests.decode(data)
         except CodecError as error:
             connection.warn(str(error))
@@ -102,7 +102,7 @@ class Service:
             return
         try:
             if not self._may(client, request):
-                connection.warn(f"user id {connection.uid} asks for what that user may not do")
+                connection.warn(f"request denied: user id {connection.uid} lacks permission")
                 raise Refused(CsError.ACCESS)
             self.handle(client, connection, request)
         except Refused as refused:

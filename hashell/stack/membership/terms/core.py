@@ -140,14 +140,14 @@ class RingLease:
         lease = self.lease
         age = raw - self._installed
         mute = lease.missing() if age > ANSWER else ()
-        lease.obstacle = self.refusal or (f"{self.name_of(mute[0])} has none" if mute else "")
+        lease.obstacle = self.refusal or (f"{self.name_of(mute[0])} has no lease" if mute else "")
         if not self.wanted:
-            lease.obstacle = "fencing is off, something is in maintenance, or an option is against it"
+            lease.obstacle = "fencing is off, maintenance mode is in use, or a cluster option rules out leases"
         # Require two consecutive ticks, because after a reload the votes are updated shortly after the node list.
         goes_on = (self.node.quorate or self.alone) and self._is_ready()
         before, self._overruled = self._overruled, lease.overrules(quorate=goes_on)
         if self._overruled and self.node.quorate:
-            lease.obstacle = "the ring has quorum without a majority of the nodes"
+            lease.obstacle = "the partition has quorum without a majority of the nodes"
         if self._overruled and before and lease.closed:
             lease.overrule()
             self.gate.until(lease.until())
@@ -241,5 +241,5 @@ class RingLease:
             self._put(partial(cmap.put_number, f"{KEYS}silent.{node}", CmapType.U8, 1))
         if new := " ".join(map(str, sorted(set(silent).difference(self._silent)))):
             event = EventId.LEASE_EXPIRED.create(node_ids=new)
-            self.perform([LogLine("notice", f"Lost nodes are silent, their leases are over: {new}", event)])
+            self.perform([LogLine("notice", f"Fencing leases of lost nodes have expired: {new}", event)])
         self._silent = silent

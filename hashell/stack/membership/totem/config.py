@@ -76,13 +76,15 @@ class TotemConfig:
 
     @property
     def bridge(self) -> float:
-        """From the last token but one of a ring that loses a node to the second of the next, at most: what a healthy
-        node does by leave of the token has to last so long. With three nodes and `token: 300`, in milliseconds:
+        """The longest gap in lease renewal when a ring loses a node, which a healthy node's lease must outlast.
 
-            step                                        usual   brisk
+        It runs from the old ring's second-to-last token to the new ring's second token.
+        With three nodes and `token: 300`, in milliseconds:
+
+            step                                        usual  leases
             an idle ring holds its token back              46      20
             the token counts as lost                      300     284
-            who is silent is given up                      50      30
+            unresponsive nodes are excluded                50      30
             the new ring forms, its token comes twice      15      15
             sum                                           411     349
         """

@@ -1,7 +1,7 @@
 """The totem single ring protocol: membership by consensus, and the inputs of the whole state machine.
 
 Theory of operation (docs/reference/totem.md 1). A node that lost the token, or hears of a foreign ring, gathers: it
-multicasts whom it sees (`proc_list`) and whom it gave up (`failed_list`) until all it sees say the same. The
+multicasts the nodes it sees (`proc_list`) and those it considers failed (`failed_list`) until all agree. The
 lowest of them then sends a commit token round (COMMIT), old messages are recovered (RECOVERY) and the ring is
 installed (OPERATIONAL). Any failure on the way leads back to GATHER.
 
@@ -135,7 +135,7 @@ class Totem(Recovery):
         if self.state is State.OPERATIONAL and nodeid in self.memb_list:
             self._log(
                 "notice",
-                f"node {nodeid} does not listen any more, forming new configuration",
+                f"the port of node {nodeid} is unreachable, forming new configuration",
                 EventId.TOKEN_LOST.create(elapsed_ms=0),
             )
             merge_into(self.failed_list, [nodeid])
@@ -190,7 +190,7 @@ class Totem(Recovery):
         if self._may_come(what):
             self._set(what)
             return
-        waited = "messages that do not come" if what == "standstill" else "services that do not synchronise"
+        waited = "missing messages" if what == "standstill" else "service synchronisation"
         self._log("warning", f"waited {self._timers[what].seconds:.1f} s for {waited}, forming a new ring")
         self.standstills += 1
         if self.state is State.RECOVERY:

@@ -79,7 +79,7 @@ def next_ring(known: Sequence[int]) -> int:
         new = (number + 4) & RING_MASK
         if not any(new == other or older_ring(new, other) for other in known):
             return new
-    raise AssertionError("more nodes than the numbers have room for")
+    raise AssertionError("no ring number is newer than all known ones")
 
 
 class Upper(Protocol):

@@ -17,7 +17,7 @@ BURST = 64  # datagrams read before yielding to the event loop
 BUFFER = 8 << 20  #: bytes; a whole token rotation of large frames must fit
 
 _REASONS = {
-    errno.EADDRINUSE: "another process has it",
+    errno.EADDRINUSE: "it is in use by another process",
     errno.EADDRNOTAVAIL: "the address is not configured on this machine",
     errno.EACCES: "permission denied",
 }
@@ -38,7 +38,7 @@ class PortInUse(Diagnostic):
     port: int
     reason: str
     says = "cannot use the ring address {address} port {port}: {reason}"
-    helps = "stop the other ring daemon there, or change ring0_addr or totem.interface.mcastport"
+    helps = "stop the other Corosync or hashell instance, or change ring0_addr or totem.interface.mcastport"
 
 
 def bound(address: str, port: int) -> socket.socket:
@@ -110,7 +110,7 @@ class Complaints:
     def unsent(self, target: tuple[str, int], error: OSError) -> None:
         if (target, error.errno) not in self._said:
             self._said.add((target, error.errno))
-            log.warning("cannot send to %s port %d: %s (said once)", *target, error.strerror)
+            log.warning("cannot send to %s port %d: %s (logged once)", *target, error.strerror)
 
 
 def never_fragment(sock: socket.socket) -> None:

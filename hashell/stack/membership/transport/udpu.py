@@ -76,7 +76,7 @@ class UdpuTransport:
         try:
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_PRIORITY, 6)
         except OSError:
-            log.debug("no packet priority for the ring socket")
+            log.debug("cannot set SO_PRIORITY on the ring socket")
         hear_refusals(sock)
         self._socket = sock
         self._loop = asyncio.get_running_loop()
@@ -170,7 +170,7 @@ class UdpuTransport:
             return True
         nodes = self._owners.get(address)
         if nodes is None:
-            self._garbage("source", address, "it is no node of this ring")
+            self._garbage("source", address, "the address is not in the nodelist")
             return False
         # Any node may retransmit a data frame; all other packets carry the id of their actual sender.
         if data[3:4] != _MCAST_BYTE and data[:2] == _MAGIC and data[_SENDER] not in nodes:
@@ -181,7 +181,7 @@ class UdpuTransport:
     def _misnamed(self, data: bytes, address: str) -> None:
         node = int.from_bytes(data[_SENDER], "little")
         if node in self._targets:
-            text = f"it says to be node {node}, whose address is {self._targets[node][0]}: is a node id used twice?"
+            text = f"it claims to be node {node}, whose address is {self._targets[node][0]}: is a node id used twice?"
             self._garbage("duplicate-id", address, text)
         else:
-            self._garbage("unknown-node", address, f"it says to be node {node}, which is not in our nodelist")
+            self._garbage("unknown-node", address, f"it claims to be node {node}, which is not in the nodelist")

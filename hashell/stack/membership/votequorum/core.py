@@ -224,7 +224,9 @@ class VoteQuorum:
         """Return whether the vote counts are plausible, and log a warning if not."""
         good = max(votes) <= max(MOST_VOTES, self.config.expected)
         if not good:
-            self.out.append(LogLine("warning", f"ignored a message of node {sender} about {max(votes)} votes"))
+            self.out.append(
+                LogLine("warning", f"ignored a message from node {sender}: {max(votes)} votes is implausible")
+            )
         return good
 
     def _device_info(self, sender: int, info: m.NodeInfo) -> None:

@@ -96,7 +96,7 @@ def decompress(model: int, data: bytes) -> bytes:
         # zlib, lzma and the packages for zstd and lz4 each have an error class of their own.
         raise ValueError(f"broken {name} data: {error}") from None
     if not engine.eof:
-        raise ValueError(f"{name} data too long or cut")
+        raise ValueError(f"{name} data is too long or truncated")
     return result
 
 

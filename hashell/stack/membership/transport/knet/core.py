@@ -1,16 +1,16 @@
-"""The knet transport without I/O: which links are up, what goes over them, what comes from them.
+"""The I/O-free core of the knet transport: link monitoring, link selection, sending and receiving.
 
 See docs/reference/totem.md 4.
 
 Every other node is a peer with up to eight links. Pings go over each link all the time; three answers bring a link
-up, too long a silence takes it down. Data goes over the best link of a peer (passive), over all of them (active) or
+up, and a pong timeout takes it down. Data goes over the best link of a peer (passive), over all of them (active) or
 over each in turn (rr), in fragments that fit the smallest path MTU of the links in use.
 
 A link that is down carries nothing, and a ring that has no other one breaks. The timeout has room for two pings only,
 which any lossy network loses now and then. So a ping that gets no answer is sent again at once, several times.
-A link that comes and goes answers often enough to stay up, and swallows the token. So one that falls behind another is
-shunned for a while: it stays up, and carries data only where nothing else does. Until its pings show that, what is
-sent to one node a second time, which is a token that did not arrive, goes over all links that are up.
+A flapping link answers often enough to stay up, but loses the token. A link that falls behind another is therefore
+avoided ("shunned") for a while: it stays up, but carries data only as a last resort. Because pings take time to reveal
+this, a repeated unicast packet (a retransmitted token) is sent over all links that are up.
 
     link     pong (3rd)     no pong for the timeout      data, after a first pong
     down     up, find MTU   -                            up at once
@@ -76,7 +76,7 @@ class Peer:
 
 
 class KnetCore:
-    """Calls that it makes, none of which may call back into it:
+    """The knet state machine of one node. It uses these callbacks, which must not call back into it:
 
     transmit(link, packet) -> bool   send a datagram to link.target from our socket of that link; False: too large
     deliver(data, address)           a totem packet for this node
@@ -218,7 +218,7 @@ class KnetCore:
         peer = self._peer(frame.node, source)
         link = peer.links.get(frame.link if isinstance(frame, (Ping, Pmtud)) else number)
         if link is None or (self.config.block_unlisted and link.target[0] != source[0]):
-            raise KnetError("source", f"a knet packet of node {frame.node} that is not from its address")
+            raise KnetError("source", f"knet packet of node {frame.node} has the wrong source address")
         link.counters.rx += 1
         link.counters.rx_bytes += len(data)
         if isinstance(frame, Pmtud):
@@ -242,7 +242,7 @@ class KnetCore:
         peer = self._peer(node, source)
         link = peer.sources.get(source)
         if link is None:
-            raise KnetError("source", f"knet data of node {node} that is not from its address and port")
+            raise KnetError("source", f"knet data of node {node} has the wrong source address or port")
         if not frag_num or frag_seq > frag_num or (frag_num > 1 and not frag_seq) or channel:
             raise KnetError("knet-fragment", f"knet fragment {frag_seq} of {frag_num} on channel {channel}")
         link.counters.rx += 1

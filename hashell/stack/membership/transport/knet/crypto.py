@@ -27,7 +27,7 @@ class Crypto:
 
     def __init__(self, cipher: str, digest: str, key: bytes) -> None:
         if digest not in HASHES or cipher not in (*CIPHERS, "none"):
-            raise KnetError("crypto", f"no such crypto: {cipher} with {digest}")
+            raise KnetError("crypto", f"unsupported cipher or hash: {cipher} with {digest}")
         self._tag = HASHES[digest]
         # Precompute the keyed inner and outer hash states of the HMAC (RFC 2104).
         size = hashlib.new(digest).block_size

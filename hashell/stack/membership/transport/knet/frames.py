@@ -107,19 +107,19 @@ def decode(data: bytes) -> Frame:
     kind = data[1]
     if kind == DATA:
         if len(data) < DATA_FIELDS.size:
-            raise KnetError("knet-short", "a cut knet data packet")
+            raise KnetError("knet-short", "truncated knet data packet")
         _, _, node, seq, compress, bcast, frag_num, frag_seq, channel = DATA_FIELDS.unpack_from(data)
         if not frag_num or frag_seq > frag_num or (not frag_seq and frag_num > 1):
             raise KnetError("knet-fragment", f"knet fragment {frag_seq} of {frag_num}")
         return Data(node, seq, data[DATA_FIELDS.size :], compress, bcast, frag_num, frag_seq, channel)
     if kind in (PING, PONG):
         if len(data) < PING_FIELDS.size:
-            raise KnetError("knet-short", "a cut knet ping")
+            raise KnetError("knet-short", "truncated knet ping")
         _, _, node, link, time, seq, timed = PING_FIELDS.unpack_from(data)
         return Ping(kind, node, link, time, seq, timed)
     if kind in (PMTUD, PMTUD_REPLY):
         if len(data) < PMTUD_FIELDS.size + PMTUD_SIZE.size:
-            raise KnetError("knet-short", "a cut knet path MTU packet")
+            raise KnetError("knet-short", "truncated knet path MTU packet")
         _, _, node, link = PMTUD_FIELDS.unpack_from(data)
         return Pmtud(kind, node, link, PMTUD_SIZE.unpack_from(data, 7)[0], len(data) - 9)
     raise KnetError("knet-type", f"unknown knet packet type 0x{kind:02x}")

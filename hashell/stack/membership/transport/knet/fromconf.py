@@ -23,7 +23,7 @@ def check_knet(conf: Conf, nodes: Sequence[ConfNode]) -> None:
     for node in nodes:
         if node.nodeid > MAX_NODE_ID:
             place = conf.place(f"nodelist.node.{node.pos}.nodeid")
-            problem = f"node id {node.nodeid} is too large for knet, which has room for {MAX_NODE_ID}"
+            problem = f"node id {node.nodeid} is too large for knet; the maximum is {MAX_NODE_ID}"
             errors.append(ConfRule(place=place, problem=problem, advice="give a smaller nodeid"))
     for number in link_numbers(conf, nodes):
         key = f"totem.interface.{number}.knet_transport"

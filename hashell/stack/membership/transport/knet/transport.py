@@ -49,7 +49,7 @@ class KnetTransport:
         self._ticker: asyncio.TimerHandle | None = None
         self._last_tick = 0.0
 
-    # ------------------------------------------------------------------- life
+    # -------------------------------------------------------------- lifecycle
 
     def open(self) -> None:
         """Bind every link and begin to ping, on the running loop. Raises HashellError(PortInUse)."""

@@ -26,8 +26,8 @@ class Who(Enum):
     """The users who are allowed to send a request."""
 
     MEMBERS = "root, hacluster and every member of haclient"
-    RULES = "the same, but of those whom access rules bind only who may write the place that it is about"
-    ADMITTED = "root, hacluster and whom `uidgid` in corosync.conf admits"
+    RULES = "the same, but users subject to ACLs need write access to the affected part of the CIB"
+    ADMITTED = "root, hacluster and those listed under `uidgid` in corosync.conf"
     CLUSTER = "root and hacluster"
     DAEMONS = "no client at all: daemons send it to their peers"
 

@@ -101,7 +101,7 @@ class CibClient:
         answer = await self._ipc.request(registration(self.name))
         self.client_id = answer.get("cib_clientid", "")
         if answer.get("cib_op") != "register" or not self.client_id:
-            raise IpcError(errno.EPROTO, "the CIB manager did not register us")
+            raise IpcError(errno.EPROTO, "the CIB manager did not register this client")
 
     async def subscribe(self) -> etree._Element:
         """Subscribe to changes, load the whole CIB into `cib` and return it."""
@@ -144,7 +144,7 @@ class CibClient:
         finally:
             self._waiting.pop(call_id, None)
         if reply.rc == Rc.ENOTCONN:
-            raise IpcError(errno.ENOTCONN, "the CIB manager went away")
+            raise IpcError(errno.ENOTCONN, "lost the connection to the CIB manager")
         if reply.caveat and self._on_caveat is not None:
             self._on_caveat(reply)
         elif reply.rc:
@@ -241,7 +241,7 @@ class CibClient:
         if rc == Rc.OLD_DATA and not _leads_beyond(patch, version):
             return
         if rc:
-            log.info("the local copy of the CIB cannot follow (%s): reading it anew", rc_text(rc))
+            log.info("cannot patch the local copy of the CIB (%s); reloading it", rc_text(rc))
             self.cib = None
             self._refreshing = asyncio.get_running_loop().create_task(self._refresh())
             return
@@ -252,7 +252,7 @@ class CibClient:
         try:
             await self._read_all()
         except (IpcError, CibError, TimeoutError) as error:
-            log.warning("the CIB could not be read anew: %s", error)
+            log.warning("cannot reload the CIB: %s", error)
             return
         if self._on_diff:
             self._on_diff(None)

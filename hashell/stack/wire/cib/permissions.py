@@ -36,7 +36,7 @@ class CibRules:
                 return True
             cib = await client.query()
         except (IpcError, CibError, TimeoutError) as error:
-            log.warning("user %s is refused, as access rules cannot be read: %s", user, error)
+            log.warning("denying the request of user %s: cannot read the ACLs: %s", user, error)
             return False
         groups = unix_groups(user)
         return all(acl.may_write(cib, user, groups, place) for place in places)

@@ -55,7 +55,7 @@ class CodecError(ValueError):
     """A message cannot be encoded or decoded."""
 
 
-# -- how values stand in the bytes --------------------------------------------------------------------------
+# -- field formats ------------------------------------------------------------------------------------------
 
 
 class Kind:
@@ -87,7 +87,7 @@ class Name(Kind):
     def value(self, items: Iterator[Any]) -> Any:
         length, data = next(items), next(items)
         if length > self._room:
-            raise CodecError(f"a name says it has {length} bytes, more than {self._room}")
+            raise CodecError(f"a name declares {length} bytes, more than {self._room}")
         return data[:length]
 
 
@@ -132,7 +132,7 @@ class Slots(Kind):
     def value(self, items: Iterator[Any]) -> Any:
         count = next(items) if self._counted else self._room
         if count > self._room:
-            raise CodecError(f"a message says it has {count} values, more than {self._room}")
+            raise CodecError(f"a message declares {count} values, more than {self._room}")
         return _unpacked(self._kind, next(items), count)
 
 
@@ -260,7 +260,7 @@ class Message:
                 raise CodecError(f"{cls.__name__} of {len(data)} bytes instead of {end}")
             values[name] = array.unpack(data[start:end])
         if cls.EXACT and cls._arrays and end != len(data):
-            raise CodecError(f"{cls.__name__} of {len(data)} bytes says it has {end}")
+            raise CodecError(f"{cls.__name__} of {len(data)} bytes declares a size of {end}")
         message = object.__new__(cls)
         message.__dict__.update(values)
         return message
@@ -303,7 +303,7 @@ class Catalogue(Generic[M]):
         """Decode a message according to its id. Raises CodecError if it is invalid or the id is unknown."""
         kind = self.kinds.get(message_id(data))
         if kind is None:
-            raise CodecError(f"there is no {self._what} {message_id(data)}")
+            raise CodecError(f"unknown {self._what} {message_id(data)}")
         return kind.decode(data)
 
 

@@ -218,7 +218,7 @@ class CrmdClient:
     def _lost(self) -> None:
         for *_, future in self._waiting:
             if not future.done():
-                future.set_exception(IpcError(errno.ENOTCONN, "the controller has gone away"))
+                future.set_exception(IpcError(errno.ENOTCONN, "lost the connection to the controller"))
         if self._on_lost:
             self._on_lost()
 

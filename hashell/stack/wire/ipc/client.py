@@ -255,7 +255,7 @@ class IpcClient:
         self._transport = None
         self._queue.clear()
         if self._waiter and not self._waiter.done():
-            self._waiter.set_exception(IpcError(errno.ENOTCONN, f"{self.name}: the server went away"))
+            self._waiter.set_exception(IpcError(errno.ENOTCONN, f"{self.name}: the server closed the connection"))
 
     def _lose(self) -> None:
         if self.connected:
@@ -425,7 +425,7 @@ class IpcClient:
         if sender is not None and sender not in self._servers:
             fault = f"it is from user id {sender}"
         if fault:
-            log.warning("%s: dropped what the server sent: %s", self.name, fault)
+            log.warning("%s: dropped a received message: %s", self.name, fault)
             return b""
         return message
 

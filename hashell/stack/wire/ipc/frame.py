@@ -127,5 +127,5 @@ def check_size(data: bytes) -> str:
         return f"message of {len(data)} bytes is shorter than its header"
     size = REQUEST_HEADER.unpack_from(data)[1]
     if size != len(data):
-        return f"message of {len(data)} bytes says it has {size}"
+        return f"message of {len(data)} bytes declares a size of {size}"
     return ""

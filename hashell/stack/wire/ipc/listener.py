@@ -155,7 +155,7 @@ class Listener:
             if len(self._turned_away) >= _REFUSALS:
                 del self._turned_away[next(iter(self._turned_away))]
             self._turned_away[same] = now + _REFUSAL_SECONDS
-            log.warning("%s: clients of user id %d are refused, not allowed", self._name, who.uid)
+            log.warning("%s: refusing clients of user id %d: not allowed to connect", self._name, who.uid)
         if refused:
             return refused
         # The kernel assigns the lowest free descriptor, so at least that many files are open.
@@ -163,7 +163,7 @@ class Listener:
         part = _GUESTS_FILES if self._guests.is_guest(who.uid) else _HOSTS_FILES
         short = files != resource.RLIM_INFINITY and setup.fileno() >= files * part
         if short or not self._guests.account(who.uid).admits():
-            log.warning("%s: clients of user id %d are refused, too many", self._name, who.uid)
+            log.warning("%s: refusing clients of user id %d: too many connections", self._name, who.uid)
             return errno.EMFILE
         return 0
 

@@ -34,7 +34,7 @@ class IpcNameInUse(Diagnostic):
 
     name: str = ""
     holder: str = ""  #: process and user
-    helps = "a node runs here already: stop it first, or give this one an IPC prefix of its own"
+    helps = "a node is already running on this host: stop it first, or give this one its own IPC prefix"
 
     def text(self) -> str:
         return f"the IPC service {self.name} is already served by {self.holder or 'another process'}"
@@ -118,7 +118,7 @@ def _remove_files(folder: Path, ipc_prefix: str) -> None:
         ours = os.getuid() in (0, os.fstat(handle).st_uid)
         # An empty directory may belong to another server that is about to create its files.
         if not ours or not files or not all(_belongs(file, ipc_prefix) for file in files):
-            raise PermissionError(errno.EPERM, "not ours to remove")
+            raise PermissionError(errno.EPERM, "the directory does not belong to this node")
         for file in files:
             os.unlink(file, dir_fd=handle)
     finally:

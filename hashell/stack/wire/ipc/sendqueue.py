@@ -92,7 +92,7 @@ class SendQueue:
             self.flush()
         stalled = len(self._queue) > limit and now - self._progress > _STALLED_SECONDS and self._queue[0].message
         if stalled or self._bytes > _BYTES_LIMIT:
-            self.give_up(f"{len(self._queue)} messages wait and it does not read them")
+            self.give_up(f"the client is not reading, and {len(self._queue)} messages are queued")
 
     def _make(self, item: _Item, make: Callable[[], bytes]) -> None:
         if self._account is not None:
@@ -106,7 +106,7 @@ class SendQueue:
         if made.cancelled() or item not in self._queue:
             return
         if made.exception() is not None:
-            self.give_up(f"a message could not be made: {made.exception()!r}")
+            self.give_up(f"cannot build a message: {made.exception()!r}")
             return
         item.message = made.result()
         self._count(len(item.message))

@@ -39,10 +39,10 @@ class ServedByStranger(Diagnostic):
     name: str = ""
     holder: str = ""
     pid: int = 0
-    says = "the IPC service {name} is taken by {holder}, who is no part of the cluster"
+    says = "the IPC service {name} is taken by {holder}, which is not part of the cluster"
 
     def remedy(self) -> str:
-        return f"end that process (kill {self.pid}), then start the node" if self.pid else "end that process first"
+        return f"stop that process (kill {self.pid}), then start the node" if self.pid else "stop that process first"
 
 
 def trusted_servers(settings: NodeSettings, service: str) -> frozenset[int]:

@@ -28,7 +28,7 @@ class Denied(IpcError):
     """A daemon denied a request because the user lacks permission."""
 
     def __init__(self, service: str) -> None:
-        super().__init__(errno.EACCES, f"{service} does not do that for this user")
+        super().__init__(errno.EACCES, f"{service} denied the request for this user")
 
 
 class PacemakerClient:
@@ -92,7 +92,7 @@ class PacemakerClient:
         try:
             return response.parse()
         except (pcmkframe.FrameError, etree.XMLSyntaxError) as error:
-            raise IpcError(errno.EPROTO, f"{self.service} answered something unreadable: {error}") from None
+            raise IpcError(errno.EPROTO, f"{self.service} sent an unreadable reply: {error}") from None
 
     def send(self, element: etree._Element | str) -> None:
         """Send a message without waiting. Any reply arrives as an event. Raises IpcError."""

@@ -110,7 +110,7 @@ def decode(message: bytes, limits: TextLimits = FROM_OURS) -> Frame:
     if version > VERSION:
         raise FrameError(f"header version {version} is newer than {VERSION}", ident, flags)
     if size != len(message):
-        raise FrameError(f"a message of {len(message)} bytes says it has {size}", ident, flags)
+        raise FrameError(f"a message of {len(message)} bytes declares a size of {size}", ident, flags)
     body = message[HEADER.size :]
     if packed_size:
         if packed_size != len(body):

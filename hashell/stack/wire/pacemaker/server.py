@@ -297,7 +297,7 @@ class PacemakerServer:
         if not client.privileged:
             request.element.set(SENDER, client.user)
         if is_refused(self._settings, request.element) or is_guest_refused(self._settings, client.user):
-            self._refuse(client, frame.ident, frame.flags, "the daemon has ended of it before")
+            self._refuse(client, frame.ident, frame.flags, "this request or user has crashed the daemon before")
             return
         # The CIB manager checks the nesting depth itself and reports its own error.
         if not self.service.startswith("cib_") and too_deep(request.element, MESSAGE_LEVELS):
@@ -343,7 +343,7 @@ class PacemakerServer:
     def _carry_out(self, client: Client, request: Request, verdict: Verdict) -> None:
         if verdict is not Verdict.GRANTED:
             if verdict is Verdict.DENIED:
-                client._connection.warn(f"user {client.user} asks for what that user may not do")
+                client._connection.warn(f"request denied: user {client.user} lacks permission")
             self._on_refused(client, request, verdict)
             return
         try:

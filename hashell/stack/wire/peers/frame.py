@@ -137,7 +137,7 @@ def decode(data: bytes, cpg_nodeid: int, local_nodeid: int, local_name: str) -> 
         packed_size,
     ) = _HEADER.unpack_from(data)
     if nodeid not in (0, cpg_nodeid):
-        raise Dropped(f"it says it comes from node {nodeid} but comes from node {cpg_nodeid}")
+        raise Dropped(f"it claims to come from node {nodeid} but comes from node {cpg_nodeid}")
     if to_nodeid not in (0, local_nodeid):
         raise Dropped("for another node", silent=True)
     to_name = _name(raw_to_name)
@@ -145,7 +145,7 @@ def decode(data: bytes, cpg_nodeid: int, local_nodeid: int, local_name: str) -> 
         raise Dropped("for another node", silent=True)
     body = data[HEADER_SIZE:]
     if total - HEADER_SIZE < 1 or total != len(data):
-        raise Dropped(f"{len(data)} bytes say they are {total}")
+        raise Dropped(f"a message of {len(data)} bytes declares a size of {total}")
     if error != _CS_OK:
         raise Dropped(f"error field {error}")
     if (packed_size if is_compressed else size) != len(body):

@@ -164,7 +164,7 @@ class ClusterLink:
             await self._before_joining()
         await link.join(cpg.group_name(self.group))
         if not self._up:
-            raise IpcError(errno.ENOTCONN, "the membership daemon went away")
+            raise IpcError(errno.ENOTCONN, "lost the connection to the membership daemon")
         self._asked_to_join = True
 
     async def close(self) -> None:
@@ -205,7 +205,7 @@ class ClusterLink:
             log.debug("not sent, the link is down: %s", element.tag)
             return
         if to and len(to.encode()) > cpgframe.NAME_LIMIT:  # clients can pass arbitrary node names
-            log.warning("not sent, no node has a name of %d bytes: %s", len(to.encode()), element.tag)
+            log.warning("message not sent, the node name of %d bytes is too long: %s", len(to.encode()), element.tag)
             return
         target = self.peers.by_name(to) if to else None
         message = cpgframe.ClusterMessage(
@@ -237,10 +237,10 @@ class ClusterLink:
                 log.warning("dropped a message of node %d: %s", nodeid, reason)
             return
         except (ForeignTextError, etree.XMLSyntaxError) as error:
-            log.warning("dropped a message of node %d that is no XML for us: %s", nodeid, error)
+            log.warning("dropped a message of node %d with invalid XML: %s", nodeid, error)
             return
         if is_refused(self._settings, element):
-            log.warning("refused a message of node %d that this daemon has ended of: %s", nodeid, element.tag)
+            log.warning("refused a message of node %d that crashed this daemon before: %s", nodeid, element.tag)
             return
         if too_deep(element, MESSAGE_LEVELS):  # other nodes cannot parse it, so accepting it would diverge from them
             log.warning("dropped a message of node %d with more than %d levels", nodeid, MESSAGE_LEVELS)
@@ -249,7 +249,7 @@ class ClusterLink:
         before = sender.name
         if not self.peers.learn_name(nodeid, message.sender_name) and nodeid not in self._misnamed:
             self._misnamed.add(nodeid)
-            log.warning("node %d is %s, but a message of it says %r", nodeid, sender.name, message.sender_name)
+            log.warning("node %d is named %s, but sent a message as %r", nodeid, sender.name, message.sender_name)
         if sender.online and sender.name != before:
             self._on_peers(self.peers.online(), [], [])
         element.set("src", sender.name)

@@ -24,7 +24,7 @@ class RemoteKeyUnusable(Diagnostic):
 
     path: str = ""
     reason: str = ""
-    says = "the key of remote nodes, {path}, cannot be used: {reason}"
+    says = "cannot use the Pacemaker Remote key {path}: {reason}"
     helps = "copy the file from a node of the cluster that has it; it must be the same everywhere"
 
 

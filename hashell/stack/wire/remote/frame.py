@@ -70,7 +70,7 @@ class MessageReader:
         """Validate the header and return the total size, payload offset, compressed size and uncompressed size."""
         magic = int.from_bytes(self._received[:4], "little")
         if magic not in (MAGIC, _SWAPPED):
-            raise RemoteFrameError(f"a message begins with {magic:#010x}, as none of a remote node does")
+            raise RemoteFrameError(f"not a Pacemaker Remote message: bad magic number {magic:#010x}")
         order = "<" if magic == MAGIC else ">"
         total, offset, packed, plain = struct.unpack_from(f"{order}{_FIELDS}", self._received)[4:]
         if max(total, plain) > self._limits.size:

@@ -240,7 +240,7 @@ class TlsSession:
     def _check(self, code: int) -> int:
         if code in _ALERTS:
             name = self._library.alert_get_name(self._library.alert_get(self._session))
-            raise TlsError(f"the other end refuses: {name.decode() if name else 'it does not say why'}")
+            raise TlsError(f"the peer sent a TLS alert: {name.decode() if name else 'unknown'}")
         if code < 0:
             raise TlsError(_words(self._library, code))
         return code

@@ -54,8 +54,8 @@ class RemoteKeyRefused(Diagnostic):
     host: str = ""
     port: int = PORT
     reason: str = ""
-    says = "the remote node at {host} port {port} and we do not trust each other: {reason}"
-    helps = "let both have the same /etc/pacemaker/authkey, or certificates of the same authority, and start it again"
+    says = "TLS authentication with the remote node at {host} port {port} failed: {reason}"
+    helps = "use the same /etc/pacemaker/authkey, or certificates from the same CA, on both ends, then start it again"
 
 
 class RemoteStream(asyncio.Protocol):
@@ -112,7 +112,7 @@ class RemoteStream(asyncio.Protocol):
                 await decided.wait()
         except UNREACHED as error:  # a timeout is an OSError, too
             stream.close()
-            reason = getattr(error, "strerror", None) or str(error) or f"nothing came within {timeout:g} s"
+            reason = getattr(error, "strerror", None) or str(error) or f"timed out after {timeout:g} s"
             raise HashellError(RemoteUnreachable(host=host, port=port, reason=reason)) from None
         except BaseException:
             stream.close()
@@ -134,7 +134,7 @@ class RemoteStream(asyncio.Protocol):
             self._session.write(record)
         self._flush()
         if self._transport is not None and self._transport.get_write_buffer_size() > _UNREAD:
-            self._fail("the other end does not read what it is sent")
+            self._fail("the other end has stopped reading")
 
     def close(self) -> None:
         """Close the connection once the buffered data is sent, or abort it after a few seconds."""
@@ -157,9 +157,9 @@ class RemoteStream(asyncio.Protocol):
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
             for option, value in _KEEPALIVE:
                 sock.setsockopt(socket.IPPROTO_TCP, option, value)
-        self.peer = str((transport.get_extra_info("peername") or ["somebody"])[0]).removeprefix("::ffff:")
+        self.peer = str((transport.get_extra_info("peername") or ["unknown peer"])[0]).removeprefix("::ffff:")
         self._session = TlsSession(self._tls)
-        self._wait(_HANDSHAKE_SECONDS, f"it did not prove itself within {_HANDSHAKE_SECONDS:g} s")
+        self._wait(_HANDSHAKE_SECONDS, f"the TLS handshake did not finish within {_HANDSHAKE_SECONDS:g} s")
         self._go_on()
 
     def data_received(self, data: bytes) -> None:
@@ -170,7 +170,7 @@ class RemoteStream(asyncio.Protocol):
     def connection_lost(self, error: Exception | None) -> None:
         self._fail(getattr(error, "strerror", None) or "the other end closed the connection")
 
-    # -- what has come -----------------------------------------------------------------------------------------
+    # -- receiving -------------------------------------------------------------------------------------------
 
     def _go_on(self) -> None:
         try:
@@ -216,7 +216,7 @@ class RemoteStream(asyncio.Protocol):
         if self._session is not None and self._transport is not None and (data := self._session.take()):
             self._transport.write(data)
 
-    # -- the end ---------------------------------------------------------------------------------------------
+    # -- closing ---------------------------------------------------------------------------------------------
 
     def _wait(self, seconds: float, reason: str) -> None:
         self._stop_waiting()
@@ -259,7 +259,7 @@ def serve_with(tls: Tls, accept: Callable[[RemoteStream], Any]) -> Callable[[], 
         if len(waiting) > _WAITING:
             oldest = next(iter(waiting))
             oldest.close()
-            refuse(oldest, "too many others want to come in")
+            refuse(oldest, "too many pending TLS handshakes")
         return stream
 
     def let_in(stream: RemoteStream) -> None:
@@ -268,6 +268,6 @@ def serve_with(tls: Tls, accept: Callable[[RemoteStream], Any]) -> Callable[[], 
 
     def refuse(stream: RemoteStream, reason: str) -> None:
         del waiting[stream]
-        log.warning("%s is not let in: %s", stream.peer, reason)
+        log.warning("rejected the connection from %s: %s", stream.peer, reason)
 
     return make

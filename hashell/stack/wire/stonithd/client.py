@@ -123,7 +123,7 @@ class FencerClient:
     def _lost(self) -> None:
         for future, _ in self._waiting.values():
             if not future.done():
-                future.set_exception(IpcError(errno.ENOTCONN, "the fencer has gone away"))
+                future.set_exception(IpcError(errno.ENOTCONN, "lost the connection to the fencer"))
         if self._on_lost:
             self._on_lost()
 

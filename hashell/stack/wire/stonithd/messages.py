@@ -120,7 +120,7 @@ def refusal(request: etree._Element, *, denied: bool) -> etree._Element:
     op = request.get("st_op") or request.get("crm_task") or ""
     rc, why = ExitCode.PROTOCOL, f"Unknown IPC request type '{op}'"
     if denied:
-        rc, why = ExitCode.INSUFFICIENT_PRIV, f"This user may not ask for {op}"
+        rc, why = ExitCode.INSUFFICIENT_PRIV, f"This user is not allowed to request {op}"
     return reply(request, Outcome(ExecStatus.INVALID, rc, why))
 
 

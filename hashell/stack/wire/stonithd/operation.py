@@ -69,7 +69,7 @@ def abandoned(owner: str) -> Outcome:
 
 def not_off(target: str) -> Outcome:
     """Return the rejection of a manual confirmation for a live node, whose resources would otherwise run twice."""
-    reason = f"{target} is on, the cluster hears it: switch it off first, or have it fenced"
+    reason = f"{target} is still communicating with the cluster: power it off first, or fence it"
     return Outcome(ExecStatus.INVALID, ExitCode.UNSAFE, reason)
 
 

@@ -55,7 +55,7 @@ def _from_bundle(path: Path) -> ssl.SSLContext:
         except ValueError as error:
             raise ValueError(f"{path}: {error}") from None
     if key is None or own is None or not others:
-        raise ValueError(f"{path} lacks the key, the certificate or the authority of the server")
+        raise ValueError(f"{path} lacks the key, the certificate or the server's CA certificate")
     authority = b"".join(one.public_bytes(Encoding.PEM) for one in others)
     context = _context(cadata=authority.decode())
     chain = own.public_bytes(Encoding.PEM)

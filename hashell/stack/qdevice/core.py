@@ -1,7 +1,7 @@
-"""What a quorum device does between votequorum and corosync-qnetd (pure).
+"""The quorum device's state machine, which mediates between votequorum and corosync-qnetd (no I/O).
 
-The server decides; the device tells it the configured nodes, the members of each ring and the verdict of
-votequorum, and casts the vote that comes back. Without the server there is no vote: the device then says no, so that
+The server decides; the device sends it the configured nodes, the members of each ring and the quorum state from
+votequorum, and casts the vote that comes back. While the server is unreachable, the device votes no, so that
 a synchronisation does not have to wait for it.
 
     state       event                 next, and what is sent
@@ -238,7 +238,7 @@ class Qdevice:
         offered = message.number(Option.TLS_SUPPORTED) or Tls.UNSUPPORTED
         wanted = self.config.tls
         if wanted == "required" and offered == Tls.UNSUPPORTED:
-            self._down("TLS is required here and the server has none")
+            self._down("quorum.device.net.tls is required, but the server does not support TLS")
         elif wanted == "off" and offered == Tls.REQUIRED:
             self._down("the server requires TLS, which quorum.device.net.tls turns off")
         elif wanted != "off" and offered != Tls.UNSUPPORTED:

@@ -49,8 +49,8 @@ async def read_config(client: CmapClient, node_id: int) -> QdeviceConfig:
     tls = await text(prefix + "tls", "on")
     cluster = await text("totem.cluster_name", "")
     rules = (
-        (not host, "quorum.device.net.host is missing", "name the machine that runs corosync-qnetd"),
-        (not cluster, "totem.cluster_name is missing", "the quorum server tells clusters apart by their names"),
+        (not host, "quorum.device.net.host is missing", "set it to the host that runs corosync-qnetd"),
+        (not cluster, "totem.cluster_name is missing", "set it; the quorum server identifies clusters by name"),
         (algorithm not in ALGORITHMS, f"there is no algorithm {algorithm}", "one of " + ", ".join(ALGORITHMS)),
         (
             not (breaker in ("lowest", "highest") or breaker.isdigit()),
@@ -124,7 +124,7 @@ async def passes(command: str, seconds: float) -> bool:
         return False
     result = await process.wait(seconds)
     if result.returncode != 0:
-        log.info("heuristics: %s: %s", command, "no end in time" if result.timed_out else f"status {result.returncode}")
+        log.info("heuristics: %s: %s", command, "timed out" if result.timed_out else f"status {result.returncode}")
     return result.returncode == 0
 
 
@@ -182,7 +182,7 @@ class QdeviceDaemon(Daemon[Qdevice]):
             try:
                 await self._votes.unregister(NAME)
             except (CorosyncError, OSError, TimeoutError) as error:
-                self.log.warning("not unregistered: %s", error)
+                self.log.warning("cannot unregister the quorum device: %s", error)
         await super().close()
 
     def _lost(self) -> None:
@@ -234,7 +234,7 @@ class QdeviceDaemon(Daemon[Qdevice]):
             await self._votes.poll(NAME, effect.yes, effect.ring)
         except CorosyncError as error:
             # The ring has changed in the meantime. Its event will trigger a new vote.
-            log.debug("vote not taken: %s", error)
+            log.debug("votequorum rejected the vote: %s", error)
         except (OSError, TimeoutError) as error:
             log.warning("votequorum does not answer: %s", error)
             self._lost()

@@ -160,11 +160,11 @@ def decode(buffer: bytearray) -> Received | None:
     offset = 0
     while offset < len(body):
         if offset + _OPTION.size > len(body):
-            raise MessageError(f"a cut option in a message of type {kind}")
+            raise MessageError(f"a truncated option in a message of type {kind}")
         number, length = _OPTION.unpack_from(body, offset)
         offset += _OPTION.size
         if offset + length > len(body):
-            raise MessageError(f"option {number} in a message of type {kind} is cut")
+            raise MessageError(f"a truncated option {number} in a message of type {kind}")
         options.setdefault(number, []).append(body[offset : offset + length])
         offset += length
     return Received(kind, options)

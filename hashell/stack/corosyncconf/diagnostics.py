@@ -52,8 +52,8 @@ class ConfUnreadable(Diagnostic):
     code = "H404"
     exit_code = ExitCode.CONFIG
     reason: str
-    says = "cannot read the ring configuration: {reason}"
-    helps = "create it, or say where it is"
+    says = "cannot read corosync.conf: {reason}"
+    helps = "create it, or specify its location"
 
 
 class RingFileFault(Diagnostic):
@@ -62,7 +62,7 @@ class RingFileFault(Diagnostic):
     code = "H409"
     exit_code = ExitCode.OSFILE
     reason: str
-    says = "the ring cannot start: {reason}"
+    says = "the membership daemon cannot start: {reason}"
     helps = "correct its permissions, or free disk space"
 
 
@@ -73,7 +73,7 @@ class UnknownKey(Diagnostic):
     severity = Severity.WARNING
     key: str
     suggestion: str = ""
-    says = "nothing reads the key {key}"
+    says = "unknown key {key}"
 
     def remedy(self) -> str:
         return f"did you mean {self.suggestion}?" if self.suggestion else ""
@@ -86,7 +86,7 @@ class ShortConsensus(Diagnostic):
     severity = Severity.WARNING
     consensus: int
     least: int
-    says = "a consensus timeout of {consensus} ms may give a node up that still acts"
+    says = "a consensus timeout of {consensus} ms may exclude a node that is still active"
     helps = "set totem.consensus to {least} or more"
 
 

@@ -168,7 +168,9 @@ class CorosyncEditor(CorosyncText):
     def add_device(self, net: Mapping[str, str], heuristics: Mapping[str, str] | None = None) -> None:
         """Add a quorum device with the options of its server, and its heuristics. Raises HashellError."""
         if self.of("quorum.device"):
-            raise refused("there is a quorum device in corosync.conf already", "cluster remove --qdevice takes it out")
+            raise refused(
+                "there is a quorum device in corosync.conf already", "remove it with cluster remove --qdevice"
+            )
         self._add_section("quorum", "device", {"model": "net"})
         self._add_section("quorum.device", "net", net)
         if heuristics:
@@ -216,7 +218,7 @@ class CorosyncEditor(CorosyncText):
             raise refused(f"no address for {', '.join(missing)}", "a link needs an address of every node")
         free = next((n for n in range(MAX_LINKS) if n not in self.links()), None)
         if free is None:
-            raise refused(f"there are {MAX_LINKS} links already, which is the most")
+            raise refused(f"there are {MAX_LINKS} links already, which is the maximum")
         self.update_link(free, addresses, options, new=True)
         self.settle_pings()
         return free
@@ -245,8 +247,7 @@ class CorosyncEditor(CorosyncText):
     @staticmethod
     def _twice(address: str) -> HashellError:
         return refused(
-            f"{address} would be the address of two links or nodes",
-            "a second link helps only with an address of its own on each node",
+            f"{address} would be the address of two links or nodes", "each link needs its own address on each node"
         )
 
     def _check(self, addresses: Mapping[str, str], options: Mapping[str, str]) -> None:
@@ -263,7 +264,7 @@ class CorosyncEditor(CorosyncText):
         if number not in links:
             raise refused(f"there is no link {number}", f"links: {' '.join(map(str, links))}")
         if len(links) == 1:
-            raise refused(f"link {number} is the only one", "the ring needs a link")
+            raise refused(f"link {number} is the only one", "the cluster needs at least one link")
         for position, _ in enumerate(self.nodes()):
             self.drop(f"nodelist.node.ring{number}_addr", position)
         section = self._interface(number)

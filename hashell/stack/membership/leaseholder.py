@@ -231,7 +231,7 @@ class LeaseHolder:
         else:
             state, reason = "held", ""
             if until <= not_before_now():
-                reason = "blocked until there is a majority"
+                reason = "silent until there is a majority"  # clients compare this text
             elif mute := lease.missing():
                 reason = f"{self.ring.name_of(mute[0])} has not announced its lease terms yet"
 

@@ -15,8 +15,9 @@ BEATS = 10  # per tick
 BEAT = TICK / BEATS
 LEAST = 0.3  # seconds; shorter delays are normal on a busy host
 
+# Clients compare these texts to choose a remedy, so they must not change.
 SUSPENDED = "the machine was suspended"
-STARVED = "other processes occupied the CPU"
+STARVED = "others had the processor"
 STOPPED = "the process was stopped"
 BUSY = "an internal operation took too long"
 

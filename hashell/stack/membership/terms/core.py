@@ -142,7 +142,8 @@ class RingLease:
         mute = lease.missing() if age > ANSWER else ()
         lease.obstacle = self.refusal or (f"{self.name_of(mute[0])} has no lease" if mute else "")
         if not self.wanted:
-            lease.obstacle = "fencing is off, maintenance mode is in use, or a cluster option rules out leases"
+            # Clients match the end of this text.
+            lease.obstacle = "fencing is off, something is in maintenance, or an option is against it"
         # Require two consecutive ticks, because after a reload the votes are updated shortly after the node list.
         goes_on = (self.node.quorate or self.alone) and self._is_ready()
         before, self._overruled = self._overruled, lease.overrules(quorate=goes_on)

@@ -1,1 +1,1 @@
-"""Setting clusters up: creating, joining, changing. Each set-up is a plan, which `plan.carry_out` does."""
+"""Cluster setup: creating, joining and changing clusters. Each operation is a plan executed by `plan.carry_out`."""

@@ -1,6 +1,6 @@
-"""Creating a cluster of this machine and others: corosync.conf and the ring's key on all, and their nodes started.
+"""`cluster init`: write corosync.conf and the authkey on all hosts of a new cluster, and start their nodes.
 
-Nothing is written before all of it has been checked, and a file that was there is kept beside the new one.
+All checks run before anything is written, and existing files are backed up.
 """
 
 from __future__ import annotations
@@ -44,18 +44,21 @@ from hashell.stack.supervisor.prepare import running_pid
 _KEY_BYTES = 256
 
 
-# -- looking -----------------------------------------------------------------------------------------------------
+# -- checks ------------------------------------------------------------------------------------------------------
 
 
 def former_cluster() -> CorosyncText | None:
-    """The cluster that this machine is in so far. Raises HashellError for users who cannot change that."""
+    """Return the corosync.conf of this host's current cluster, if any.
+
+    Raises HashellError if the user may not replace it.
+    """
     settings = NodeSettings()
     conffile.check_writable(settings)
     return own_cluster(settings)
 
 
 def check_stopped(old: CorosyncText | None) -> None:
-    """Raise HashellError while a cluster runs on this machine; `old` is the one that it is in."""
+    """Raise HashellError if a cluster is running on this host; `old` is its corosync.conf."""
     settings = NodeSettings()
     if runs(settings):
         raise failed(
@@ -68,12 +71,12 @@ def check_stopped(old: CorosyncText | None) -> None:
 
 
 def own_addresses(options: Options) -> list[str]:
-    """This machine's address on each link. Raises HashellError."""
+    """Return this host's address on each link. Raises HashellError."""
     return [address_of(word, ipv6=options.ipv6) for word in options.addresses or [""]]
 
 
 def is_made(old: CorosyncText, options: Options) -> bool:
-    """Whether that cluster has this machine, with its addresses, and the other hosts already."""
+    """Return whether `old` already has the requested cluster name, local addresses and hosts."""
     links = old.links().values()
     known = {*old.names(), *(address for of_link in links for address in of_link.values())}
     own = [of_link.get(this_machine(), "") for of_link in links]
@@ -85,7 +88,7 @@ def is_made(old: CorosyncText, options: Options) -> bool:
 
 
 def others(tell: Tell, options: Options) -> list[Host]:
-    """The other machines, each once and without this one, which is a node anyway. Raises HashellError."""
+    """Return the requested hosts without duplicates or the local host, and ensure ssh access. Raises HashellError."""
     found: dict[str, Host] = {}
     for host in map(other_host, options.hosts):
         if host.name == this_machine() or is_own(host.name):
@@ -101,10 +104,10 @@ def others(tell: Tell, options: Options) -> list[Host]:
 
 
 def _links(addresses: Sequence[str], named: Mapping[str, str], hosts: Sequence[Host]) -> list[dict[str, str]]:
-    """The address of each node on each link, of which this machine has `addresses`.
+    """Return each node's address on each link, given the local `addresses`.
 
-    named: what the names of the others stand for, in their order, taken where one has no address in the network of the
-    first link. Raises HashellError for one that is not in the network of another link.
+    `named` holds the resolved address of each of `hosts`, in order, as a fallback for the first link. Raises
+    HashellError if a host has no address in the network of another link.
     """
     links = []
     for number, own in enumerate(addresses):
@@ -123,7 +126,7 @@ def _links(addresses: Sequence[str], named: Mapping[str, str], hosts: Sequence[H
 
 
 def _addresses_of(hosts: Sequence[Host], *, ipv6: bool) -> dict[str, str]:
-    """Name and address of machines that are to become nodes. Raises HashellError for one that cannot."""
+    """Return the node name and address of each host. Raises HashellError if one cannot become a node."""
     nodes = {}
     taken = {this_machine(): "this machine"}
     for host in hosts:
@@ -159,7 +162,7 @@ def _addresses_of(hosts: Sequence[Host], *, ipv6: bool) -> dict[str, str]:
 
 
 def new_conf(tell: Tell, options: Options, hosts: Sequence[Host]) -> CorosyncText:
-    """The corosync.conf of this machine and `hosts`, which are looked at for it. Raises HashellError."""
+    """Inspect this host and `hosts`, and return a corosync.conf for them. Raises HashellError."""
     with ThreadPoolExecutor(max_workers=1) as beside:
         watched = beside.submit(lateness.watch, [this_host(), *hosts])
         links = _links(own_addresses(options), _addresses_of(hosts, ipv6=options.ipv6), hosts)
@@ -172,7 +175,7 @@ def new_conf(tell: Tell, options: Options, hosts: Sequence[Host]) -> CorosyncTex
 
 
 def conf_text(links: Sequence[Mapping[str, str]], options: Options, token_ms: int = SAFE) -> str:
-    """The text of a corosync.conf with the address of each node on each link. Raises HashellError."""
+    """Render a corosync.conf from each node's address on each link. Raises HashellError."""
     transport = options.transport or "knet"
     text = CorosyncEditor(new_text(options.cluster, links[0], transport, totem=new_lines(token_ms, len(links[0]))))
     if options.ipv6:
@@ -185,11 +188,11 @@ def conf_text(links: Sequence[Mapping[str, str]], options: Options, token_ms: in
     return str(text)
 
 
-# -- making ------------------------------------------------------------------------------------------------------
+# -- creation ----------------------------------------------------------------------------------------------------
 
 
 def plan(running: Running, options: Options, text: CorosyncText, hosts: Sequence[Host], disks: Setup | None) -> Plan:
-    """The cluster of a new corosync.conf; `hosts`: the other machines; `disks`: how its nodes are fenced."""
+    """Return the plan that creates the cluster of `text`; `hosts` are the other hosts, `disks` is the SBD setup."""
     here = this_host()
     everybody = [here, *hosts]
     started = "" if options.stage else ", and start its node"
@@ -235,7 +238,7 @@ def _write(here: Host, text: CorosyncText, _tell: Tell) -> None:
 
 
 def ring_key(settings: NodeSettings) -> bytes:
-    """The ring's key: the one that lies there if it is usable and nobody else could read it, else a new one."""
+    """Return the Corosync authkey, generating one if the existing key is missing, too short or not private."""
     path = settings.authkey
     try:
         key, mode = path.read_bytes(), path.stat().st_mode
@@ -250,7 +253,7 @@ def ring_key(settings: NodeSettings) -> bytes:
 
 
 def _equip(host: Host, text: CorosyncText, options: Options, tell: Tell) -> None:
-    """Give another machine the files, and start its node."""
+    """Copy the authkey and corosync.conf to another host and, unless only one stage is run, start its node."""
     set_state_aside(host)
     host.write(host.settings.authkey, ring_key(host.settings), 0o400)
     host.write(host.settings.corosync_conf, encode_text(str(text)))
@@ -282,7 +285,7 @@ def _announce(text: CorosyncText, options: Options, tell: Tell) -> None:
 
 
 def first_start(running: Running, options: Options, tell: Tell) -> ExitCode:
-    """Start the node here, now and at boot, and give a cluster that has none its first options."""
+    """Start and enable the local node, and set the initial properties of a new cluster."""
     node.start(tell)
     code = running.settle()
     enable_running(tell, this_host())
@@ -300,5 +303,5 @@ def first_start(running: Running, options: Options, tell: Tell) -> ExitCode:
 
 
 def admin_address(address: str) -> str:
-    """The statement for an address that is the cluster's own."""
+    """Return the crm statement that defines the administration virtual IP."""
     return f"primitive admin-ip IPaddr2 params ip={address} op monitor interval=10s\n"

@@ -1,4 +1,4 @@
-"""Progress as events: a set-up tells its caller what it has done, and what is wrong."""
+"""Progress events: notes, warnings and host changes that setup operations report to their caller."""
 
 from __future__ import annotations
 

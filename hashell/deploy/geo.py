@@ -1,6 +1,6 @@
-"""A cluster as one site of several: the files, resources and service of the ticket manager booth.
+"""Geo cluster setup: configuration, resources and service for the booth ticket manager.
 
-booth itself is a program of its own.
+booth itself is installed separately.
 """
 
 from __future__ import annotations
@@ -27,14 +27,14 @@ BOOTH = Path("/etc/booth")
 _KEY, _CONF = BOOTH / "authkey", BOOTH / "booth.conf"
 _FILES = {_KEY: 0o600, _CONF: 0o644}
 _KEY_BYTES = 64
-#: Seconds for which other sites leave a ticket alone after it has expired: the old one only begins to stop then.
+# Seconds that other sites wait after a ticket expires, because the old holder only then begins to stop resources.
 _ACQUIRE_AFTER = 180
-#: Prints the packages that a node lacks. With the agent for Pacemaker comes Pacemaker itself, which ours does without.
+# Prints the missing packages. booth-pacemaker depends on Pacemaker, so it is listed only where Pacemaker is installed.
 _LACKS = (
     "PATH=$PATH:/usr/sbin; command -v boothd >/dev/null || echo booth; ! pacemakerd --features >/dev/null 2>&1 || "
     "test -e /usr/lib/ocf/resource.d/pacemaker/booth-site || echo booth-pacemaker"
 )
-#: Debian has a unit for an arbitrator alone, others use the one of a site; booth.conf is read by both.
+# Debian has a separate arbitrator unit; other distributions use the site unit. Both read booth.conf.
 _START = (
     "unit=booth@booth; systemctl cat booth-arbitrator >/dev/null 2>&1 && unit=booth-arbitrator; "
     "systemctl daemon-reload; systemctl enable --quiet $unit && systemctl restart $unit && "
@@ -44,18 +44,18 @@ _START = (
 
 @dataclass(frozen=True)
 class Booth:
-    """What every site and the arbitrator have in common."""
+    """The booth configuration and key shared by all sites and the arbitrator."""
 
     conf: str
     key: bytes
 
     def values(self, key: str) -> list[str]:
-        """The values of a key of booth.conf."""
+        """Return all values of `key` in booth.conf."""
         return re.findall(rf'^\s*{re.escape(key)}\s*=\s*"?([^"\s]+)', self.conf, re.MULTILINE)
 
 
 def sites(text: str) -> dict[str, str]:
-    """Address of each cluster. Raises HashellError."""
+    """Parse a list of NAME=IP pairs into site addresses by cluster name. Raises HashellError."""
     found: dict[str, str] = {}
     for word in re.split(r"[\s,;]+", text.strip()):
         name, _, address = word.partition("=")
@@ -70,7 +70,7 @@ def sites(text: str) -> dict[str, str]:
 
 
 def arbitrator_address(word: str) -> str:
-    """The address of the arbitrator, which may be given as USER@HOST; booth takes no names."""
+    """Resolve the arbitrator's [USER@]HOST to an IP address, because booth does not accept host names."""
     if not word:
         return ""
     try:
@@ -82,7 +82,7 @@ def arbitrator_address(word: str) -> str:
 
 
 def booth_conf(clusters: Mapping[str, str], tickets: Sequence[str], arbitrator: str = "") -> str:
-    """The configuration of the ticket manager."""
+    """Render booth.conf."""
     lines = ['transport="UDP"', 'port="9929"', f'authfile="{_KEY}"']
     lines += [f'arbitrator="{arbitrator}"'] if arbitrator else []
     lines += [f'site="{address}"' for address in clusters.values()]
@@ -92,7 +92,10 @@ def booth_conf(clusters: Mapping[str, str], tickets: Sequence[str], arbitrator: 
 
 
 def own_address(running: Running, hosts: Sequence[Host], clusters: Mapping[str, str]) -> str:
-    """The address of the cluster of `hosts` among the sites, of which it is none yet. Raises HashellError."""
+    """Return the site address of the cluster on `hosts`.
+
+    Raises HashellError if it is not in `clusters` or is already a site.
+    """
     config = configuration(running)
     name = config.query.options().get("cluster-name") or CorosyncText(own_of(hosts).conf()).cluster
     if name not in clusters:
@@ -112,17 +115,20 @@ def own_address(running: Running, hosts: Sequence[Host], clusters: Mapping[str, 
 
 
 def new_booth(clusters: Mapping[str, str], tickets: Sequence[str], arbitrator: str) -> Booth:
-    """What the first site makes for all. Raises HashellError for an arbitrator without an address."""
+    """Create the shared booth configuration and key. Raises HashellError if the arbitrator cannot be resolved."""
     return Booth(booth_conf(clusters, tickets, arbitrator_address(arbitrator)), new_key())
 
 
 def new_key() -> bytes:
-    """A key for all members. With a 0 as its first byte booth authenticates nobody (docs/reference/booth.md 1.2)."""
+    """Generate a booth key whose first byte is not 0, which disables authentication (docs/reference/booth.md 1.2)."""
     return bytes([secrets.choice(range(1, 256))]) + secrets.token_bytes(_KEY_BYTES - 1)
 
 
 def booth_of(first: str, address: str = "") -> Booth:
-    """What a node of the first site has; `address`: that of a site which it has to know. Raises HashellError."""
+    """Fetch the booth configuration and key from node `first`.
+
+    Raises HashellError if they are missing, or if `address` is given and is not a site.
+    """
     other = other_host(first)
     if other.run(f"test -r {_CONF} -a -r {_KEY}").returncode:
         raise failed(
@@ -139,11 +145,14 @@ def booth_of(first: str, address: str = "") -> Booth:
 
 
 def plan_site(running: Running, hosts: Sequence[Host], booth: Booth, address: str) -> Plan:
-    """The cluster of `hosts` as the site with that address. Raises HashellError as `check_one_cluster` does."""
+    """Return the plan that makes the cluster on `hosts` the site at `address`.
+
+    Raises HashellError as `check_one_cluster` does.
+    """
     check_one_cluster(hosts)
     statements = (
         f"primitive booth-ip IPaddr2 params ip={address} op monitor interval=10s\n"
-        # While booth does not run, nobody here notices that a ticket has expired, and another site may have it.
+        # While booth is down, this site does not notice that a ticket has expired and may be granted elsewhere.
         "primitive booth-site ocf:pacemaker:booth-site params config=booth op monitor interval=10s "
         "meta failure-timeout=60s\n"
         "group g-booth booth-ip booth-site meta target-role=Stopped\n"
@@ -158,7 +167,7 @@ def plan_site(running: Running, hosts: Sequence[Host], booth: Booth, address: st
 
 
 def _files(hosts: Sequence[Host], booth: Booth) -> list[Step]:
-    """The steps that give the files to every node, because the resources may run on any."""
+    """Return the steps that write booth's files to every node, because booth may run on any of them."""
 
     def writing(path: Path, data: bytes) -> Step:
         def do(_tell: Tell) -> None:
@@ -179,7 +188,7 @@ def _tell_next(hosts: Sequence[Host], tell: Tell) -> None:
 
 
 def plan_arbitrator(first: str) -> Plan:
-    """This machine as the one that decides between the sites, of which `first` is a node. Raises HashellError."""
+    """Return the plan that makes this host the arbitrator of the geo cluster of node `first`. Raises HashellError."""
     booth = booth_of(first)
     arbitrators = booth.values("arbitrator")
     if not any(map(is_own, arbitrators)):

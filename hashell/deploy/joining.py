@@ -1,7 +1,7 @@
-"""Joining: this machine becomes a node of a cluster that exists.
+"""`cluster join`: add this host to an existing cluster.
 
-Everything is looked at before anything is written: which cluster, whether every node is reached over ssh, whether this
-machine is in another cluster, whether its name and address are free.
+Before anything is written, it checks the target cluster, ssh access to every node, that this host is not in another
+cluster, and that its name and address are unused.
 """
 
 from __future__ import annotations
@@ -47,25 +47,25 @@ from hashell.stack.corosyncconf.text import CorosyncText
 from hashell.stack.localfiles import read_text
 
 _RUNS = "if command -v hashell >/dev/null; then hashell cluster status; else corosync-cfgtool -s; fi >/dev/null"
-_PACEMAKER = "pgrep -x pacemakerd >/dev/null"  #: ours are called hashelld
+_PACEMAKER = "pgrep -x pacemakerd >/dev/null"  # hashell's daemons are named hashelld
 _ONLINE_SECONDS = 120.0
 _POLL_SECONDS = 0.5
 _STATUS = "hashell corosync status --output-as=json"
 _VOTES = f"if command -v hashell >/dev/null; then {_STATUS}; else corosync-quorumtool -s; fi"
-#: as Corosync's tool writes them
+# Matches the output of corosync-quorumtool.
 _VOTE = re.compile(r"^(expected|total) votes: *(\d+)", re.MULTILINE | re.IGNORECASE)
 
 
 @dataclass(frozen=True)
 class Joining:
-    """The cluster that this machine joins, and what it is in it."""
+    """The cluster to join, and this host's role in it."""
 
     contact: Host
-    text: CorosyncText  #: its corosync.conf
-    addresses: Sequence[str]  #: of this machine, on each link
-    disks: Setup | None  #: how this machine is fenced through them
-    voter: bool = False  #: it only votes
-    apart: bool = False  #: root does not get from each machine to each other one yet
+    text: CorosyncText  # the cluster's corosync.conf
+    addresses: Sequence[str]  # this host's address on each link
+    disks: Setup | None  # SBD setup for this host
+    voter: bool = False  # join as a voter, without a resource manager
+    apart: bool = False  # root's ssh keys still have to be exchanged
 
     @property
     def was_in(self) -> bool:
@@ -76,14 +76,14 @@ class Joining:
         return [Host(name, self.contact.settings) for name in self.text.names() if name != this_machine()]
 
     def new_conf(self) -> str:
-        """Its corosync.conf with this machine. Raises HashellError."""
+        """Return the cluster's corosync.conf with this host added. Raises HashellError."""
         text = CorosyncEditor(str(self.text))
         if not self.was_in:
             text.add_node(this_machine(), self.addresses[0], self.addresses[1:], only_ring=self.voter)
         return checked(str(text), bundled=True)
 
     def is_done(self, running: Running) -> bool:
-        """Whether this machine is a node of it already, with the same files, and online."""
+        """Return whether this host is already an online member with the same corosync.conf."""
         settings, new = NodeSettings(), self.new_conf()
         try:
             same = read_text(settings.corosync_conf) == new and settings.authkey.exists()
@@ -92,11 +92,11 @@ class Joining:
         return same and self.was_in and runs(settings) and (self.voter or running.is_online())
 
 
-# -- looking -----------------------------------------------------------------------------------------------------
+# -- checks ------------------------------------------------------------------------------------------------------
 
 
 def look(tell: Tell, options: Options) -> Joining:
-    """Raises HashellError where this machine cannot join."""
+    """Inspect the target cluster and this host. Raises HashellError if the host cannot join."""
     conffile.check_writable(NodeSettings())
     contact = other_host(options.contact)
     if contact.name in (this_machine(), "localhost"):
@@ -121,7 +121,7 @@ def look(tell: Tell, options: Options) -> Joining:
 
 
 def _cluster_of(contact: Host, name: str) -> CorosyncText:
-    """The corosync.conf of the cluster to join. Raises HashellError for one that cannot be joined."""
+    """Fetch corosync.conf from `contact`. Raises HashellError if its cluster cannot be joined."""
     text = conffile.cluster_of(contact)
     if text is None:
         raise failed(
@@ -153,7 +153,7 @@ def _cluster_of(contact: Host, name: str) -> CorosyncText:
 
 
 def _check_own_state(text: CorosyncText, contact: Host) -> None:
-    """Raises HashellError when this machine is in another cluster."""
+    """Raise HashellError if this host belongs to another cluster."""
     settings = NodeSettings()
     own = own_cluster(settings)
     if own is None:
@@ -176,7 +176,7 @@ def _check_own_state(text: CorosyncText, contact: Host) -> None:
 
 
 def _own_addresses(text: CorosyncText, options: Options) -> list[str]:
-    """This machine's address on each link. Raises HashellError."""
+    """Return this host's address on each link. Raises HashellError."""
     links = text.links()
     me = this_machine()
     wanted = [address_of(word) for word in options.addresses]
@@ -189,7 +189,7 @@ def _own_addresses(text: CorosyncText, options: Options) -> list[str]:
                 reason="node-exists",
             )
         return listed
-    # The address from which each link is reached; the first node of it is as good as any.
+    # Default to the source address of the route to any one node on each link.
     addresses = wanted or [address_of(towards=next(iter(of_link.values()))) for of_link in links.values()]
     if len(addresses) != len(links):
         raise failed(
@@ -201,7 +201,7 @@ def _own_addresses(text: CorosyncText, options: Options) -> list[str]:
 
 
 def _check_reached(joining: Joining) -> None:
-    """Raise HashellError for an own address from which no node is reached on its link."""
+    """Raise HashellError if a local address cannot reach any node on its link."""
     for own, (number, of_link) in zip(joining.addresses, joining.text.links().items()):
         there = [address for name, address in of_link.items() if name != this_machine()]
         if there and not any(is_reached(address, own) for address in there):
@@ -216,7 +216,7 @@ def _check_reached(joining: Joining) -> None:
 
 
 def plan(running: Running, options: Options, joining: Joining) -> Plan:
-    """What is done here and on the others. Raises HashellError."""
+    """Return the plan that adds this host to the cluster. Raises HashellError."""
     here, others, new = this_host(), joining.others, joining.new_conf()
     settings, ran = here.settings, runs(here.settings)
     names = ", ".join(host.name for host in others)
@@ -232,7 +232,7 @@ def plan(running: Running, options: Options, joining: Joining) -> Plan:
             lambda _: None if ran else set_state_aside(here),
         ),
         Step(f"write {settings.authkey} and {settings.corosync_conf} here{kept}", lambda _: _take_files(joining, new)),
-        # Also where this node is listed already: a join that was broken off may have told some of them only.
+        # Needed even if this node is already listed: an interrupted join may have updated only some nodes.
         Step(told, lambda _: _tell_others(joining, new, force=options.force), partial(_forget_here, joining)),
         Step("start the cluster here", partial(_start, running, joining)),
     ]
@@ -269,7 +269,10 @@ def _plan_secrets(joining: Joining) -> list[Step]:
 
 
 def join(tell: Tell, running: Running, options: Options, joining: Joining) -> ExitCode:
-    """Into the cluster as it is then: others may have joined since it was looked at. Raises HashellError."""
+    """Join the cluster while holding the node list lock. Raises HashellError.
+
+    corosync.conf is fetched again, because other nodes may have joined since the checks.
+    """
     if joining.apart:
         _open_ways(tell, joining)
     if not options.force:
@@ -290,7 +293,7 @@ def _open_ways(tell: Tell, joining: Joining) -> None:
 
 
 def _take_files(joining: Joining, conf: str) -> None:
-    """Write the key and the file of the cluster, with nothing left of a former one."""
+    """Install the cluster's authkey, certificates and corosync.conf locally, backing up the old key and file."""
     contact, here = joining.contact, this_host()
     path = Path(joining.text.value("totem.keyfile", str(here.settings.authkey)))
     key = contact.run(f"cat -- {shlex.quote(str(path))}")
@@ -311,7 +314,10 @@ def _take_files(joining: Joining, conf: str) -> None:
 
 
 def _tell_others(joining: Joining, conf: str, *, force: bool) -> None:
-    """From the end of this on, the vote of this machine is expected: its node has to start at once."""
+    """Write the new corosync.conf to the other nodes and reload it.
+
+    They then expect this host's vote, so its node must start immediately.
+    """
     at_once(joining.others, lambda host: host.write(host.settings.corosync_conf, encode_text(conf)))
     if not force:
         _check_votes(joining.contact, CorosyncText(conf))
@@ -319,9 +325,9 @@ def _tell_others(joining: Joining, conf: str, *, force: bool) -> None:
 
 
 def _check_votes(contact: Host, text: CorosyncText) -> None:
-    """Raise HashellError when the others have quorum, and would lose it until the node of this machine is there.
+    """Raise HashellError if the other nodes would lose quorum until this node has started.
 
-    text: their new corosync.conf. The ring reads there of further nodes, too, whose join was broken off.
+    `text` is their new corosync.conf. Reloading it also adds any nodes whose join was interrupted.
     """
     said = contact.run(_VOTES).stdout.decode(errors="replace")
     votes = _ring(said).get("votes") or {key.lower(): int(value) for key, value in _VOTE.findall(said)}
@@ -340,7 +346,7 @@ def _check_votes(contact: Host, text: CorosyncText) -> None:
 
 
 def _ring(said: str) -> dict[str, Any]:
-    """What a node tells of its ring; nothing when that is no JSON."""
+    """Parse the JSON output of `corosync status`; return {} if it is not a JSON object."""
     try:
         found = json.loads(said)
     except ValueError:
@@ -349,9 +355,9 @@ def _ring(said: str) -> dict[str, Any]:
 
 
 def _unlist(joining: Joining) -> None:
-    """Have the others expect no vote of this machine any more, unless its node has come into their ring.
+    """Remove this host from the other nodes' corosync.conf, unless it has become a member.
 
-    Its own node is stopped after that, which may take minutes.
+    This restores the expected votes before the local node is stopped, which can take minutes.
     """
     ring = _ring(joining.contact.run(_STATUS).stdout.decode(errors="replace"))
     members = [ring["names"].get(str(node)) for node in ring.get("members", ())]
@@ -361,7 +367,7 @@ def _unlist(joining: Joining) -> None:
 
 
 def _forget_here(joining: Joining) -> None:
-    """Have the others forget this machine, once their files are what they were."""
+    """Reload the restored corosync.conf on the other nodes, and delete this node from the CIB if it was new."""
     try:
         conffile.reload(joining.contact)
     finally:
@@ -375,7 +381,7 @@ def _start(running: Running, joining: Joining, tell: Tell) -> ExitCode:
             node.start(tell)
         code = ExitCode.OK if joining.voter else settle(tell, running)
     except BaseException:
-        with suppress(HashellError):  # all is taken back after this, and what cannot be is told
+        with suppress(HashellError):  # the rollback follows and reports its own failures
             _unlist(joining)
         raise
     enable_running(tell, this_host())
@@ -385,7 +391,7 @@ def _start(running: Running, joining: Joining, tell: Tell) -> ExitCode:
 
 
 def settle(tell: Tell, running: Running) -> ExitCode:
-    """Wait until this node is online and the cluster has nothing left to do. Raises HashellError."""
+    """Wait until this node is online and the cluster is idle. Raises HashellError."""
     deadline = time.monotonic() + _ONLINE_SECONDS
     code = running.settle()
     if running.is_online():

@@ -1,4 +1,4 @@
-"""The lock on the list of nodes: only one change of it is made at a time."""
+"""The cluster-wide lock that serializes changes to the node list."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ from hashell.client.diagnostics import failed
 from hashell.client.hosts import Host
 from hashell.deploy.events import Tell, note
 
-_LOCK = "/run/hashell-nodes.lock"  #: in a folder where only root can be first
+_LOCK = "/run/hashell-nodes.lock"  # in a directory where only root can create files
 _REACHED, _HELD = b"reached", b"held"
-#: Longer than the longest join, in seconds: whoever waits behind it gets its turn.
+# Longer than the slowest join, so that a waiting caller gets the lock.
 _LOCK_SECONDS = 1200
 _PATIENCE = 1.0
 
 
 @contextmanager
 def locked(tell: Tell, hosts: Sequence[Host], path: str = "") -> Iterator[None]:
-    """Hold the list of nodes of a cluster, which `hosts` are, so that nobody else changes it meanwhile.
+    """Lock the node list of the cluster on `hosts` for the duration of the block.
 
-    The lock is on the first of them that is reached, and goes with the connection to it. Raises HashellError.
+    The lock is taken on the first reachable host and is released when the connection closes. Raises HashellError.
     """
     path = path or _LOCK
     command = (
@@ -36,7 +36,7 @@ def locked(tell: Tell, hosts: Sequence[Host], path: str = "") -> Iterator[None]:
         try:
             held = _is_held(tell, holder)
         except BaseException:
-            holder.kill()  # nobody waits any more
+            holder.kill()  # stop waiting for the lock
             raise
         if held:
             break

@@ -1,4 +1,4 @@
-"""Starting and stopping nodes: that of this machine, and others over ssh."""
+"""Starting and stopping cluster nodes, locally or over ssh."""
 
 from __future__ import annotations
 
@@ -29,18 +29,20 @@ _DONE = {"start": "the cluster is started", "stop": "the cluster is stopped", "r
 
 
 def runs(settings: NodeSettings) -> bool:
-    """Whether a cluster runs on this machine, ours or another."""
+    """Return whether hashell or Pacemaker is running on this host."""
     return bool(running_pid(settings)) or is_running(settings)
 
 
 def on_machines(
     tell: Tell, verb: str, hosts: Sequence[Host], *, agreed: bool = True, last: Collection[str] = ()
 ) -> None:
-    """`verb` (start, stop, restart) on machines. Raises HashellError with all that failed.
+    """Run `cluster VERB` (start, stop or restart) on `hosts`. Raises HashellError listing all failures.
 
-    All at once: nodes that stop together do not move resources from one to the next.
-    agreed: to what is lost by that, so that a machine does not refuse because it can ask nobody.
-    last: machines that have their turn after the others, as votes must that would have a slow one fenced.
+    Hosts are handled in parallel, so that resources do not move from one stopping node to the next.
+
+    agreed: the user has confirmed the consequences, so remote hosts, which cannot prompt, get -y.
+
+    last: hosts to handle after the others, such as voters, whose votes could get a slow node fenced.
     """
     turns = [host for host in hosts if host.name not in last], [host for host in hosts if host.name in last]
     bad = [problem for turn in turns for problem in _together(tell, verb, turn, agreed) if problem]
@@ -53,7 +55,7 @@ def on_machines(
 
 
 def _together(tell: Tell, verb: str, hosts: Sequence[Host], agreed: bool) -> list[str]:
-    """What went wrong on each machine, "" for nothing."""
+    """Run `cluster VERB` on `hosts` in parallel and return each host's error message, or "" on success."""
     others = [h for h in hosts if not h.local]
     fine = {"start": ExitCode.EXISTS, "stop": ExitCode.NOT_RUNNING}.get(verb)
 
@@ -90,7 +92,7 @@ def _here(tell: Tell, verb: str, fine: ExitCode | None) -> str:
 
 
 def start(tell: Tell) -> None:
-    """Start the node of this machine, in the way in which it is started at boot. Raises HashellError."""
+    """Start the local node, through systemd if the unit is installed. Raises HashellError."""
     if running_pid(NodeSettings()):
         note(tell, _UNCHANGED["start"])
         return
@@ -130,13 +132,13 @@ def start(tell: Tell) -> None:
 
 
 def _of_journal(began: int) -> str:
-    """What the journal has of a start, for systemd says only that there is something; older lines are about others."""
+    """Return hashelld's last journal line since `began`, because systemctl does not print why a start failed."""
     words = ["journalctl", "-q", "-u", UNIT, "-t", "hashelld", "-S", f"@{began}", "-n", "1", "-o", "cat"]
     return subprocess.run(words, capture_output=True, text=True).stdout
 
 
 def stop(tell: Tell) -> None:
-    """Stop the node of this machine, and wait for its end. Raises HashellError."""
+    """Stop the local node and wait for it to exit. Raises HashellError."""
     settings = NodeSettings()
     pid = running_pid(settings)
     if not pid and is_running(settings):
@@ -164,15 +166,15 @@ def stop(tell: Tell) -> None:
                 reason="service-stop-failed",
             )
         time.sleep(_POLL_SECONDS)
-    if has_unit():  # what belongs to the node ends with it, such as sbd
+    if has_unit():  # also stops dependent units, such as sbd
         subprocess.run(["systemctl", "stop", UNIT], capture_output=True)
     note(tell, "the cluster is stopped on this machine")
 
 
 def _break_off_start() -> None:
-    """End a start that systemd has begun, or has still to begin: it goes on without whoever asked for it.
+    """Cancel a running or queued systemd start job, which outlives the command that requested it.
 
-    Raises HashellError when that may not be done.
+    Raises HashellError if the job cannot be cancelled.
     """
     if not has_unit():
         return

@@ -1,4 +1,4 @@
-"""The options of a set-up: what a new cluster, or a machine that joins one, is to be like."""
+"""Options of `cluster init` and `cluster join`, and their validation."""
 
 from __future__ import annotations
 
@@ -25,16 +25,16 @@ class Options:
     admin: str = ""
     contact: str = ""
     ipv6: bool = False
-    voter: bool = False  #: the machine that joins only votes: it runs the ring and no resources
-    agent: bool = True  #: keys that an ssh-agent holds are let in as well
-    install: bool = False  #: machines that lack hashell get its packages
-    disks: list[str] = field(default_factory=list)  #: shared, for sbd
+    voter: bool = False  # join as a voter, which runs membership but no resources
+    agent: bool = True  # also authorize the keys held by ssh-agent
+    install: bool = False  # install the hashell packages on hosts that lack them
+    disks: list[str] = field(default_factory=list)  # shared disks for SBD
     watchdog: str = ""  #: a device, or the name of its driver
-    stage: str = ""  #: the only one that is done
+    stage: str = ""  # run only this stage
     #: the quorum device's sections `net` and `heuristics` of corosync.conf
     device: dict[str, str] = field(default_factory=dict)
     heuristics: dict[str, str] = field(default_factory=dict)
-    terminal: bool = False  #: ssh may ask somebody for a password
+    terminal: bool = False  # ssh may prompt for a password
     force: bool = False
 
     @property
@@ -43,7 +43,7 @@ class Options:
         return self.name or "hacluster"
 
     def give(self, name: str, value: str) -> None:
-        """Set a field, or `section.key` of one that is a section; add to one that is a list. Raises HashellError."""
+        """Set a field or a `section.key` entry; list fields are appended to. Raises HashellError."""
         section, _, key = name.partition(".")
         old = getattr(self, section)
         if isinstance(old, dict):
@@ -56,7 +56,7 @@ class Options:
             check_name(value)
 
     def settle(self) -> None:
-        """Complete what was given. Raises HashellError for what cannot be."""
+        """Fill in defaults and validate the options. Raises HashellError."""
         if self.transport not in ("", *TRANSPORTS):
             raise failed(
                 f"the ring of hashell does not speak multicast ({self.transport})",
@@ -93,13 +93,13 @@ class Options:
 
 
 def check_name(name: str) -> None:
-    """Raise HashellError for what cannot be the name of a cluster."""
+    """Raise HashellError if `name` is not a valid cluster name."""
     if not name or any(c.isspace() or c in "{}:#" for c in name):
         raise failed(f"'{name}' cannot be the name of a cluster", "use letters, digits, . _ -", reason="invalid-name")
 
 
 def _heuristics(commands: str, mode: str) -> dict[str, str]:
-    """Raises HashellError for what cannot be run or is no mode."""
+    """Return the quorum device's `heuristics` section. Raises HashellError for an invalid command or mode."""
     found: dict[str, str] = {}
     for number, command in enumerate(filter(None, map(str.strip, commands.split(";")))):
         if not command.startswith("/"):
@@ -122,7 +122,7 @@ def _heuristics(commands: str, mode: str) -> dict[str, str]:
 
 
 def _settle_device(device: dict[str, str]) -> None:
-    """Complete a quorum device. Raises HashellError for one that cannot work."""
+    """Fill in the defaults of the quorum device options. Raises HashellError if they are invalid."""
     if not device:
         return
     if "host" not in device:

@@ -1,7 +1,7 @@
-"""Work on machines as data: what is done in which order, and what is taken back when it fails.
+"""Setup plans: ordered steps on hosts, with rollback on failure.
 
-Every set-up has this form: a function returns a `Plan`, `Plan.lines` shows it, `carry_out` does it and tells how
-it goes. A change of the list of nodes is planned under the lock on it, as others may have changed it before.
+Every setup operation returns a `Plan`. `Plan.lines` describes it, and `carry_out` executes it and reports progress.
+Changes to the node list are planned under the node list lock, because another change may have come first.
 """
 
 from __future__ import annotations
@@ -22,11 +22,11 @@ from hashell.model.diagnostics import Diagnostic
 
 @dataclass(frozen=True)
 class Step:
-    """One piece of the work."""
+    """One step of a setup plan."""
 
-    what: str  #: in words that name the machines; "" for what need not be said before
+    what: str  # description, naming the hosts; "" hides the step from the preview
     do: Callable[[Tell], ExitCode | None]  #: raises HashellError when it fails
-    undo: Callable[[], object] | None = None  #: what is taken back besides the files of the ring
+    undo: Callable[[], object] | None = None  # rollback beyond restoring the Corosync files
     idempotent: bool = False  #: may find nothing to do, so it reports a change itself
 
     def run(self, tell: Tell) -> ExitCode | None:
@@ -38,35 +38,35 @@ class Step:
 
 
 def remark(message: str) -> Step:
-    """A step that only tells something."""
+    """Return a step that only reports `message`."""
     return Step("", lambda tell: note(tell, message))
 
 
 @dataclass(frozen=True)
 class Plan:
-    """What is done on machines, to be shown before `carry_out` does it."""
+    """The steps of a setup operation, which can be previewed before `carry_out` executes them."""
 
-    machines: Sequence[Host]  #: their files of the ring are put back when a step fails
-    steps: Sequence[Step]  #: done all of them, or none
+    machines: Sequence[Host]  # hosts whose Corosync files are restored if a step fails
+    steps: Sequence[Step]  # rolled back together if one fails
     title: str = ""
-    preparations: Sequence[Step] = ()  #: done first, and kept when the rest fails: they are no harm
-    endings: Sequence[Step] = ()  #: done last, whatever key is pressed, for they cannot be taken back
-    new: Sequence[Host] = ()  #: those of the machines on which no node ran before: it is stopped again
-    files: Mapping[Path, int] = field(default_factory=dict)  #: further ones that are put back, with their modes
-    difference: Sequence[str] = ()  #: lines that go and come in corosync.conf
+    preparations: Sequence[Step] = ()  # run first; harmless, so not rolled back
+    endings: Sequence[Step] = ()  # irreversible, so run last and protected from interrupts
+    new: Sequence[Host] = ()  # hosts that ran no node before; a rollback stops their nodes
+    files: Mapping[Path, int] = field(default_factory=dict)  # extra files to restore, with their modes
+    difference: Sequence[str] = ()  # diff of corosync.conf
 
     @property
     def can_be_taken_back(self) -> bool:
         return bool(self.machines) or any(step.undo is not None for step in self.steps)
 
     def lines(self) -> list[str]:
-        """The plan for somebody who is asked whether to go ahead."""
+        """Return the description of the plan for the confirmation prompt."""
         steps = (*self.preparations, *self.steps, *self.endings)
         return [*filter(None, [self.title]), *(f"  {step.what}" for step in steps if step.what)]
 
 
 def carry_out(plan: Plan, tell: Tell) -> ExitCode:
-    """Do all that is planned, or nothing; the first exit code of a step that is not OK. Raises HashellError."""
+    """Execute a plan, rolling back on failure, and return the first non-OK exit code, or OK. Raises HashellError."""
     codes = [step.run(tell) for step in plan.preparations]
     before = Snapshot(plan.machines, plan.files)
     begun: list[Step] = []

@@ -1,4 +1,4 @@
-"""Removing nodes from a cluster for good."""
+"""`cluster remove`: permanently remove nodes from a cluster."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.text import CorosyncText
 
 _KEYS = "/root/.ssh/authorized_keys"
-#: Says yes where hashell is gone and certainly no node runs: pgrep ends with 1 for none, and otherwise when it fails.
+# Prints "yes" if hashell is uninstalled and no cluster daemon is running. Only pgrep's exit code 1 means no match.
 _BARE = (
     "PATH=$PATH:/usr/local/bin; command -v hashell >/dev/null || "
     "{ pgrep '^(hashelld|corosync|pacemaker)' >/dev/null; [ $? != 1 ] || echo yes; }"
@@ -37,7 +37,7 @@ _POLL_SECONDS = 0.5
 
 
 def check(gone: Sequence[Host], hosts: Sequence[Host], *, force: bool) -> None:
-    """Raise HashellError for nodes that cannot be removed from here."""
+    """Raise HashellError if the nodes `gone` cannot be removed from this host."""
     if gone[0].settings.embedded:
         raise failed(
             "an embedded cluster keeps its number of nodes",
@@ -46,19 +46,19 @@ def check(gone: Sequence[Host], hosts: Sequence[Host], *, force: bool) -> None:
         )
     if (len(gone) == len(hosts) or any(host.local for host in gone)) and not force:
         raise failed("this machine is among them", "remove it from another node, or use -F", reason="local-node-named")
-    # Its corosync.conf is of the past, and would take the place of that of the others.
+    # A removed host has a stale corosync.conf, which would overwrite that of the other nodes.
     if not all(host.local for host in gone) and (removed := removal(hosts)) is not None:
         raise failed(removed.text(), removed.remedy(), reason="not-in-cluster")
 
 
 def remove(tell: Tell, running: Running, hosts: Sequence[Host], names: Sequence[str], *, force: bool) -> None:
-    """Take nodes out of the cluster of `hosts`. Raises HashellError.
+    """Remove the nodes `names` from the cluster on `hosts`. Raises HashellError.
 
-    force: one that is not reached, too.
+    force: also remove unreachable nodes, and skip the quorum check.
     """
     with locked(tell, hosts):
         gone = [host for host in hosts if host.name in names]
-        # Others may have joined while this one waited for its turn.
+        # Other nodes may have joined while we waited for the lock.
         left = [host for host in machines_of(own_of(hosts).conf(), hosts) if host.name not in names]
         absent = _check_reached(tell, running, gone, left, force=force)
         if not force:
@@ -69,7 +69,7 @@ def remove(tell: Tell, running: Running, hosts: Sequence[Host], names: Sequence[
 def _check_reached(
     tell: Tell, running: Running, gone: Sequence[Host], left: Sequence[Host], *, force: bool
 ) -> list[Host]:
-    """Those to be removed where hashell is not reached, which takes force, or that have left. Raises HashellError."""
+    """Return the hosts in `gone` that are unreachable (requires `force`) or in another cluster. Raises HashellError."""
     for host in left:
         host.run("true")
     absent = []
@@ -95,7 +95,7 @@ def _check_reached(
 
 
 def _check_votes(gone: Sequence[Host], left: Sequence[Host]) -> None:
-    """Raise HashellError when machines that stay are stopped, and the quorum would go with those that are removed."""
+    """Raise HashellError if the removal would cost quorum because some remaining nodes are stopped."""
     stopped = [host.name for host in left if not _runs(host)]
     voting, everybody = len(left) - len(stopped), len(left) + len(gone)
     if stopped and 0 < 2 * voting <= everybody < 2 * (voting + sum(map(_runs, gone))):
@@ -107,7 +107,7 @@ def _check_votes(gone: Sequence[Host], left: Sequence[Host]) -> None:
 
 
 def _runs(host: Host) -> bool:
-    """One without hashell is Pacemaker's, and is taken to."""
+    """Return whether the cluster is running on `host`. A host without hashell is assumed to run Pacemaker."""
     try:
         return elsewhere(host, "cluster status >/dev/null").returncode == 0
     except HashellError:
@@ -115,7 +115,7 @@ def _runs(host: Host) -> bool:
 
 
 def _has_left(tell: Tell, running: Running, host: Host, left: Sequence[Host]) -> bool:
-    """Whether a machine is in a cluster of other nodes by now, which is not this one's to stop. Raises HashellError."""
+    """Return whether `host` has moved to another cluster, and so must not be stopped. Raises HashellError."""
     own = conffile.cluster_of(host) if left and not host.local else None
     if own is None or {*own.names()} & {each.name for each in left}:
         return False
@@ -126,14 +126,14 @@ def _has_left(tell: Tell, running: Running, host: Host, left: Sequence[Host]) ->
 
 
 def _check_off(running: Running, left: Sequence[Host], name: str, trouble: str) -> None:
-    """Raise HashellError for a node that nobody can stop from here, unless the cluster knows that it runs nothing.
+    """Raise HashellError unless the cluster knows that node `name`, which cannot be stopped from here, is down.
 
-    Once it is forgotten it is not fenced, and its services start elsewhere whether or not they still run there.
+    A deleted node is not fenced, so its resources would start elsewhere even if they are still active on it.
     """
     try:
         state = running.node_state(name)
     except HashellError:
-        # This machine is stopped or only votes; the cluster may run on the others all the same.
+        # This node is stopped or a voter, but the cluster may be running on the others.
         for host in left:
             if not host.local and elsewhere(host, "node show >/dev/null").returncode == 0:
                 raise failed(
@@ -157,7 +157,7 @@ def _check_off(running: Running, left: Sequence[Host], name: str, trouble: str) 
 
 
 def _check_elsewhere(host: Host, left: CorosyncText) -> None:
-    """Raise HashellError for a machine that is in another cluster by now."""
+    """Raise HashellError if `host` now belongs to another cluster."""
     own = conffile.cluster_of(host)
     if own is not None and own.cluster != left.cluster:
         raise failed(
@@ -168,14 +168,14 @@ def _check_elsewhere(host: Host, left: CorosyncText) -> None:
 
 
 def plan(running: Running, gone: Sequence[Host], left: Sequence[Host], absent: Sequence[Host] = ()) -> Plan:
-    """Stop the nodes and tell the others, which can be taken back; only then delete files, which cannot.
+    """Return the removal plan: stop the nodes and update the others (reversible), then delete files (irreversible).
 
-    absent: those of the gone on which nothing is done. Raises HashellError.
+    absent: hosts in `gone` on which nothing is run. Raises HashellError.
     """
     there = [host for host in gone if host not in absent]
     endings = [Step(f"delete the files of the cluster on {h.name}", partial(_delete_files, h)) for h in there]
     voters = CorosyncText(own_of(left).conf()).voters() if left else []
-    # The machine that tells the others has to know the resources, which those that only vote do not.
+    # The host that coordinates the removal needs the CIB, which voters do not have.
     servers = [host for host in left if host.name not in voters]
     witness = witness_among(servers)
     manager = witness.host if witness is not None else own_of(servers or left) if left else None
@@ -186,7 +186,7 @@ def plan(running: Running, gone: Sequence[Host], left: Sequence[Host], absent: S
         for host in gone:
             if host.name in text.names():
                 text.remove_node(host.name)
-            elif host in there:  # its removal was broken off, and begins anew
+            elif host in there:  # resuming an interrupted removal
                 _check_elsewhere(host, text)
         new = checked(str(text), bundled=True)
         read = partial(conffile.reload, manager)
@@ -195,7 +195,7 @@ def plan(running: Running, gone: Sequence[Host], left: Sequence[Host], absent: S
             Step(f"have the ring of {manager.name} read it", lambda _: read(), read),
         ]
     for host in gone:
-        # The manager knows nothing of a machine that only votes.
+        # Voters have no node entry in the CIB.
         forget = partial(_forget, None if host.name in voters else manager, host.name)
         endings.append(Step(f"have the cluster forget {host.name}", forget))
     if manager is not None:
@@ -209,7 +209,7 @@ def plan(running: Running, gone: Sequence[Host], left: Sequence[Host], absent: S
 def _check_taken_over(
     running: Running, gone: Sequence[Host], servers: Sequence[Host], witness: Witness | None, _tell: Tell
 ) -> None:
-    """Raise HashellError unless the `servers` that stay are there for the services, and none would be left running."""
+    """Raise HashellError if no remaining full node responds, or if resources would stay active on a removed node."""
     if witness is None:
         raise failed(
             f"the cluster answers on none of the nodes that stay ({' '.join(host.name for host in servers)}): "
@@ -222,7 +222,7 @@ def _check_taken_over(
 
 
 def _stop(host: Host) -> Step:
-    """The step that stops a node; taken back, it runs again if it ran."""
+    """Return the step that stops a node. Its rollback restarts the node if it was running."""
 
     def do(_tell: Tell) -> None:
         if elsewhere(host, "-y cluster stop || ! hashell cluster status >/dev/null").returncode:
@@ -236,7 +236,7 @@ def _stop(host: Host) -> Step:
 
 
 def _start_again(host: Host) -> None:
-    """Start a node whose stop was asked for, and may still be going on. Raises HashellError."""
+    """Restart a node that may still be stopping. Raises HashellError."""
     result = elsewhere(host, "-y cluster stop && hashell cluster start")
     if result.returncode:
         raise failed(
@@ -247,7 +247,7 @@ def _start_again(host: Host) -> None:
 
 
 def _forget(manager: Host | None, name: str, tell: Tell) -> None:
-    """Take a node that is stopped out of the CIB, with what is only about it, and of the memory of the daemons."""
+    """Delete a stopped node and its node-specific configuration from the CIB and the daemons' caches."""
     deadline = time.monotonic() + _FORGET_SECONDS
     while manager is not None:
         result = elsewhere(manager, f"-F node delete {shlex.quote(name)} --all")
@@ -256,7 +256,7 @@ def _forget(manager: Host | None, name: str, tell: Tell) -> None:
             break
         unknown = f"node show >/dev/null && ! hashell node show {shlex.quote(name)} >/dev/null"
         if elsewhere(manager, unknown).returncode == 0:
-            break  # it never came, or was forgotten before
+            break  # it never joined, or was already deleted
         if time.monotonic() > deadline:
             raise failed(
                 f"node {name} is stopped, but still known: {last_line(result.stderr)}",
@@ -268,7 +268,7 @@ def _forget(manager: Host | None, name: str, tell: Tell) -> None:
 
 
 def _relay(said: Sequence[str], tell: Tell) -> None:
-    """What was deleted with a node, and what is left of it, as the manager says it."""
+    """Forward the notes and warnings in the output of `node delete`."""
     for line in said:
         kind, _, text = line.partition(": ")
         if kind == "note" and not text.startswith("hanging"):
@@ -278,15 +278,18 @@ def _relay(said: Sequence[str], tell: Tell) -> None:
 
 
 def _tell_keys(manager: Host, name: str, tell: Tell) -> None:
-    """ssh keys are not taken away: somebody may go on using them."""
+    """Warn if the removed node's root ssh key is still authorized. It is kept because it may still be in use."""
     if manager.run(f"grep -q {shlex.quote(f' root@{name}$')} {_KEYS}").returncode == 0:
         forget = f"sed -i '/ root@{name}$/d' {_KEYS}"
         warn(tell, f"root of {name} still gets into the other machines by ssh", f'cluster run "{forget}"')
 
 
 def _tell_what_stays(host: Host, others: Sequence[str], tell: Tell) -> None:
-    """Former configurations are kept for whoever removed the wrong machine, and may have passwords. The keys come last:
-    without them nobody gets there to delete the rest."""
+    """Warn about old CIBs and authorized ssh keys left on a removed host.
+
+    The CIBs are kept in case the wrong node was removed, but may contain passwords. The keys are listed last, because
+    they are needed to delete the rest.
+    """
     state = host.settings.state_dir
     stays = " ".join(f"{state}/{name}" for name in ("cib-*", "pengine", "migration"))
     if host.run(f"ls -d {stays} 2>/dev/null | grep -q .").returncode == 0:
@@ -308,7 +311,7 @@ def _delete_files(host: Host, _tell: Tell) -> None:
     if sbdmachine.files_of(host).enabled:
         sbdmachine.uninstall(host)
     files = " ".join(shlex.quote(str(path)) for path in (settings.corosync_conf, settings.authkey, BUNDLE_PATH))
-    host.run(FORGET)  # passwords are in it
+    host.run(FORGET)  # it contains passwords
     result = host.run(f"{RELEASE_UNITS}; systemctl disable {UNIT} >/dev/null 2>&1; rm -f -- {files}")
     if result.returncode:
         raise failed(f"{host.name}: {last_line(result.stderr)}", f"delete by hand: {files}", reason="cannot-delete")

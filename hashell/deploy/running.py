@@ -1,4 +1,4 @@
-"""The cluster that runs on this machine, as a set-up needs it. The caller of a set-up provides it."""
+"""The interface through which setup operations use the running local cluster. Their caller implements it."""
 
 from __future__ import annotations
 
@@ -15,38 +15,38 @@ T = TypeVar("T")
 
 
 class Running(Protocol):
-    """The cluster of this machine. Everything may raise HashellError."""
+    """Access to the cluster running on this host. Every method may raise HashellError."""
 
     def ask(self, work: Callable[[Cluster], Coroutine[Any, Any, T]]) -> T:
-        """Have something done over a connection to it."""
+        """Run `work` with a cluster connection and return its result."""
 
     def configure(self, statements: str) -> None:
-        """Write statements of the configure language into its configuration."""
+        """Apply crm `configure` statements to the CIB."""
 
     def reload_ring(self) -> None:
-        """Have its ring read corosync.conf again."""
+        """Make the membership layer reload corosync.conf."""
 
     def settle(self) -> ExitCode:
-        """Wait until it is there, be it just started, and has nothing left to do; not OK when that takes too long."""
+        """Wait until the cluster, which may have just started, is up and idle. Return a non-OK code on timeout."""
 
     def is_online(self) -> bool:
-        """Whether it has quorum, with the node of this machine in it."""
+        """Return whether the local node is online in a quorate partition."""
 
     def node_state(self, name: str) -> str:
-        """The state of a node in one word, as `status` has it; "unknown" for one that is not there."""
+        """Return a node's state as `status` shows it, or "unknown" if there is no such node."""
 
     def check_leaves_nothing(self, cib: etree._Element, node: str) -> None:
-        """Raise HashellError when, by this CIB, services would go on running on a node that is forgotten."""
+        """Raise HashellError if, according to `cib`, resources would stay active on `node` after its removal."""
 
     def is_idle(self) -> bool:
-        """Whether it runs, and no resource in it."""
+        """Return whether the cluster is running with no active resources."""
 
 
 def configuration(running: Running) -> Configuration:
-    """Its configuration as it is now. Raises HashellError."""
+    """Fetch the cluster's current configuration. Raises HashellError."""
     return Configuration(running.ask(lambda cluster: cluster.cib()))
 
 
 def cluster_property(running: Running, name: str) -> str | None:
-    """The value of a cluster property. Raises HashellError."""
+    """Return the value of a cluster property. Raises HashellError."""
     return configuration(running).query.options().get(name)

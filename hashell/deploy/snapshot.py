@@ -1,4 +1,4 @@
-"""The files that machines had before a change: kept, and put back when the change fails half way."""
+"""Backups of the hosts' cluster files, restored when a setup operation fails partway."""
 
 from __future__ import annotations
 
@@ -28,14 +28,14 @@ def _stamp() -> str:
 
 
 def keep(path: Path) -> None:
-    """Keep a file that is about to be replaced."""
+    """Make a timestamped backup of `path`, if it exists."""
     if path.exists():
         old = path.read_bytes()
         write_atomically(path.with_name(f"{path.name}.{_stamp()}"), old, mode=0o600)
 
 
 def set_state_aside(host: Host) -> None:
-    """Rename the CIB of a former cluster: the newest of all CIBs would win over the one that is joined."""
+    """Rename a former cluster's CIB directory, because its CIB could be newer than the joined cluster's and win."""
     cib = shlex.quote(str(host.settings.cib_dir))
     result = host.run(f'test -z "$(ls -A {cib} 2>/dev/null)" || mv -- {cib} {cib}-{_stamp()}')
     if result.returncode:
@@ -47,10 +47,10 @@ def set_state_aside(host: Host) -> None:
 
 
 class Snapshot:
-    """The files of the ring on some machines, the folder with the CIB, and what starts at boot."""
+    """The Corosync files, CIB directories and enabled units of some hosts before a change."""
 
     def __init__(self, hosts: Sequence[Host], further: Mapping[Path, int] | None = None) -> None:
-        """further: files besides those of the ring, with their modes."""
+        """Record the state of `hosts`. `further` maps additional files to their modes."""
         self._hosts = hosts
         self._further = further or {}
         self._files = {host.name: [(path, _read(host, path)) for path in self._modes(host)] for host in hosts}
@@ -62,9 +62,9 @@ class Snapshot:
         return {**ring, **self._further}
 
     def put_back(self, tell: Tell, stopped: Sequence[Host], *further: Callable[[], object]) -> None:
-        """Make the files what they were, then do what is `further` to be taken back; all is tried, faults are told.
+        """Restore the recorded state, then run the `further` rollback actions. Failures are reported as warnings.
 
-        stopped: machines on which no node ran before.
+        stopped: hosts that ran no node before; their nodes are stopped first.
         """
         faults: list[HashellError] = []
 
@@ -105,14 +105,14 @@ class Snapshot:
                 host.run(f"systemctl {verb} --quiet {' '.join(sorted(units))}")
         new = [name for name in _states(host) if name not in self._states[host.name]]
         cib = str(host.settings.cib_dir)
-        if ended and new:  # one that was set aside for the new cluster, or else that of the new cluster itself
+        if ended and new:  # either the renamed old CIB directory or that of the new cluster
             host.run(f"rm -rf -- {shlex.quote(cib)}")
         if ended and new[-1:] not in ([], [cib]):
             host.run(f"mv -- {shlex.quote(new[-1])} {shlex.quote(cib)}")
 
 
 def _end(host: Host) -> None:
-    """Stop the node of a machine, be it only about to start. Raises HashellError when it may still run."""
+    """Stop a host's node, even if it is still starting. Raises HashellError if it may still be running."""
     program = shlex.join(python_command("hashell.cli")) if host.local else "hashell"
     result = replace(host, seconds=NODE_SECONDS).run(f"{program} -y cluster stop")
     if result.returncode:
@@ -124,7 +124,7 @@ def _end(host: Host) -> None:
 
 
 def _at_boot(host: Host) -> set[str]:
-    """What of a cluster is started at boot."""
+    """Return the cluster units that are enabled at boot."""
     found = host.run(
         f"for one in {UNIT} pacemaker.service corosync.service; do "
         "systemctl is-enabled $one 2>/dev/null | grep -q ^enabled && echo $one; done"
@@ -133,13 +133,13 @@ def _at_boot(host: Host) -> set[str]:
 
 
 def _read(host: Host, path: Path) -> bytes | None:
-    """The contents of a file, None where there is none. Raises HashellError."""
+    """Return the contents of a file on `host`, or None if it cannot be read. Raises HashellError."""
     result = host.run(f"cat -- {shlex.quote(str(path))}")
     return None if result.returncode else result.stdout
 
 
 def _states(host: Host) -> list[str]:
-    """The folder with the CIB if there is one, and those of former clusters, oldest first."""
+    """Return the CIB directory, if any, followed by those of former clusters, oldest first."""
     cib = shlex.quote(str(host.settings.cib_dir))
     found = host.run(f"ls -d -- {cib} {cib}-* 2>/dev/null")
     return found.stdout.decode("utf-8", "replace").split("\n")[:-1]

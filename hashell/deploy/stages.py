@@ -1,4 +1,4 @@
-"""Single stages of a set-up, each a plan of its own: ssh, the first start, an address, the firewall."""
+"""Plans for individual `cluster init` and `cluster join` stages: ssh, first start, admin IP and firewall."""
 
 from __future__ import annotations
 
@@ -21,25 +21,25 @@ from hashell.settings import NodeSettings
 
 
 def ssh_of_new(options: Options) -> Plan:
-    """ssh without passwords between the machines of a new cluster."""
+    """Return the plan that sets up passwordless ssh between the hosts of a new cluster."""
     hosts = list(map(other_host, options.hosts))
     return _ssh(options, hosts, lambda: [host.name for host in hosts], own_keys=True)
 
 
 def ssh_of_joining(options: Options, *, own_keys: bool) -> Plan:
-    """ssh without passwords between this machine and the nodes of the cluster that it is to join."""
+    """Return the plan that sets up passwordless ssh between this host and the cluster it will join."""
     contact = other_host(options.contact)
 
     def nodes() -> list[str]:
         text = cluster_of(contact)
-        # That machine alone where it has no cluster yet.
+        # If the contact has no cluster yet, use only the contact.
         return [name for name in text.names() if name != this_machine()] if text is not None else [contact.name]
 
     return _ssh(options, [contact], nodes, own_keys=own_keys)
 
 
 def _ssh(options: Options, hosts: Sequence[Host], names: Callable[[], Sequence[str]], *, own_keys: bool) -> Plan:
-    """names: all machines but this one, asked for once `hosts` are reached."""
+    """Return an ssh setup plan. `names` lists all other hosts and is called once `hosts` are reachable."""
 
     def exchange(tell: Tell) -> None:
         sshkeys.exchange(tell, [this_machine(), *names()], hosts[0], hosts)
@@ -62,7 +62,7 @@ def _open_way(host: Host, tell: Tell, *, terminal: bool) -> None:
 
 
 def first_start(running: Running, options: Options) -> Plan:
-    """The node of this machine, which has its files already. Raises HashellError for one without."""
+    """Return the plan that starts the local node for the first time. Raises HashellError if it is not configured."""
     settings = NodeSettings()
     own = own_cluster(settings)
     if own is None:
@@ -77,7 +77,7 @@ def first_start(running: Running, options: Options) -> Plan:
 
 
 def address(running: Running, options: Options) -> Plan:
-    """An address of the cluster's own, which moves with the resource `admin-ip`. Raises HashellError."""
+    """Return the plan that adds the administration virtual IP, `admin-ip`. Raises HashellError."""
     if configuration(running).find("admin-ip") is not None:
         raise failed(
             "the cluster has an address of its own already, admin-ip",
@@ -98,7 +98,7 @@ def address(running: Running, options: Options) -> Plan:
 
 
 def firewall() -> Plan:
-    """firewalld lets the ring through, where it runs."""
+    """Return the plan that opens the cluster's ports in firewalld, if it is running."""
 
     def do(tell: Tell) -> None:
         was_open = is_firewall_open(this_host())

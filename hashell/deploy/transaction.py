@@ -1,4 +1,4 @@
-"""Work on several machines that is done whole or not at all, whatever key is pressed meanwhile."""
+"""Signal handling that makes multi-host operations all-or-nothing, even when the user interrupts them."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from typing import Any
 from hashell.deploy.events import Tell, note, warn
 from hashell.model.diagnostics import HashellError
 
-#: What ends a program: Ctrl-C, Ctrl-\, the end of its terminal, and a request.
+# Terminating signals: Ctrl-C, Ctrl-\, terminal hangup and kill.
 _ENDING = (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP, signal.SIGTERM)
 
 
 def _ignore() -> Mapping[signal.Signals, Any]:
-    """Have this program, and those that it starts, ignore what ends or halts them; the former handlers."""
+    """Ignore terminating signals and Ctrl-Z in this process and its children; return the previous handlers."""
     return {number: signal.signal(number, signal.SIG_IGN) for number in (*_ENDING, signal.SIGTSTP)}
 
 
@@ -27,7 +27,7 @@ def _heed(former: Mapping[signal.Signals, Any]) -> None:
 
 @contextmanager
 def uninterrupted() -> Iterator[None]:
-    """No key breaks off what is done inside: it cannot be taken back, and does not last long."""
+    """Ignore terminating signals during a short block that cannot be rolled back."""
     former = _ignore()
     try:
         yield
@@ -37,10 +37,10 @@ def uninterrupted() -> Iterator[None]:
 
 @contextmanager
 def all_or_nothing(tell: Tell, take_back: Callable[[], object]) -> Iterator[None]:
-    """Whatever breaks off what is done inside, an error or a signal, has it taken back before it goes on its way.
+    """Call `take_back` if an exception or signal interrupts the block, then propagate the interruption.
 
-    The first signal raises KeyboardInterrupt; taking back is done to its end. Ctrl-Z is ignored all the time, as half
-    the work would stand meanwhile.
+    The first signal raises KeyboardInterrupt; the rollback cannot be interrupted. Ctrl-Z is always ignored, because
+    suspending would leave the work half done.
     """
     heard: list[int] = []
     over = False
@@ -70,13 +70,13 @@ def all_or_nothing(tell: Tell, take_back: Callable[[], object]) -> Iterator[None
         raise
     finally:
         _heed(former)
-        # KeyboardInterrupt is on its way already; whoever asked for the end of the program gets it now.
+        # Deliver the deferred signal, unless it was a SIGINT that is already propagating as KeyboardInterrupt.
         if heard and (over or heard[0] != signal.SIGINT):
             signal.raise_signal(heard[0])
 
 
 def _tell_fault(tell: Tell, take_back: Callable[[], object]) -> None:
-    """Take back; a fault of that does not stand in for what broke the work off."""
+    """Run the rollback, reporting its failure as a warning so that it does not mask the original error."""
     try:
         take_back()
     except (HashellError, OSError) as error:

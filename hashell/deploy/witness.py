@@ -1,4 +1,4 @@
-"""The CIB as another machine has it, for one that only votes or is stopped."""
+"""Fetching the live CIB from another node, for use when the local node is stopped or is a voter."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ from hashell.model.xmltext import parse
 
 @dataclass(frozen=True)
 class Witness:
-    """A machine on which the cluster runs, and what it knows."""
+    """A running node and its CIB."""
 
     host: Host
     cib: etree._Element
 
 
 def witness_among(hosts: Iterable[Host]) -> Witness | None:
-    """This machine if it is one, else the first; None when none of them answers with a CIB."""
+    """Return the live CIB of the first host that responds, trying the local host first, or None."""
     for host in sorted(hosts, key=lambda host: not host.local):
         with suppress(HashellError, etree.XMLSyntaxError, ValueError):
-            # The configuration is shown where no cluster runs, too. The state is not.
+            # Ask for the status first: unlike the configuration, it is available only on a running node.
             status = parse(elsewhere(host, "cibstatus show").stdout)
             cib = parse(elsewhere(host, "configure show xml").stdout)
             cib.append(status)

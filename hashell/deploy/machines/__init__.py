@@ -1,1 +1,1 @@
-"""Machines that are or become nodes: their addresses, ssh between them, and what they need of the system."""
+"""Host preparation for cluster nodes: addresses, ssh keys, packages and systemd units."""

@@ -1,4 +1,4 @@
-"""Addresses for the nodes of a cluster: those that this machine has, and whether somebody answers at others."""
+"""Discovery of local IP addresses, and reachability checks for remote ones."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ _NEIGHBOURS = Path("/proc/net/arp")
 _ROUTES = Path("/proc/net/route")
 _IPV6 = Path("/proc/net/if_inet6")
 _COMPLETE = 2
-_ADDRESS = re.compile(r"\binet6? (\S+/\d+)")  #: in what `ip -o addr` prints
+_ADDRESS = re.compile(r"\binet6? (\S+/\d+)")  # matches the output of `ip -o addr`
 
 
 def check_free(address: str, nodes: Mapping[str, str]) -> None:
-    """Raise HashellError when the cluster's own address (-A) is somebody's already, or cannot be had here.
+    """Raise HashellError if the administration IP (-A) is in use or not on a local network.
 
-    Whoever has it would lose it when the cluster stops. nodes: the addresses of the future nodes by name.
+    Its current holder would lose it when the cluster stops. `nodes` maps the future nodes to their addresses.
     """
     other = "choose one of the same network that nobody uses: -A ADDRESS"
     holder = next((name for name, own in nodes.items() if own == address), "")
@@ -44,9 +44,9 @@ def check_free(address: str, nodes: Mapping[str, str]) -> None:
 
 
 def address_of(word: str = "", towards: str = "", *, ipv6: bool = False) -> str:
-    """The address of an interface, the address itself, or without a word the one that `towards` is reached from.
+    """Resolve an interface name or address to a local address; by default, the source address for `towards`.
 
-    ipv6: of an interface, or on the way to anywhere, the IPv6 address.
+    ipv6: use the IPv6 address of the interface or of the default route.
     """
     anywhere = "" if towards else "2001:db8::1" if ipv6 else "192.0.2.1"
     if word and (word[0].isdigit() or ":" in word):
@@ -63,7 +63,7 @@ def address_of(word: str = "", towards: str = "", *, ipv6: bool = False) -> str:
     try:
         family, _, _, _, there = socket.getaddrinfo(towards or anywhere, 9, type=socket.SOCK_DGRAM)[0]
         with socket.socket(family, socket.SOCK_DGRAM) as probe:
-            # Connecting a datagram socket sends nothing; it asks the routing table for the own address.
+            # Connecting a UDP socket sends nothing; it only selects the source address.
             probe.connect(there)
             return str(probe.getsockname()[0])
     except OSError:
@@ -78,7 +78,7 @@ def address_of(word: str = "", towards: str = "", *, ipv6: bool = False) -> str:
 
 
 def _own_addresses(*, ipv6: bool) -> list[str]:
-    """The addresses of this machine that are valid beyond it and its links."""
+    """Return this host's addresses with global scope."""
     said = this_host().run("PATH=$PATH:/usr/sbin:/sbin ip -o addr show scope global").stdout.decode()
     found = [one.partition("/")[0] for one in _ADDRESS.findall(said)]
     return [address for address in found if (":" in address) is ipv6]
@@ -101,7 +101,7 @@ def _interface_address(name: str) -> str:
 
 
 def _ipv6_address(name: str) -> str:
-    """The first address of an interface that is valid beyond its link."""
+    """Return the first global IPv6 address of an interface."""
     for words in _table(_IPV6, skip=0):
         if words[5] == name and int(words[3], 16) == 0:
             return str(ip_address(int(words[0], 16).to_bytes(16, "big")))
@@ -113,7 +113,7 @@ def _ipv6_address(name: str) -> str:
 
 
 def beside_of(own: str, host: Host) -> str:
-    """The address that another machine has in the network of an own one, "" for none."""
+    """Return the address of `host` in the subnet of the local address `own`, or ""."""
     command = "PATH=$PATH:/usr/sbin:/sbin ip -o addr show to {}"
     network = _ADDRESS.search(this_host(host.settings).run(command.format(own)).stdout.decode())
     if network is None:
@@ -123,7 +123,7 @@ def beside_of(own: str, host: Host) -> str:
 
 
 def resolved(name: str) -> str:
-    """The first address of a name, "" when nobody knows it."""
+    """Resolve a host name to its first address, or return ""."""
     try:
         return str(socket.getaddrinfo(name, None, type=socket.SOCK_STREAM)[0][4][0])
     except OSError:
@@ -131,7 +131,7 @@ def resolved(name: str) -> str:
 
 
 def is_own(address: str) -> bool:
-    """Whether this machine has that address."""
+    """Return whether `address` is assigned to this host."""
     try:
         family, kind, _, _, there = socket.getaddrinfo(address, 0, type=socket.SOCK_DGRAM)[0]
         with socket.socket(family, kind) as probe:
@@ -142,17 +142,17 @@ def is_own(address: str) -> bool:
 
 
 def is_reached(address: str, own: str = "") -> bool:
-    """Whether a machine answers at an address, be it with a refusal; own: the address from which it is asked."""
+    """Return whether `address` accepts or refuses an ssh connection from the source address `own`."""
     return _connect(address, _SSH, own) in (0, errno.ECONNREFUSED)
 
 
 def is_served(address: str, port: int) -> bool:
-    """Whether somebody listens at a port."""
+    """Return whether a TCP port accepts connections."""
     return _connect(address, port) == 0
 
 
 def _connect(address: str, port: int, own: str = "") -> int:
-    """The error number of a connection that is closed at once, 0 if it came about."""
+    """Try a TCP connection and return the errno, or 0 on success."""
     try:
         family, kind, _, _, there = socket.getaddrinfo(address, port, type=socket.SOCK_STREAM)[0]
         with socket.socket(family, kind) as probe:
@@ -179,7 +179,7 @@ def _check_own(address: str) -> None:
 
 
 def is_used(address: str) -> bool:
-    """Whether a machine has an address: it answers, or at least to the question which card it is."""
+    """Return whether any host answers TCP, ARP or ping at `address`."""
     known = _neighbours()
     if is_reached(address) or (address in _neighbours() and address not in known):
         return True
@@ -190,12 +190,12 @@ def is_used(address: str) -> bool:
 
 
 def _neighbours() -> list[str]:
-    """IPv4 addresses whose cards are known."""
+    """Return the IPv4 addresses with a complete ARP entry."""
     return [words[0] for words in _table(_NEIGHBOURS) if int(words[2], 16) & _COMPLETE]
 
 
 def _networks() -> list[IPv4Network]:
-    """The networks that are reached without a gateway."""
+    """Return the directly connected IPv4 networks."""
     return [
         IPv4Network((_address(words[1]), str(_address(words[7]))))
         for words in _table(_ROUTES)
@@ -204,12 +204,12 @@ def _networks() -> list[IPv4Network]:
 
 
 def _address(word: str) -> IPv4Address:
-    """An address as /proc/net/route has it: hexadecimal, last byte first."""
+    """Parse a little-endian hexadecimal address from /proc/net/route."""
     return IPv4Address(int.from_bytes(bytes.fromhex(word), "little"))
 
 
 def _table(path: Path, skip: int = 1) -> list[list[str]]:
-    """The words of each line but the first ones."""
+    """Return the fields of each line of a /proc table, skipping `skip` header lines."""
     try:
         return [line.split() for line in path.read_text().splitlines()[skip:]]
     except OSError:

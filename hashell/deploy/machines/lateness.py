@@ -1,8 +1,7 @@
-"""How late the ring would get to run on machines that are to become nodes: the token timeout has to bridge it.
+"""Measurement of scheduling latency on future nodes, to choose a token timeout that tolerates it.
 
-A node that runs measures it all the time. Before there is a cluster each machine is watched for some seconds only, so
-what is seen must be much shorter than the timeout. A single delay decides nothing: it has to happen in another second,
-too.
+Running nodes measure continuously. Here each host is sampled for only a few seconds, so the observed latency must be
+far below the timeout. A delay counts only if it recurs in another second.
 """
 
 from __future__ import annotations
@@ -16,8 +15,8 @@ from hashell.stack.corosyncconf.timing import CALM, SAFE
 
 ENOUGH = CALM // 12  #: milliseconds
 SECONDS = 5
-#: Sleeps as the ring's daemon does, with its priority. Prints the worst delays of the two worst seconds in ms, the
-#: longest first, and whether others share the machine's processors.
+# Sleeps like the membership daemon, at its priority. Prints the maximum delays (ms) of the two worst seconds, longest
+# first, and whether the host is a virtual machine.
 _WATCH = (
     b"""
 import os, time
@@ -43,16 +42,16 @@ print(round(first * 1000), round(again * 1000), int(" hypervisor" in open("/proc
 
 @dataclass(frozen=True, slots=True)
 class Watched:
-    """What a machine showed; `late` in milliseconds without a single longer delay, -1 when it was not watched."""
+    """A host's scheduling latency. `late` is the longest recurring delay in ms, or -1 if the measurement failed."""
 
     name: str
     late: int
     virtual: bool = False
-    once: int = 0  #: the longest delay, which may be a single one
+    once: int = 0  # the longest delay, which may be an outlier
 
 
 def watch(hosts: Iterable[Host]) -> list[Watched]:
-    """Watch all machines at the same time."""
+    """Measure the scheduling latency of all hosts in parallel."""
     return at_once(hosts, _watch)
 
 
@@ -65,7 +64,7 @@ def _watch(host: Host) -> Watched:
 
 
 def token_for(machines: Sequence[Watched]) -> tuple[int, str]:
-    """The token timeout for a cluster of these, in milliseconds, and a line that says why."""
+    """Return the token timeout in milliseconds for these hosts, and a message that explains the choice."""
     unknown = [machine.name for machine in machines if machine.late < 0]
     worst = max(machines, key=lambda machine: machine.late)
     if unknown:

@@ -1,4 +1,4 @@
-"""hashell's packages on other machines: from the repository from which apt of this machine has them."""
+"""Installation of hashell packages on other hosts, from the apt repository configured on this host."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from hashell.model.release import VERSION
 _SECONDS = 900.0
 _FORMAT = "$(SOURCESENTRY)|$(REPO_URI)"
 _FIND = f"apt-get indextargets --format {shlex.quote(_FORMAT)} 'Created-By: Packages' 'Origin: hashell' | head -n 1"
-#: In the line of a repository, or in the stanza that newer files have for it.
+# Matches both one-line and deb822 source entries.
 _KEY = re.compile(r"\bsigned-by[=:]\s*(/[^\s\],]+)", re.IGNORECASE)
-#: On the machines that get it.
+# On the target hosts.
 _SOURCES = Path("/etc/apt/sources.list.d")
-#: The package that runs the node, or else the shell beside Pacemaker.
+# Prints the installed package: hashelld, or hashell if only the shell is installed.
 _INSTALLED = """\
 for one in hashelld hashell; do
     test "$(dpkg-query -W -f '${db:Status-Status}' $one 2>/dev/null)" = installed && echo $one && break
@@ -34,17 +34,17 @@ _CODENAME = '. /etc/os-release && echo "$VERSION_CODENAME"'
 
 @dataclass(frozen=True)
 class Repository:
-    """What apt of this machine knows of the place that has our packages."""
+    """The local apt source that provides the hashell packages."""
 
-    entry: str  #: the line or the stanza that names it
-    suffix: str  #: of files with such entries
-    debian: str  #: for which of them the entry is
-    folder: Path | None = None  #: where it lies on this machine itself
-    key: Path | None = None  #: that has signed it, if that is a file
+    entry: str  # its line or deb822 stanza
+    suffix: str  # file suffix for that format
+    debian: str  # codename of the Debian release
+    folder: Path | None = None  # directory, for a file: repository
+    key: Path | None = None  # signing key, if it is a file
 
 
 def repository() -> Repository:
-    """Raises HashellError where hashell has come in another way."""
+    """Find the apt source of the hashell packages. Raises HashellError if there is none."""
     host = this_host()
     entry, _, uri = host.run(_FIND).stdout.decode().strip().partition("|")
     if not entry:
@@ -62,15 +62,15 @@ def repository() -> Repository:
 
 
 def _naming(text: str, place: str, *, stanzas: bool) -> str:
-    """The part of a file of apt that names a repository. The others there are for this machine only."""
+    """Return only the entries of an apt sources file that refer to `place`."""
     parts = re.split(r"\n\s*\n", text) if stanzas else text.splitlines()
     return "\n\n".join(part.strip() for part in parts if place in part) + "\n"
 
 
 def install_missing(tell: Tell, hosts: Sequence[Host], program: str) -> None:
-    """Have this program of ours on machines, in the release of this one. Raises HashellError.
+    """Install this host's version of `program` on the hosts that lack it. Raises HashellError.
 
-    It is a package's name as well.
+    `program` is also the package name.
     """
     lacking = [host for host, there in zip(hosts, at_once(hosts, lambda host: _has(host, program))) if not there]
     if not lacking:
@@ -88,7 +88,7 @@ def install_missing(tell: Tell, hosts: Sequence[Host], program: str) -> None:
 
 
 def renew(tell: Tell, host: Host) -> None:
-    """Have our packages on a machine in the release of this one; they restart its node. Raises HashellError."""
+    """Upgrade the packages on `host` to this host's version, which restarts its node. Raises HashellError."""
     program = host.run(_INSTALLED).stdout.decode().strip()
     if not program:
         raise failed(
@@ -114,7 +114,7 @@ def _install(host: Host, place: Repository, program: str) -> None:
 
 
 def _bring(host: Host, place: Repository) -> None:
-    """Have apt of another machine know the repository. Raises HashellError."""
+    """Add the repository to the apt sources of another host. Raises HashellError."""
     codename = host.run(_CODENAME).stdout.decode().strip()
     entry = place.entry.replace(place.debian, codename) if place.debian else place.entry
     host.write(_SOURCES / f"hashell{place.suffix}", entry.encode())
@@ -122,7 +122,7 @@ def _bring(host: Host, place: Repository) -> None:
         host.write(place.key, place.key.read_bytes())
     if place.folder is not None:
         target = shlex.quote(str(place.folder))
-        # The owners here may be other people there.
+        # User IDs may differ between the hosts.
         _must(host, f"mkdir -p {target} && tar --no-same-owner -xC {target}", _packed(place.folder))
 
 
@@ -134,7 +134,7 @@ def _packed(folder: Path) -> bytes:
 
 
 def _must(host: Host, command: str, data: bytes | None = None) -> None:
-    """Raises HashellError with what was said last."""
+    """Run an installation command. Raises HashellError with its last output line if it fails."""
     result = host.run(f"{{ {command}; }} 2>&1", data)
     if result.returncode:
         said = last_line(result.stdout)

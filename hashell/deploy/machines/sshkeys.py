@@ -1,6 +1,6 @@
-"""ssh between nodes: keys with which root of each machine gets into the others without a password.
+"""Passwordless root ssh between nodes.
 
-Nothing that is there is replaced: a machine without a key gets one, and keys are added to those that are let in.
+Nothing is overwritten: a key is generated only where none exists, and authorized_keys is only appended to.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ from hashell.deploy.events import Tell, mark_changed, note, warn
 from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 
-#: A machine that is met for the first time is believed; one whose key has changed is not.
+# Trust a host key on first use, but reject a changed one.
 _FIRST = ("-o", "StrictHostKeyChecking=accept-new")
 _CONNECT = ("-o", "BatchMode=yes", "-o", "ConnectTimeout=10")
 _UNREACHED = 255
 _MARK = "known"
-#: Adds keys that are let in, up to a line `known`, and known hosts after it; prints the machine's own in the same way.
+# Reads authorized keys, a line `known`, then known hosts, and adds them. Prints the host's own keys in that format.
 _MEET = """\
 set -e
 umask 077
@@ -49,9 +49,9 @@ cat /etc/ssh/ssh_host_*_key.pub 2>/dev/null || true
 
 
 def own_keys(tell: Tell, *, agent: bool = True) -> None:
-    """Give root here a key where it has none, and let it in here. Raises HashellError.
+    """Create a local ssh key for root if needed, and authorize it on this host. Raises HashellError.
 
-    agent: keys that an ssh-agent holds are let in as well.
+    agent: also authorize the keys held by ssh-agent.
     """
     held = []
     if agent and os.environ.get("SSH_AUTH_SOCK"):
@@ -65,9 +65,9 @@ def own_keys(tell: Tell, *, agent: bool = True) -> None:
 
 
 def ensure_login(tell: Tell, host: Host, *, terminal: bool) -> None:
-    """Have ssh to a machine work without a password. Raises HashellError.
+    """Ensure that passwordless ssh to `host` works. Raises HashellError.
 
-    terminal: ssh may ask somebody for the password once.
+    terminal: ssh may prompt for the password once.
     """
     reached = _try(host)
     if reached.returncode != _UNREACHED:
@@ -85,13 +85,13 @@ def ensure_login(tell: Tell, host: Host, *, terminal: bool) -> None:
 
 
 def _way_in(name: str) -> str:
-    """A fresh machine has no key that could be copied."""
+    """Return a hint on setting up key-based login, mentioning ssh-keygen if the user has no key."""
     key = "" if any(Path("~/.ssh").expanduser().glob("id_*.pub")) else "ssh-keygen makes a key, and "
     return f"{key}ssh-copy-id {name} lets it in"
 
 
 def need_exchange(contact: Host, others: Sequence[Host]) -> bool:
-    """Whether ssh does not work yet from here to one of the others, or from `contact` to here."""
+    """Return whether ssh fails from this host to any of `others`, or from `contact` to this host."""
     if _run_through(contact, this_machine(), "true").returncode:
         return True
     return any(_try(replace(host, user="")).returncode == _UNREACHED for host in others)
@@ -104,10 +104,11 @@ def _try(host: Host) -> subprocess.CompletedProcess[bytes]:
 
 
 def exchange(tell: Tell, names: Sequence[str], through: Host, logins: Sequence[Host] = ()) -> None:
-    """Let root of each machine into all of them, and make them known to each other.
+    """Exchange root's keys and the host keys between all hosts in `names`. Raises HashellError.
 
-    through: a machine that reaches those which this one does not reach yet. Raises HashellError.
-    logins: hosts that were named with a user, who is needed until root can log in.
+    through: a jump host for hosts that are not yet directly reachable.
+
+    logins: hosts given as USER@HOST; that user is needed until root can log in.
     """
     settings, users = through.settings, {host.name: host.user for host in (through, *logins)}
     hosts = [Host(name, settings, local=name == this_machine(), user=users.get(name, "")) for name in names]
@@ -119,7 +120,7 @@ def exchange(tell: Tell, names: Sequence[str], through: Host, logins: Sequence[H
         known += _named(host.name, machine)
     for host in hosts:
         _meet(tell, host, keys, known, through)
-    # The others were reached just now. Nobody has come to this machine yet, which may have no server for ssh.
+    # Only incoming ssh is still untested; this host may not run an ssh server.
     back = _run_through(through, this_machine(), "true")
     if back.returncode:
         warn(
@@ -134,19 +135,22 @@ def exchange(tell: Tell, names: Sequence[str], through: Host, logins: Sequence[H
 def _run_through(
     contact: Host, name: str, command: str, data: bytes | None = None
 ) -> subprocess.CompletedProcess[bytes]:
-    """A command on a machine that another one reaches; 1 where that one does not reach it either."""
+    """Run a command on host `name` via `contact`. The exit code is 1 if it fails or the host is unreachable."""
     return contact.run(f"{shlex.join(['ssh', *_CONNECT, *_FIRST, '--', name, command])} || exit 1", data)
 
 
 def _named(name: str, keys: list[str]) -> list[str]:
-    """Lines of known_hosts."""
+    """Format a host's public keys as known_hosts lines."""
     return [f"{name} {' '.join(key.split()[:2])}" for key in keys]
 
 
 def _meet(
     tell: Tell, host: Host, keys: list[str], known: list[str], through: Host | None = None
 ) -> tuple[list[str], list[str]]:
-    """The root's keys of a machine and its own, after it has learnt those that are given. Raises HashellError."""
+    """Add authorized keys and known hosts on `host`; return root's public keys and the host keys.
+
+    Raises HashellError.
+    """
     data = "".join(f"{line}\n" for line in [*keys, _MARK, *known]).encode()
     try:
         result = host.run(_MEET, data)

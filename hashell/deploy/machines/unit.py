@@ -1,4 +1,4 @@
-"""The systemd unit of a node, and what else a machine needs before it can be one."""
+"""System integration of a node: systemd units, cluster user, man pages, log rotation and firewall."""
 
 from __future__ import annotations
 
@@ -27,18 +27,18 @@ RELEASE_UNITS = "rm -f /etc/systemd/system-preset/50-hashelld-*.preset"
 _ROTATION_PATH = Path("/etc/logrotate.d/hashell")
 _MANUAL = Path("/usr/local/share/man")
 _PAGES = _HERE.parents[1] / "man"
-#: Other services that have to know of ours: for each there is a file `NAME-with-hashelld.conf`.
+# Services that get a drop-in, taken from the file `NAME-with-hashelld.conf`.
 _BESIDE = {"sbd": "sbd.service", "booth": "booth@.service", "corosync": "corosync.service",
            "pacemaker": "pacemaker.service"}  # fmt: skip
-#: True in a shell where systemd is the first process and knows our unit.
+# Shell condition: systemd is running and hashelld.service is installed.
 _UNIT_THERE = f"test -d /run/systemd/system && systemctl cat {UNIT} >/dev/null 2>&1"
-#: Opens the ring and its tools where firewalld runs, with the service that it has for this.
+# Prints whether each cluster unit is enabled at boot.
 _BOOT_STATE = f"for one in {UNIT} pacemaker corosync; do systemctl is-enabled $one; done"
 _FIREWALL = (
     "if command -v firewall-cmd >/dev/null && firewall-cmd --state >/dev/null 2>&1; then "
     "firewall-cmd -q --permanent --add-service=high-availability && firewall-cmd -q --reload && echo open; fi"
 )
-#: Starts the node of a machine, in the way in which it is started at boot if there is one.
+# Starts the node, through systemd if the unit is installed.
 START = f"if {_UNIT_THERE}; then systemctl start {UNIT}; else hashelld; fi"
 #: Longer than a node takes to move its resources away.
 NODE_SECONDS = 240.0
@@ -46,12 +46,12 @@ _MISSING = 127
 
 
 def has_unit() -> bool:
-    """Whether systemd runs here and knows our unit."""
+    """Return whether systemd is running and hashelld.service is installed."""
     return subprocess.run(["sh", "-c", _UNIT_THERE]).returncode == 0
 
 
 def elsewhere(host: Host, words: str) -> subprocess.CompletedProcess[bytes]:
-    """A command of our shell on another machine. Raises HashellError where it is not there."""
+    """Run a hashell command on `host`. Raises HashellError if hashell is not installed there."""
     result = replace(host, seconds=NODE_SECONDS).run(f"hashell {words}")
     if result.returncode == _MISSING:
         raise failed(
@@ -63,12 +63,12 @@ def elsewhere(host: Host, words: str) -> subprocess.CompletedProcess[bytes]:
 
 
 def unit_text(program: str) -> str:
-    """The systemd unit of a node, whose hashelld is at that place."""
+    """Return the text of hashelld.service with `program` as the executable."""
     return (_HERE / UNIT).read_text().replace("/usr/local/bin/hashelld", program)
 
 
 def write_unit(host: Host, unit: str, program: str) -> None:
-    """Give a machine another unit of ours, whose program is at that place, unless it has it. Raises HashellError."""
+    """Install a bundled systemd unit that runs `program`, unless the host already has it. Raises HashellError."""
     if host.run(f"systemctl cat {unit} >/dev/null 2>&1").returncode:
         text = (_HERE / unit).read_text().replace(f"/usr/local/bin/{Path(program).name}", program)
         host.write(_UNIT_PATH.with_name(unit), text.encode())
@@ -76,7 +76,7 @@ def write_unit(host: Host, unit: str, program: str) -> None:
 
 
 def _write_node_unit(host: Host) -> None:
-    """Give a machine the unit of a node, and what goes with it. Raises HashellError."""
+    """Install hashelld.service, the drop-ins and the generator on `host`. Raises HashellError."""
     host.write(_UNIT_PATH, unit_text(_program(host)).encode())
     for name, unit in _BESIDE.items():
         place = _UNIT_PATH.with_name(f"{unit}.d") / "with-hashelld.conf"
@@ -90,7 +90,7 @@ def _write_generator(host: Host) -> None:
 
 
 def _program(host: Host) -> str:
-    """Where hashelld is on a machine."""
+    """Return the path of hashelld on `host`."""
     beside = Path(sys.executable).with_name("hashelld")
     if host.local and beside.exists():
         return str(beside)
@@ -105,7 +105,7 @@ def _program(host: Host) -> str:
 
 
 def prepare(tell: Tell, host: Host) -> None:
-    """Make the users, the unit with its man pages, and the log rotation of a node where a machine lacks them.
+    """Create the cluster user, systemd unit, man pages and log rotation where missing, and open the firewall.
 
     Raises HashellError.
     """
@@ -134,7 +134,7 @@ def prepare(tell: Tell, host: Host) -> None:
             )
         made.append(f"unit {UNIT}")
         folder = shlex.quote(str(_MANUAL))
-        # A node runs without them, too.
+        # Man pages are optional, so errors are ignored.
         host.run(f"umask 022 && mkdir -p {folder} && tar -C {folder} -xf -", man_pages())
     rotation = shlex.quote(str(_ROTATION_PATH))
     host.run(
@@ -149,7 +149,7 @@ def prepare(tell: Tell, host: Host) -> None:
 
 @cache
 def man_pages() -> bytes:
-    """Our man pages as a tar file. Each machine of a cluster gets the same."""
+    """Return the man pages as a tar archive, built once for all hosts."""
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as archive:
         for page in sorted(_PAGES.glob("man?/*")):
@@ -167,7 +167,7 @@ def is_firewall_open(host: Host) -> bool:
 
 
 def open_firewall(host: Host) -> bool:
-    """Let the ring through firewalld; False where it does not run. Raises HashellError."""
+    """Open the cluster's ports in firewalld; return False if it is not running. Raises HashellError."""
     result = host.run(_FIREWALL)
     if result.returncode:
         raise failed(
@@ -179,10 +179,10 @@ def open_firewall(host: Host) -> bool:
 
 
 def enable_at_boot(tell: Tell, host: Host) -> None:
-    """Have systemd start a node after a boot, where it knows our unit. Raises HashellError.
+    """Enable hashelld.service at boot, if it is installed. Raises HashellError.
 
-    Debian's packages have Pacemaker and Corosync started at boot as well: they would take the node's place, and the
-    ring's, unless it is Corosync's now.
+    Debian's packages enable Pacemaker and Corosync, which would conflict with hashelld. Each is disabled unless the
+    real daemon is running.
     """
     result = host.run(
         f"if {_UNIT_THERE}; then systemctl enable --quiet {UNIT} || exit 1; "
@@ -199,7 +199,7 @@ def enable_at_boot(tell: Tell, host: Host) -> None:
 
 
 def enable_running(tell: Tell, host: Host) -> None:
-    """The same for a node that runs already: it stays in its cluster when systemd refuses, and that is told."""
+    """Enable a running node at boot. A failure is only a warning, so the node stays in its cluster."""
     try:
         enable_at_boot(tell, replace(host, seconds=NODE_SECONDS))
     except HashellError as error:
@@ -207,7 +207,7 @@ def enable_running(tell: Tell, host: Host) -> None:
 
 
 def set_at_boot(tell: Tell, hosts: Sequence[Host], *, wanted: bool) -> None:
-    """Have systemd start the nodes of machines after a boot, or no longer. Raises HashellError."""
+    """Enable or disable starting the cluster at boot on `hosts`. Raises HashellError."""
     verb = "enable" if wanted else "disable"
     for host in hosts:
         before = host.run(_BOOT_STATE).stdout

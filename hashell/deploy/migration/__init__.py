@@ -1,1 +1,1 @@
-"""Changing what runs a cluster, node by node, while its services go on."""
+"""Rolling migrations and upgrades: changing the cluster software one node at a time while resources keep running."""

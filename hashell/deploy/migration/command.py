@@ -1,4 +1,4 @@
-"""The work of an upgrade of the system: a command of the administrator is run, and the machine may start anew."""
+"""Rolling system upgrade: run the administrator's command on each node, optionally followed by a reboot."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ _BOOT = "/proc/sys/kernel/random/boot_id"
 
 
 class Command:
-    """Each machine notes that the command has succeeded there, and in which boot."""
+    """A node operation that runs a shell command. Each host records the boot ID under which it succeeded."""
 
     def __init__(self, command: str, ident: str, *, reboot: bool) -> None:
         self.what = f"`{command}` is run" + (", the machine starts anew" if reboot else "")
         self._command, self._ident, self._reboot = command, ident, reboot
 
     def after(self, host: Host) -> Stack:
-        """What is started at boot, which is what ran before: `survey.of_boot` has made sure of it."""
+        """Return the stack that is enabled at boot. `survey.of_boot` ensured that it is the one that was running."""
         return stacks.look(host).starting or HASHELL
 
     before = after
@@ -39,7 +39,7 @@ class Command:
         return bool(ran) and not (self._reboot and ran == boot) and stacks.look(host).stack is not None
 
     def prepare(self, host: Host, tell: Tell) -> None:
-        """Nothing is done before the node has stopped."""
+        """Do nothing; all work happens after the node has stopped."""
 
     def do(self, host: Host, tell: Tell) -> None:
         stacks.stop(host)
@@ -64,14 +64,14 @@ class Command:
             _reboot(host, boot)
 
     def undo(self, host: Host) -> None:
-        """What a command has done cannot be taken back: the node runs again, as it is now."""
+        """Start the node again. The command's effects cannot be rolled back."""
         stacks.start(host, self.before(host))
 
     def _place(self, host: Host) -> str:
         return shlex.quote(str(host.settings.state_dir / "migration" / f"ran-{self._ident}"))
 
     def _ran(self, host: Host) -> tuple[str, str]:
-        """The boot in which the command has succeeded, "" before that; and the present one."""
+        """Return the boot ID under which the command succeeded ("" if it has not) and the current boot ID."""
         said = (
             stacks.alone(host, f"cat {self._place(host)} 2>/dev/null || echo; cat {_BOOT}").stdout.decode().split("\n")
         )
@@ -85,7 +85,7 @@ class Command:
 
 
 def _reboot(host: Host, boot: str) -> None:
-    """Return when the machine is back. On its own machine this program ends, without taking anything back."""
+    """Reboot `host` and wait for it. For the local host, this process ends without a rollback."""
     if host.local:
         sys.stdout.flush()
         os.execvp("systemctl", ["systemctl", "reboot"])
@@ -97,7 +97,7 @@ def _reboot(host: Host, boot: str) -> None:
             if host.run(f"cat {_BOOT}").stdout.decode().strip() not in ("", boot):
                 return
         except HashellError:
-            pass  # it is on its way
+            pass  # still rebooting
         if time.monotonic() > deadline:
             raise failed(
                 f"{host.name} has not come back after {_BOOT_SECONDS / 60:.0f} minutes",

@@ -1,4 +1,4 @@
-"""The work of a migration: hashell takes the place of Corosync and Pacemaker on a machine, or they take its place."""
+"""Rolling migration: replace Corosync and Pacemaker with hashell on a node, or the reverse."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from hashell.deploy.migration.stacks import HASHELL, Stack, other_than
 
 
 class Exchange:
-    """Both read the same corosync.conf, key and CIB, so that nothing has to be converted."""
+    """A node operation that switches stacks. Both read the same corosync.conf, key and CIB, so nothing is converted."""
 
     def __init__(self, after: Stack) -> None:
         self._after, self._before = after, other_than(after)

@@ -1,4 +1,4 @@
-"""What there is on a machine that counts before its node is changed."""
+"""Host facts gathered for the checks that precede a migration or upgrade."""
 
 from __future__ import annotations
 
@@ -30,24 +30,24 @@ _FEATURE_SET = re.compile(r"(?<= v)\d+(?:\.\d+)+")
 
 @dataclass(frozen=True)
 class Facts:
-    """One machine; releases are "" for what is not installed."""
+    """The installed software and state of one host. A version is "" if the program is not installed."""
 
     name: str
     services: Services = Services({})
     root: bool = True
-    hashell: str = ""  #: its release
+    hashell: str = ""  # version
     pacemaker: str = ""
-    feature_set: str = ""  #: of that Pacemaker
+    feature_set: str = ""  # of the installed Pacemaker
     corosync: str = ""
-    free: int = 0  #: MiB where the cluster writes
+    free: int = 0  # free MiB in the state and log directories
     conf: str = ""  #: the checksum of its corosync.conf
-    sbd: bool = False  #: it is started with the cluster
-    qdevice: bool = False  #: Corosync's client of a quorum device is there
-    lacks: frozenset[str] = frozenset()  #: files of agents that are not there
+    sbd: bool = False  # sbd.service is enabled
+    qdevice: bool = False  # corosync-qdevice is installed
+    lacks: frozenset[str] = frozenset()  # required files that are missing
 
     @property
     def releases(self) -> list[tuple[str, str]]:
-        """Each program and its release."""
+        """The (program, version) pairs."""
         return [("hashell", self.hashell), ("Pacemaker", self.pacemaker), ("Corosync", self.corosync)]
 
 
@@ -70,7 +70,7 @@ def _file_test(paths: Sequence[str]) -> str:
 
 
 def read(name: str, said: str, services: Services) -> Facts:
-    """What a machine has said, as data."""
+    """Parse the output of the inspection script."""
     lines = [line.partition(" ") for line in said.splitlines()]
     facts = {word: rest.strip() for word, _, rest in lines}
 

@@ -1,7 +1,6 @@
-"""The work of an upgrade: another release of hashell is installed where the one before it is.
+"""Rolling upgrade: install a hashell wheel over the current pip installation.
 
-Whether a node has it is seen by its files, not by its version: a checkout may have changed since the release that it
-names.
+Installations are compared by file checksums, because a checkout can change without a new version number.
 """
 
 from __future__ import annotations
@@ -23,19 +22,19 @@ from hashell.stack.interpreter import python_command
 
 _SECONDS = 600.0
 FILES = "find hashell -name '*.py' | LC_ALL=C sort | xargs sha256sum"
-#: The interpreter that hashelld is run by, and the folder in which it finds our package.
+# Finds hashelld's Python interpreter and the directory that contains the hashell package.
 _FIND = """\
 python=$(sed -n '1s/^#!\\([^ ]*\\).*/\\1/p' "$(readlink -f "$(command -v hashelld)")" 2>/dev/null)
 case "$python" in */python*) ;; *) exit 9;; esac
 site=$("$python" -P -c 'import hashell, os; print(os.path.dirname(os.path.dirname(hashell.__file__)))') || exit 9
 cd "$site" || exit 9
 """
-#: Where packages of the system have that folder: pip must not write there.
+# pip must not write to a directory owned by system packages.
 _NOT_PACKAGED = 'case "$site" in /usr/lib*) exit 9;; esac\n'
 
 
 def digest_of(wheel: Path) -> str:
-    """The checksum of the program's files in a wheel, as `FILES` of a machine has it. Raises HashellError."""
+    """Return the checksum of a wheel's Python files, comparable with `FILES` on a host. Raises HashellError."""
     try:
         with zipfile.ZipFile(wheel) as archive:
             names = sorted(name for name in archive.namelist() if name.startswith("hashell/") and name.endswith(".py"))
@@ -52,7 +51,7 @@ def digest_of(wheel: Path) -> str:
 
 
 def runs_installed(host: Host) -> bool:
-    """Whether the node was started after the files of the program came. Raises HashellError."""
+    """Return whether the node was started after the installed files last changed. Raises HashellError."""
     since = "systemctl show -p ActiveEnterTimestamp --value hashelld.service"
     newer = stacks.alone(host, f'{_FIND}find hashell -name "*.py" -newerct "$({since})" | head -n 1')
     if newer.returncode == 9:
@@ -65,7 +64,7 @@ def runs_installed(host: Host) -> bool:
 
 
 class Install:
-    """A wheel for every node; the files of the former release are kept until the next upgrade."""
+    """A node operation that installs a wheel. The previous release is backed up until the next upgrade."""
 
     def __init__(self, wheel: Path) -> None:
         self.what = f"{wheel.name} is installed"
@@ -77,14 +76,14 @@ class Install:
     before = after
 
     def is_done(self, host: Host) -> bool:
-        """The files are there, and the node was started after they came."""
+        """Return whether the wheel is installed and the node has been restarted since."""
         return self._is_installed(host) and runs_installed(host) and stacks.look(host).is_whole(HASHELL)
 
     def _is_installed(self, host: Host) -> bool:
         return stacks.alone(host, f"{_FIND}{FILES} | sha256sum").stdout.decode().split()[:1] == [self._digest]
 
     def prepare(self, host: Host, _tell: Tell) -> None:
-        """The wheel, and a copy of what is installed while that runs. pip says beforehand if something is missing."""
+        """Copy the wheel, back up the running installation, and check dependencies with a pip dry run."""
         path, kept = self._place(host), shlex.quote(str(self._kept(host)))
         host.write(path, self._wheel.read_bytes())
         self._must(
@@ -140,9 +139,9 @@ class Install:
 
 
 def _go_on_anew() -> None:
-    """Replace this program by that of the new release: parts of it that are not loaded yet would not fit together.
+    """Re-execute `cluster upgrade`, which resumes from the saved state.
 
-    The order on the disk says what is left to do.
+    Modules imported from now on would come from the new release and not match those already loaded.
     """
     signal.signal(signal.SIGTSTP, signal.SIG_DFL)
     sys.stdout.flush()

@@ -1,4 +1,4 @@
-"""Setting and ending what a migration marks in the CIB: standby of a node, and maintenance of the cluster."""
+"""Standby and maintenance mode during a rolling operation, marked in the CIB so that only its own are cleared."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from hashell.model.values import is_true
 
 
 def set_standby(cib: Cib, turn: Turn) -> None:
-    """Put a node in standby for its turn, unless an administrator did."""
+    """Put a node in standby while it is changed, unless an administrator already did."""
     if _is_free(cib.query.attributes(cib.node(turn.node), "instance_attributes").source("standby")):
         set_node_attribute(cib, turn.node, "standby", "on")
         _rename(
@@ -21,14 +21,14 @@ def set_standby(cib: Cib, turn: Turn) -> None:
 
 
 def set_maintenance(cib: Cib, turn: Turn) -> None:
-    """Have the cluster leave all resources alone, unless an administrator did."""
+    """Enable maintenance mode, unless an administrator already did."""
     if _is_free(cib.query.options().source("maintenance-mode")):
         set_option(cib, "maintenance-mode", "true")
         _rename(cib.query.options().source("maintenance-mode"), mark(cib.root, turn))
 
 
 def _is_free(pair: etree._Element | None) -> bool:
-    """Whether nobody else has set it. Who goes on with a turn marks it anew, maybe from another machine."""
+    """Return whether `pair` is unset, false, or set by a rolling operation, which any node may resume."""
     return pair is None or is_mark(pair.get("id", "")) or not is_true(pair.get("value"))
 
 
@@ -38,12 +38,12 @@ def _rename(pair: etree._Element | None, ident: str) -> None:
 
 
 def end_standby(cib: Cib, name: str) -> None:
-    """End the standby that a migration has set."""
+    """Clear a node's standby if a rolling operation set it."""
     _delete(cib.node(name))
 
 
 def end_maintenance(cib: Cib) -> None:
-    """End the maintenance that a migration has set."""
+    """Clear maintenance mode if a rolling operation set it."""
     options = cib.configuration.find("crm_config")
     if options is not None:
         _delete(options)

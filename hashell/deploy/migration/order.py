@@ -1,6 +1,6 @@
-"""What was ordered, on the disk of the machine where it was: whoever is called again after a kill goes on with it.
+"""The saved state of a rolling operation, kept on the initiating host so that an interrupted run can resume.
 
-It holds what was wanted and how things were before. How far the work has come is seen on the machines, not here.
+It records the request and the initial state. Progress is determined by inspecting the hosts.
 """
 
 from __future__ import annotations
@@ -23,21 +23,21 @@ from hashell.settings import NodeSettings
 
 @dataclass(frozen=True)
 class Order:
-    """Nodes that are to be changed one after the other."""
+    """A request to change nodes one at a time."""
 
-    work: str  #: the stack that is to run them, turns.INSTALL or turns.RUN
+    work: str  # the target stack, turns.INSTALL or turns.RUN
     nodes: Sequence[str] = ()
-    standby: bool = True  #: services leave a node before its turn
-    services: Sequence[str] = ()  #: what ran before the first turn
-    turn: str = ""  #: whose turn has begun
-    what: str = ""  #: the file that is installed, or the command; "" where the installed release is put into force
-    reboot: bool = False  #: each machine is started anew after the command
-    ident: str = ""  #: of this order among others with the same command
-    by: str = ""  #: the node on whose machine it was given
+    standby: bool = True  # move resources off each node first
+    services: Sequence[str] = ()  # resources that were active at the start
+    turn: str = ""  # the node being changed
+    what: str = ""  # the wheel or the command; "" to restart into the installed release
+    reboot: bool = False  # reboot each host after the command
+    ident: str = ""  # distinguishes runs of the same command
+    by: str = ""  # the initiating node
 
     @property
     def words(self) -> str:
-        """The command that goes on with it."""
+        """The hashell command that resumes the operation."""
         return turns.command(self.work)
 
 
@@ -46,7 +46,7 @@ def folder(settings: NodeSettings) -> Path:
 
 
 def read(settings: NodeSettings) -> Order | None:
-    """The order that is not finished; None if there is none."""
+    """Load the unfinished operation, or return None."""
     try:
         values = json.loads(_path(settings).read_text(encoding="utf-8"))
         return Order(**{one.name: values[one.name] for one in fields(Order) if one.name in values})
@@ -55,7 +55,7 @@ def read(settings: NodeSettings) -> Order | None:
 
 
 def write(settings: NodeSettings, order: Order) -> None:
-    """Raises HashellError."""
+    """Save the operation. Raises HashellError."""
     try:
         folder(settings).mkdir(mode=0o700, parents=True, exist_ok=True)
         write_atomically(_path(settings), json.dumps(asdict(order), indent=2), mode=0o600)
@@ -71,10 +71,7 @@ def end(settings: NodeSettings) -> None:
 
 @contextmanager
 def held(settings: NodeSettings) -> Iterator[None]:
-    """Only one works on an order at a time: whoever is called meanwhile would change it below the other's feet.
-
-    Raises HashellError.
-    """
+    """Hold the local lock that prevents concurrent rolling operations. Raises HashellError if it is taken."""
     path = folder(settings) / "lock"
     try:
         folder(settings).mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -96,7 +93,7 @@ def held(settings: NodeSettings) -> Iterator[None]:
 
 
 def save_cib(settings: NodeSettings, cib: etree._Element) -> Path:
-    """Keep the configuration as it is before the first turn. Raises HashellError."""
+    """Back up the CIB before the first node is changed, and return the path. Raises HashellError."""
     path = folder(settings) / "cib-before.xml"
     try:
         folder(settings).mkdir(mode=0o700, parents=True, exist_ok=True)

@@ -1,4 +1,4 @@
-"""Which release of hashell each machine has, and whether its node runs it: after an upgrade of some, not all do."""
+"""Detection of partial upgrades: each host's installed hashell version, and whether its node is running it."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _RELEASE = re.compile(r"\d+(?:\.\d+)+")
 
 @dataclass(frozen=True)
 class Release:
-    """What is installed on a machine, "" for nothing; behind: its node was started before that came."""
+    """A host's installed hashell version ("" if none); `behind` if its node was started before the installation."""
 
     name: str
     installed: str
@@ -27,7 +27,7 @@ class Release:
 
 
 def look(hosts: Sequence[Host]) -> list[Release]:
-    """Of the machines that answer."""
+    """Return the installed version of each reachable host."""
     return [found for found in at_once(hosts, _look) if found is not None]
 
 
@@ -41,7 +41,7 @@ def _look(host: Host) -> Release | None:
 
 
 def _is_behind(host: Host) -> bool:
-    """False where it cannot be known."""
+    """Return whether the node needs a restart to run the installed version; False if unknown."""
     try:
         return stacks.look(host).stack is HASHELL and not runs_installed(host)
     except HashellError:
@@ -49,7 +49,7 @@ def _is_behind(host: Host) -> bool:
 
 
 def apart(machines: Sequence[Release]) -> Iterator[Warned]:
-    """What is to be done until all nodes run one release."""
+    """Yield warnings if the installed versions differ or a node is not running its installed version."""
     releases: dict[str, list[str]] = {}
     for one in machines:
         if one.installed:

@@ -1,4 +1,4 @@
-"""The work of a restart: a package has brought another release, and the node still runs the one before it."""
+"""Rolling restart of nodes that still run the old release after a package upgrade."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from hashell.deploy.migration.stacks import HASHELL, Stack
 
 
 class Restart:
-    """Nothing is changed but what runs: a node that fails to start is started once more, for there is no way back."""
+    """A node operation that only restarts the node. No rollback exists, so a failed start is retried once."""
 
     what = "the installed release takes over"
 
@@ -20,12 +20,12 @@ class Restart:
     before = after
 
     def is_done(self, host: Host) -> bool:
-        """Also where hashell is only a tool beside Pacemaker."""
+        """Return whether the node runs the installed release, or runs Pacemaker and so needs no restart."""
         stack = stacks.look(host).stack
         return stack is not None and (stack is not HASHELL or runs_installed(host))
 
     def prepare(self, host: Host, tell: Tell) -> None:
-        """Nothing is done before the node has stopped."""
+        """Do nothing; all work happens after the node has stopped."""
 
     def do(self, host: Host, _tell: Tell) -> None:
         stacks.stop(host)

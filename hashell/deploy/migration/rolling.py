@@ -1,4 +1,4 @@
-"""Node by node: the next turn begins only while all is well, and whoever was broken off goes on where the nodes are."""
+"""The main loop of a rolling operation: change one node at a time while the cluster is healthy, resumably."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ from hashell.model.turns import Turn
 def finish(
     tell: Tell, cluster: Watched, hosts: Sequence[Host], ordered: Order, work: Work, *, alone: bool = False
 ) -> None:
-    """Finish the turns in which somebody was killed, on whatever machine that was. Raises HashellError.
+    """Finish node changes that were interrupted, whichever host began them. Raises HashellError.
 
-    alone: the caller holds the lock on the list of nodes.
+    This must run first: the cluster is unhealthy without that node, which may be the local one.
 
-    That comes before everything else: without its node the cluster is not well, and it may be the one of this machine.
+    alone: the caller already holds the node list lock.
     """
     with _telling(tell, hosts, ordered), _lock(tell, hosts, alone):
         for host in hosts:
@@ -51,16 +51,16 @@ def _finish(tell: Tell, cluster: Watched, host: Host, hosts: Sequence[Host], ord
 
 
 def is_broken_off(cluster: Watched, ordered: Order) -> bool:
-    """Whether a turn has begun and not ended; it may be that somebody is at it on another machine."""
+    """Return whether a node change is unfinished. It may still be in progress from another host."""
     return bool(ordered.turn or cluster.ask(_marked))
 
 
 def carry_on(
     tell: Tell, cluster: Watched, hosts: Sequence[Host], ordered: Order, work: Work, *, alone: bool = False
 ) -> None:
-    """Give each node of the order its turn, unless it had it. Raises HashellError.
+    """Apply `work` to each requested node that still needs it. Raises HashellError.
 
-    hosts: all machines of the cluster; alone: as for `finish`.
+    hosts: all hosts of the cluster; alone: as for `finish`.
     """
     with _telling(tell, hosts, ordered), _lock(tell, hosts, alone):
         with _maintenance(tell, cluster, ordered):
@@ -73,7 +73,7 @@ def carry_on(
 
 @contextmanager
 def _telling(tell: Tell, hosts: Sequence[Host], ordered: Order) -> Iterator[None]:
-    """Whatever breaks the work off, it is said where the nodes are."""
+    """Report each node's state and how to resume if the block fails or is interrupted."""
     try:
         yield
     except (HashellError, KeyboardInterrupt):
@@ -82,7 +82,7 @@ def _telling(tell: Tell, hosts: Sequence[Host], ordered: Order) -> Iterator[None
 
 
 def _turn(tell: Tell, cluster: Watched, host: Host, hosts: Sequence[Host], ordered: Order, work: Work) -> None:
-    """Noted before anything is done to the node, and again when it is back."""
+    """Change one node, saving the state before and after so that the change can be resumed."""
     settings = own_of(hosts).settings
     order.write(settings, replace(ordered, turn=host.name))
     carry_out(plan(cluster, host, work, ordered), tell)
@@ -95,12 +95,12 @@ async def _marked(cluster: Cluster) -> list[str]:
 
 
 def rank(cluster: Watched, host: Host) -> tuple[int, bool]:
-    """The node with the fewest services comes first: so these move as seldom as possible."""
+    """Return a sort key that puts the node with the fewest resources first, to minimize moves."""
     return len(cluster.movable(host.name)), host.local
 
 
 def _waiting(cluster: Watched, hosts: Sequence[Host], ordered: Order, work: Work) -> Iterator[Host]:
-    """Those that had no turn yet."""
+    """Yield the hosts that still need the change, in `rank` order."""
     left = [host for host in hosts if host.name in ordered.nodes and not work.is_done(host)]
     while left:
         host = min(left, key=partial(rank, cluster))
@@ -110,7 +110,7 @@ def _waiting(cluster: Watched, hosts: Sequence[Host], ordered: Order, work: Work
 
 @contextmanager
 def _maintenance(tell: Tell, cluster: Watched, ordered: Order) -> Iterator[None]:
-    """The cluster leaves all services alone meanwhile, if wanted. What somebody who was killed has left ends here."""
+    """Keep the cluster in maintenance mode during the block if requested, or clear it after an interrupted run."""
 
     def change(edit: Callable[[Cib], object]) -> None:
         cluster.settle()
@@ -134,7 +134,7 @@ async def _is_left_in_maintenance(cluster: Cluster) -> bool:
 
 
 def describe(hosts: Sequence[Host]) -> str:
-    """What runs on each machine by now."""
+    """Return a one-line summary of the stack running on each host."""
 
     def one(host: Host) -> str:
         with suppress(HashellError):

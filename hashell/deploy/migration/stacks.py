@@ -1,7 +1,7 @@
-"""The two stacks that can run a node, as services of its machine: which one runs, stopping it and starting it.
+"""Inspecting, stopping and starting a host's cluster stack (hashell or Pacemaker) through systemd.
 
-A command goes on when whoever gave it is killed, or is cut off. So the commands on one machine wait for each other, and
-whoever looks sees how the one before has ended.
+A remote command keeps running if its caller is killed or disconnected. Commands on a host are therefore serialized by a
+lock, so that each sees the final result of the previous one.
 """
 
 from __future__ import annotations
@@ -16,15 +16,15 @@ from hashell.deploy.machines.unit import GENERATOR, NODE_SECONDS
 from hashell.lightclass import dataclass, replace
 
 _LOCK = "/run/hashell-migration.lock"
-_OVER = ("", "inactive", "failed")  #: states of a unit of which no process is left
-_PATIENCE = 20.0  #: seconds for the way to a machine and back, besides the time that its command takes
+_OVER = ("", "inactive", "failed")  # unit states in which no process is left
+_PATIENCE = 20.0  # seconds allowed for the ssh round trip, in addition to the command's timeout
 
 
 @dataclass(frozen=True)
 class Stack:
-    """What runs a node: either hashell, or Corosync with Pacemaker."""
+    """A cluster stack: either hashell, or Corosync with Pacemaker."""
 
-    name: str  #: as it is typed
+    name: str  # as given on the command line
     title: str
     units: tuple[str, ...]  #: in the order in which they start
 
@@ -32,7 +32,7 @@ class Stack:
 HASHELL = Stack("hashell", "hashell", ("hashelld",))
 PACEMAKER = Stack("pacemaker", "Pacemaker", ("corosync", "pacemaker"))
 STACKS = {stack.name: stack for stack in (HASHELL, PACEMAKER)}
-#: What Corosync needs besides where a third machine votes. At boot it brings Corosync along; hashell needs neither.
+# Corosync's quorum device client. If enabled, it also starts Corosync at boot; hashell needs neither.
 QDEVICE = "corosync-qdevice"
 _UNITS = (*HASHELL.units, *PACEMAKER.units, QDEVICE)
 
@@ -43,26 +43,26 @@ def other_than(stack: Stack) -> Stack:
 
 @dataclass(frozen=True)
 class Services:
-    """What systemd says of the units of both stacks on one machine."""
+    """The systemd state of both stacks' units on one host."""
 
-    states: Mapping[str, str]  #: as systemd calls them
+    states: Mapping[str, str]  # ActiveState by unit
     at_boot: frozenset[str] = frozenset()
 
     @property
     def stack(self) -> Stack | None:
-        """The one that runs there, be it that it only begins, or is about to end."""
+        """The stack that is running, starting or stopping, if any."""
         return next((stack for stack in STACKS.values() if self._is_active(stack.units[-1])), None)
 
     @property
     def starting(self) -> Stack | None:
-        """The one that is started at boot."""
+        """The stack that is enabled at boot, if any."""
         return next((stack for stack in STACKS.values() if self.at_boot.issuperset(stack.units)), None)
 
     def _is_active(self, unit: str) -> bool:
         return self.states.get(unit, "") not in _OVER
 
     def is_whole(self, stack: Stack) -> bool:
-        """Whether that stack runs and is started at boot, and nothing of the other one."""
+        """Return whether `stack` is active and enabled, and no unit of the other stack is either."""
         others = (QDEVICE, *PACEMAKER.units) if stack is HASHELL else HASHELL.units
         return all(self._is_active(unit) for unit in stack.units) and not any(
             self._is_active(unit) or unit in self.at_boot for unit in others
@@ -70,7 +70,7 @@ class Services:
 
 
 def look(host: Host) -> Services:
-    """Raises HashellError when the machine is not reached, or has no systemd."""
+    """Query the state of the cluster units. Raises HashellError if the host is unreachable or has no systemd."""
     result = alone(host, f"systemctl show -p Id -p ActiveState -p UnitFileState -p SyslogIdentifier {' '.join(_UNITS)}")
     if result.returncode:
         raise failed(
@@ -80,7 +80,7 @@ def look(host: Host) -> Services:
 
 
 def read(said: str) -> Services:
-    """What systemctl says of several units, as data."""
+    """Parse the output of `systemctl show` for several units."""
     states, at_boot = {}, set()
     for block in said.split("\n\n"):
         values = dict(line.split("=", 1) for line in block.splitlines() if "=" in line)
@@ -93,26 +93,26 @@ def read(said: str) -> Services:
 
 
 def stop(host: Host) -> None:
-    """Return when no stack runs there any more. Raises HashellError."""
+    """Stop both stacks on `host` and wait for them. Raises HashellError."""
     _do(host, [_stopping(stack) for stack in STACKS.values()])
 
 
 def start(host: Host, stack: Stack) -> None:
-    """Return when it is started. Raises HashellError."""
+    """Start `stack` on `host` and wait for it. Raises HashellError."""
     _do(host, [_starting(host, stack)])
 
 
 def exchange(host: Host, stack: Stack) -> None:
-    """Stop what runs there, and have this stack run it, now and at boot. Raises HashellError.
+    """Stop the current stack, then enable and start `stack`. Raises HashellError.
 
-    It is one command, which goes on to its end without us: meanwhile the others have one vote less.
+    This is one remote command, so that it completes even if the caller dies while the cluster is one vote short.
     """
     _do(host, [*map(_stopping, STACKS.values()), _at_boot(host, stack), _starting(host, stack)])
 
 
 @dataclass(frozen=True)
 class _Part:
-    """A part of a command on a machine, and what is wrong when it fails."""
+    """A shell script fragment and the error message for its failure."""
 
     script: str
     problem: str
@@ -126,9 +126,9 @@ def _stopping(stack: Stack) -> _Part:
 
 
 def _at_boot(host: Host, stack: Stack) -> _Part:
-    """This stack is started at boot, and not the other one. Between the two the machine would start none.
+    """Return the script that disables the other stack and then enables `stack`, so that both are never enabled.
 
-    sbd is enabled again, for it is started with the units that there were when that was done.
+    sbd is re-enabled, because enabling links it only to the units that exist at the time.
     """
     others = f"{QDEVICE} {' '.join(PACEMAKER.units)}" if stack is HASHELL else " ".join(HASHELL.units)
     return _Part(
@@ -140,7 +140,7 @@ def _at_boot(host: Host, stack: Stack) -> _Part:
 
 
 def _starting(host: Host, stack: Stack) -> _Part:
-    """systemd may refuse a unit right after the end of another, and is asked again."""
+    """Return the script that starts `stack`. It retries, because systemd may refuse right after a unit stops."""
     units = _units(host, stack)
     return _Part(
         f"for pause in 1 2 0; do systemctl reset-failed {units} 2>/dev/null; systemctl start {units} 2>&1 && exit 0; "
@@ -150,7 +150,7 @@ def _starting(host: Host, stack: Stack) -> _Part:
 
 
 def _units(host: Host, stack: Stack) -> str:
-    """The units of a stack, for a shell there: with a quorum device Corosync needs one more."""
+    """Return a shell expression for the stack's units, including corosync-qdevice if one is configured."""
     if stack is HASHELL:
         return " ".join(stack.units)
     conf = shlex.quote(str(host.settings.corosync_conf))
@@ -162,7 +162,7 @@ _FIRST = 101
 
 
 def _do(host: Host, parts: Sequence[_Part]) -> None:
-    """One command of several parts; the first that fails ends it. Raises HashellError."""
+    """Run `parts` as one command that stops at the first failure. Raises HashellError."""
     script = "; ".join(f"( {part.script} ) || exit {code}" for code, part in enumerate(parts, _FIRST))
     result = alone(host, script)
     if result.returncode:
@@ -175,6 +175,6 @@ def _do(host: Host, parts: Sequence[_Part]) -> None:
 
 
 def alone(host: Host, command: str, seconds: float = NODE_SECONDS) -> subprocess.CompletedProcess[bytes]:
-    """Run a command when those before it have ended on that machine, their children included. Raises HashellError."""
+    """Run a command on `host` once earlier ones and their children have exited. Raises HashellError."""
     turn = f"flock -w {seconds:.0f} {_LOCK} sh -c {shlex.quote(command)}"
     return replace(host, seconds=2 * seconds + _PATIENCE).run(turn)

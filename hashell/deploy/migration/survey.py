@@ -1,6 +1,6 @@
-"""What speaks against a migration, and what would be otherwise after it: found before anything is done.
+"""Preflight checks for a migration: blockers, and differences in behaviour afterwards.
 
-An error keeps the migration from beginning; warnings and notes are for whoever decides.
+An error prevents the migration; warnings and notes only inform the user.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from hashell.stack.corosyncconf.text import CorosyncText
 from hashell.stack.stonithd.selffencing import AGENT as WATCHDOG_AGENT
 
 _LEAST_FREE = 100  #: MiB
-#: What only hashell obeys, among the options of the cluster and the meta attributes of resources.
+# Cluster properties and resource meta attributes that only hashell supports.
 _OURS = ("fencing-lease", "dc-preference")
 _OCF = PurePath("/usr/lib/ocf/resource.d")
 _INSTALL = (
@@ -39,9 +39,9 @@ _INSTALL = (
 
 
 def agent_files(cib: Cib, after: Stack) -> dict[str, list[str]]:
-    """The files that the agents of the configuration are, with the resources that need them.
+    """Map the path of each configured agent to the resources that use it.
 
-    Those that hashell brings along are left out when it is to run them.
+    Agents bundled with hashell are omitted when migrating to hashell.
     """
     found: dict[str, list[str]] = {}
     query = CibQuery(cib.root)
@@ -59,7 +59,7 @@ def required_files(cib: Cib, after: Stack) -> list[tuple[str, ...]]:
 
 
 def schema_file(cib: Cib) -> str:
-    """Where Pacemaker has the form in which the configuration is."""
+    """Return the path of Pacemaker's schema file for this CIB."""
     return f"/usr/share/pacemaker/{cib.schema}.rng"
 
 
@@ -93,7 +93,7 @@ def of_machines(machines: Sequence[Facts]) -> Iterator[Diagnostic]:
 
 
 def of_boot(machines: Sequence[Facts]) -> Iterator[Diagnostic]:
-    """A node that is stopped for its turn has to come back with what ran it: that is what is started at boot."""
+    """Yield an error for each node whose running stack is not enabled at boot, since the enabled one is restarted."""
     for one in machines:
         stack = one.services.stack
         if stack is not None and one.services.starting is not stack:
@@ -104,7 +104,7 @@ def of_boot(machines: Sequence[Facts]) -> Iterator[Diagnostic]:
 
 
 def of_quorum(conf: str) -> Iterator[Diagnostic]:
-    """Whether the other nodes can do without one."""
+    """Yield an error if the cluster cannot run resources with one node stopped."""
     text = CorosyncText(conf)
     count = len(text.names())
     if count == 1:
@@ -117,7 +117,7 @@ def of_quorum(conf: str) -> Iterator[Diagnostic]:
 
 
 def of_configuration(cib: Cib) -> Iterator[Diagnostic]:
-    """Fencing, and what the restart of a node ends."""
+    """Yield a warning if fencing is disabled, and an error for each standby that a restart would clear."""
     if not is_fencing_enabled(CibQuery(cib.root)):
         yield Warned(
             message="fencing is disabled: a node that is lost meanwhile can hold its services for ever",
@@ -132,11 +132,11 @@ def of_configuration(cib: Cib) -> Iterator[Diagnostic]:
             )
 
 
-# -- before another stack ----------------------------------------------------------------------------------------
+# -- before switching stacks -------------------------------------------------------------------------------------
 
 
 def of_exchange(cib: Cib, conf: str, machines: Sequence[Facts], after: Stack) -> Iterator[Diagnostic]:
-    """What the machines and the configuration lack for the other stack."""
+    """Yield the problems that the hosts and the configuration would have under the stack `after`."""
     for one in machines:
         yield from _of_machine(one, after)
         if one.services.stack is not None and one.services.starting is None:
@@ -194,7 +194,7 @@ def _of_machine(one: Facts, after: Stack) -> Iterator[Diagnostic]:
 
 
 def _of_ring(conf: str, machines: Sequence[Facts], after: Stack) -> Iterator[Diagnostic]:
-    """What corosync.conf says that the other ring does not take."""
+    """Yield the problems that corosync.conf would cause under the stack `after`."""
     text = CorosyncText(conf)
     if after is HASHELL:
         try:

@@ -1,7 +1,7 @@
-"""One node's turn: its services leave it, the node stops, it is changed, and it comes back.
+"""The plan for one node of a rolling operation: move resources away, stop, change and rejoin.
 
-Each step looks at the machine first and does what is left to do. So a turn that was broken off at any point is finished
-by the same steps, and one that fails is taken back by their opposites.
+Each step inspects the host and does only what remains, so the same steps finish an interrupted change. A failed change
+is rolled back.
 """
 
 from __future__ import annotations
@@ -20,31 +20,31 @@ from hashell.model.turns import Turn
 
 
 class Work(Protocol):
-    """What is done to a machine whose node stops for it."""
+    """The change that a rolling operation applies to each host while its node is stopped."""
 
-    what: str  #: in words
+    what: str  # description for the user
 
     def after(self, host: Host) -> Stack:
-        """What runs the node then."""
+        """Return the stack that runs the node after the change."""
 
     def before(self, host: Host) -> Stack:
-        """What runs it when that fails."""
+        """Return the stack that runs the node after a rollback."""
 
     def is_done(self, host: Host) -> bool:
-        """Whether the node runs as it is wanted. Raises HashellError."""
+        """Return whether the node is running with the change applied. Raises HashellError."""
 
     def prepare(self, host: Host, tell: Tell) -> None:
-        """What does no harm while the node still runs. Raises HashellError."""
+        """Do the preparation that is safe while the node is running. Raises HashellError."""
 
     def do(self, host: Host, tell: Tell) -> None:
-        """The node stops, is changed, and starts; be it for the second time. Raises HashellError."""
+        """Stop, change and start the node. Must be safe to repeat. Raises HashellError."""
 
     def undo(self, host: Host) -> None:
-        """The same backwards, whatever part of it was done. Raises HashellError."""
+        """Roll back a complete or partial `do`. Raises HashellError."""
 
 
 def plan(cluster: Watched, host: Host, work: Work, ordered: Order) -> Plan:
-    """The services leave first; or the cluster is in maintenance, and they go on."""
+    """Return the plan that changes one node, first moving its resources away unless maintenance mode is used."""
     name, standby = host.name, ordered.standby
     turn = Turn(name, ordered.work, ordered.by)
     come_back = partial(_come_back, cluster, name)
@@ -54,7 +54,7 @@ def plan(cluster: Watched, host: Host, work: Work, ordered: Order) -> Plan:
         partial(_change, cluster, host, work),
         partial(_change_back, cluster, host, work),
     )
-    # Somebody who was killed may have left it in standby, whatever is wanted now.
+    # An interrupted run may have left the node in standby, even if this run does not use standby.
     end = Step("services may run on it again" if standby else "", lambda _: come_back())
     return Plan(
         [], [leave, change, end] if standby else [change, end], f"{name}:", [Step("", partial(work.prepare, host))]
@@ -62,10 +62,7 @@ def plan(cluster: Watched, host: Host, work: Work, ordered: Order) -> Plan:
 
 
 def _leave(cluster: Watched, host: Host, work: Work, turn: Turn, tell: Tell) -> None:
-    """Nothing runs there any more that the cluster could move.
-
-    A node that is stopped has been left already, and one that is as it shall be need not be.
-    """
+    """Put the node in standby and wait for its resources to move, unless it is stopped or already changed."""
     if stacks.look(host).stack is None or work.is_done(host):
         return
     name = host.name
@@ -88,7 +85,7 @@ def _change(cluster: Watched, host: Host, work: Work, tell: Tell) -> None:
 
 
 def _change_back(cluster: Watched, host: Host, work: Work) -> None:
-    """A node that does not come back changed has to come back as it was. One that was not touched yet is left alone."""
+    """Roll back the change and wait for the node to rejoin, unless the node is still untouched."""
     if work.before(host) is not work.after(host) and stacks.look(host).is_whole(work.before(host)):
         return
     work.undo(host)

@@ -1,4 +1,4 @@
-"""The running cluster, as somebody sees it who must not go on while anything is wrong."""
+"""Waiting for cluster health, node membership and resource moves between the steps of a rolling operation."""
 
 from __future__ import annotations
 
@@ -15,34 +15,34 @@ from hashell.model.diagnostics import HashellError
 _WELL_SECONDS = 240.0
 _ONLINE_SECONDS = 240.0
 _POLL_SECONDS = 0.5
-#: After a change something is always about to happen; what lasts longer is told.
+# Brief problems are normal after a change; report only those that last longer than this.
 _SILENT_SECONDS = 5.0
-#: How long a cluster that has nothing to do may leave a service on a node in standby.
+# How long a resource may stay on a standby node while the cluster is idle.
 _LEAVE_SECONDS = 15.0
 _MEMBERS = ("online", "standby", "maintenance")
 
 
 class Watched(Running, Protocol):
-    """What a change node by node asks besides. Everything may raise HashellError."""
+    """The additional cluster queries that a rolling operation needs. Every method may raise HashellError."""
 
     def troubles(self) -> Sequence[str]:
-        """What is wrong by now, in words; nothing while all nodes are there and no service has failed."""
+        """Describe the current problems; empty if all nodes are online and no resource has failed."""
 
     def services(self) -> frozenset[str]:
-        """What the cluster runs anywhere; fencing devices are no services.
+        """Return the active resources, excluding fence devices.
 
-        What it does not manage is left out: if that ends, with its machine for one, nobody starts it again.
+        Unmanaged resources are excluded too, because the cluster would not restart them, for example after a reboot.
         """
 
     def movable(self, node: str) -> frozenset[str]:
-        """What of that runs on one node and would leave it in standby."""
+        """Return the resources on `node` that standby would move or stop."""
 
     def missing(self, names: Collection[str]) -> Sequence[str]:
-        """Those of these services that are to run, and do not."""
+        """Return the resources in `names` that should be running but are not."""
 
 
 def wait_well(tell: Tell, cluster: Watched, services: Collection[str]) -> None:
-    """Return when nothing is wrong, and these services run. Raises HashellError with what is still wrong."""
+    """Wait until the cluster is healthy and `services` are running. Raises HashellError on timeout."""
     began, told = time.monotonic(), list[str]()
     while True:
         left, waited = _left(cluster, services), time.monotonic() - began
@@ -61,7 +61,7 @@ def wait_well(tell: Tell, cluster: Watched, services: Collection[str]) -> None:
 
 
 def _left(cluster: Watched, services: Collection[str]) -> list[str]:
-    """What is wrong; a connection that has just broken is opened anew."""
+    """Return the remaining problems, reconnecting if the connection was lost."""
     try:
         cluster.settle()
         return [*cluster.troubles(), *(f"{name} does not run" for name in cluster.missing(services))]
@@ -70,7 +70,7 @@ def _left(cluster: Watched, services: Collection[str]) -> list[str]:
 
 
 def wait_online(cluster: Watched, name: str) -> None:
-    """Return when a node is a member again. Raises HashellError."""
+    """Wait until a node has rejoined the cluster. Raises HashellError."""
     deadline = time.monotonic() + _ONLINE_SECONDS
     while True:
         try:
@@ -90,7 +90,7 @@ def wait_online(cluster: Watched, name: str) -> None:
 
 
 def wait_left(cluster: Watched, name: str) -> None:
-    """Return when the services of a node in standby have left it. Raises HashellError for those that do not."""
+    """Wait until all resources have left a standby node. Raises HashellError if some stay."""
     idle_since = None
     while left := cluster.movable(name):
         settled = cluster.settle() is ExitCode.OK

@@ -1,1 +1,1 @@
-"""Machines outside the ring that run services of the cluster: remote nodes."""
+"""Setup of remote nodes: hosts that run resources without being Corosync members."""

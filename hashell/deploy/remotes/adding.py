@@ -1,6 +1,6 @@
-"""Adding a remote node: a machine outside the ring that runs services of the cluster.
+"""`cluster add-remote`: set up a host as a remote node.
 
-All is looked at before anything is written, and what is done already is left out: whoever repeats it goes on.
+All checks run before anything is written. Completed steps are skipped, so repeating the command resumes it.
 """
 
 from __future__ import annotations
@@ -43,12 +43,12 @@ class RemoteOptions:
     name: str = ""
     address: str = ""
     port: str = ""
-    terminal: bool = False  #: ssh may ask somebody for a password
+    terminal: bool = False  # ssh may prompt for a password
 
 
 @dataclass(frozen=True)
 class Adding:
-    """A machine, and the node that it becomes."""
+    """An inspected host and the remote node that it will become."""
 
     host: Host
     found: Machine
@@ -57,21 +57,21 @@ class Adding:
     port: str
     members: Sequence[Host]
     credentials: Credentials
-    known: bool  #: the cluster has its resource already
-    state: str  #: of the node by now
+    known: bool  # the connection resource already exists
+    state: str  # current node state
     fenced: fencing.Fenced
-    files: Mapping[Path, bytes | None] = field(repr=False)  #: what it has where the key or certificates go
+    files: Mapping[Path, bytes | None] = field(repr=False)  # current contents of the key or certificate files
 
     @property
     def settings(self) -> Settings:
-        """Those that it gets."""
+        """The daemon settings to write to the host."""
         wanted = self.credentials.settings(self.found)
         told = wanted.get(PORT) or DEFAULT_PORT
         return wanted if told == self.port else wanted.with_values({PORT: self.port})
 
     @property
     def is_equipped(self) -> bool:
-        """Whether the machine has all that it needs, and its daemon runs."""
+        """Whether the host has the right credentials and settings, and its daemon is running and enabled."""
         same = dict(self.credentials.files_of(self.found)) == dict(self.files)
         at_boot = self.found.at_boot or not self.found.systemd
         return same and self.settings == self.found.settings and self.found.running and at_boot
@@ -82,11 +82,11 @@ class Adding:
         return self.known and self.is_equipped and there and not self.credentials.lacking
 
 
-# -- looking -----------------------------------------------------------------------------------------------------
+# -- checks ------------------------------------------------------------------------------------------------------
 
 
 def look(tell: Tell, running: Running, members: Sequence[Host], options: RemoteOptions) -> Adding:
-    """Raises HashellError where the machine cannot be a remote node of this cluster."""
+    """Inspect the host and the cluster. Raises HashellError if the host cannot become a remote node."""
     host = other_host(options.host)
     config = configuration(running)
     sshkeys.ensure_login(tell, host, terminal=options.terminal)
@@ -124,7 +124,7 @@ def _check_no_member(config: Cib, host: Host, name: str) -> None:
 
 
 def _check_name(config: Cib, known: RemoteNode | None, name: str, address: str, port: str) -> None:
-    """Raise HashellError for a name or an address that something else has."""
+    """Raise HashellError if the name, or the address and port, are already in use."""
     if known is not None and known.kind is not NodeKind.REMOTE:
         raise failed(f"{name} is a {known.words} already", "take another name: -n NAME", reason="node-exists")
     if known is None and config.find(name) is not None:
@@ -147,18 +147,18 @@ def _check_name(config: Cib, known: RemoteNode | None, name: str, address: str, 
 
 
 def _address(name: str) -> str:
-    """The address under which this member knows a machine. Raises HashellError."""
+    """Resolve a host name. Raises HashellError."""
     found = resolved(name)
     if not found:
         raise failed(f"{name} has no address that this machine knows", "name it: -i ADDRESS", reason="no-address")
     return found
 
 
-# -- doing -------------------------------------------------------------------------------------------------------
+# -- setup -------------------------------------------------------------------------------------------------------
 
 
 def plan(running: Running, adding: Adding) -> Plan:
-    """What is done on the members and on the machine."""
+    """Return the plan that adds the remote node."""
     host, name, given = adding.host, adding.name, adding.credentials
     cib = configuration(running).root
     secrets = [secret for secret in required_secrets(cib) if can_run_remotely(cib, secret)]
@@ -225,7 +225,7 @@ def _equip(adding: Adding, tell: Tell) -> None:
 
 
 def _strip(adding: Adding) -> None:
-    """Make the machine what it was."""
+    """Restore the host's previous credentials, settings and service state."""
     credentials.put_back(adding.host, adding.files)
     if adding.settings != adding.found.settings:
         adding.host.write(machine.locate_settings(adding.host), encode_text(adding.found.settings.text))

@@ -1,4 +1,4 @@
-"""The resource that connects the cluster to a remote node: defined, waited for, and taken out with its node."""
+"""The ocf:pacemaker:remote connection resource of a remote node: defining, awaiting and deleting it."""
 
 from __future__ import annotations
 
@@ -22,18 +22,18 @@ from hashell.model.values import integer_of
 
 _ONLINE_SECONDS = 90.0
 _POLL_SECONDS = 0.5
-#: What the agent advises. A node that was lost is tried again a minute after that, when it has been fenced.
+# The agent's recommended values. A lost node is reconnected one minute after it has been fenced.
 _OPERATIONS = "reconnect_interval=60s op monitor interval=10s timeout=30s op start interval=0s timeout=60s"
 
 
 def statement(name: str, address: str, port: str) -> str:
-    """Its definition in the configure language."""
+    """Return the crm statement that defines the connection resource."""
     given = f"server={address}" + (f" port={port}" if port != DEFAULT_PORT else "")
     return f"primitive {name} ocf:pacemaker:remote params {given} {_OPERATIONS} op stop interval=0s timeout=60s"
 
 
 def wait_online(running: Running, name: str) -> None:
-    """Raises HashellError, with what the cluster says, when the node does not come."""
+    """Wait for a remote node to come online. Raises HashellError with the cluster's failure reason."""
     deadline = time.monotonic() + _ONLINE_SECONDS
     running.settle()
     while (state := running.node_state(name)) not in ("online", "standby", "maintenance"):
@@ -55,7 +55,7 @@ def _fault_of(name: str) -> Callable[[Cluster], Coroutine[Any, Any, str]]:
 
 
 def fault(cib: etree._Element, name: str) -> str:
-    """Why the last try to connect failed, "" if none did."""
+    """Return the reason for the last connection failure, or ""."""
     tries = [
         entry
         for resource in cib.iterfind("status/node_state/lrm/lrm_resources/lrm_resource")
@@ -68,9 +68,9 @@ def fault(cib: etree._Element, name: str) -> str:
 
 
 def stop(running: Running, name: str, *, came: bool = True) -> None:
-    """Have its services stopped or moved away, and the connection closed. Raises HashellError.
+    """Stop the connection resource, which first moves or stops the node's resources. Raises HashellError.
 
-    came: it may have been there. Otherwise nothing can run on it, although the cluster does not know that.
+    came: the node may have been online. If it never was, UNCLEAN is acceptable, because nothing can be running on it.
     """
     running.ask(lambda cluster: cluster.change(lambda cib: set_target_role(cib, name, "Stopped")))
     running.settle()
@@ -84,7 +84,7 @@ def start(running: Running, name: str) -> None:
 
 
 def delete_all(running: Running, name: str) -> list[str]:
-    """Forget a node whose connection is closed, and what is only about it; the names of that. Raises HashellError."""
+    """Delete a disconnected remote node and return the IDs of the objects deleted with it. Raises HashellError."""
     gone: list[str] = []
 
     def edit(cib: Cib) -> None:
@@ -99,6 +99,6 @@ def delete_all(running: Running, name: str) -> list[str]:
 
 
 def take_back(running: Running, name: str) -> None:
-    """Forget a node that was only just defined. Raises HashellError."""
+    """Roll back the definition of a remote node that was just added. Raises HashellError."""
     stop(running, name, came=False)
     delete_all(running, name)

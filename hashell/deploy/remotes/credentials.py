@@ -1,4 +1,4 @@
-"""What members and remote nodes prove themselves with to each other: a key that all have, or certificates."""
+"""Credentials between cluster nodes and remote nodes: a pre-shared key or X.509 certificates."""
 
 from __future__ import annotations
 
@@ -15,27 +15,27 @@ from hashell.lightclass import dataclass, field
 from hashell.model.decoding import decode_text
 from hashell.stack.wire.remote.credentials import CERTIFICATES, DEFAULT_KEY, KEY
 
-#: As many bytes as Pacemaker's manual takes.
+# The key size used in Pacemaker's manual.
 _KEY_BYTES = 4096
 
 
 @dataclass(frozen=True)
 class Credentials:
-    """Those of a cluster. The key and the certificates are files, here with their contents."""
+    """A cluster's key or certificate files for remote nodes, with their contents."""
 
     files: Mapping[Path, bytes] = field(repr=False)
-    certificates: Mapping[str, str]  #: the variables that name them; none when a key is shared
+    certificates: Mapping[str, str]  # the PCMK_* variables with their paths; empty with a pre-shared key
     lacking: Sequence[Host] = ()  #: members that do not have the key yet
-    new: bool = False  #: none of them has one
+    new: bool = False  # the key was just generated
 
     def settings(self, machine: Machine) -> Settings:
-        """The settings of a remote node that go with them: one with certificates of its own keeps these."""
+        """Return a remote node's settings adapted to these credentials. It keeps its own certificates, if any."""
         if self.certificates and machine.settings.certificates:
             return machine.settings
         return machine.settings.with_values({name: self.certificates.get(name, "") for name in CERTIFICATES})
 
     def files_of(self, machine: Machine) -> Mapping[Path, bytes]:
-        """The files that a remote node needs, by where it looks for them."""
+        """Return the files that a remote node needs, keyed by their path on that node."""
         if self.certificates:
             return {} if machine.settings.certificates else self.files
         (key,) = self.files.values()
@@ -43,7 +43,7 @@ class Credentials:
 
 
 def of_cluster(members: Sequence[Host]) -> Credentials:
-    """Those that its members have, a new key if they have none. Raises HashellError when they differ."""
+    """Read the cluster nodes' credentials, generating a key if there is none. Raises HashellError if keys differ."""
     local = own_of(members)
     settings = Settings(decode_text(local.read_optional(locate_settings(local)) or b""))
     if paths := settings.certificates:
@@ -72,7 +72,7 @@ def give(host: Host, files: Mapping[Path, bytes]) -> None:
 
 
 def put_back(host: Host, before: Mapping[Path, bytes | None]) -> None:
-    """Make files what they were, or delete those that were not there. Raises HashellError."""
+    """Restore the files in `before`, deleting those that did not exist. Raises HashellError."""
     give(host, {path: data for path, data in before.items() if data is not None})
     gone = [shlex.quote(str(path)) for path, data in before.items() if data is None]
     if gone:

@@ -1,4 +1,4 @@
-"""Whether a remote node can be fenced: without that, its services wait for somebody when it is lost."""
+"""The check whether a remote node can be fenced. If not, recovering its resources needs manual confirmation."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from hashell.model.query.fencing import find_fence_devices, is_fencing_enabled
 
 @dataclass(frozen=True)
 class Fenced:
-    """What the configuration says of it, in words."""
+    """Whether and how a remote node can be fenced, as a message for the user."""
 
     text: str
     sure: bool = True

@@ -1,4 +1,4 @@
-"""A machine that is a remote node, or is to be one: its daemon, whether somebody uses the port, and its service."""
+"""The host of a remote node: inspecting its daemon and ports, and controlling its service."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from hashell.lightclass import dataclass
 from hashell.model.decoding import decode_text
 from hashell.stack.envfiles import find_settings
 
-#: What the units of the two daemons are called, by the names of the programs: ours first.
+# systemd unit by program name, hashell's first.
 SERVICES = {"hashell-remoted": "hashell-remoted", "pacemaker-remoted": "pacemaker_remote"}
 _LISTENS, _CONNECTED = "0A", "01"
 _LOOK = f"""\
@@ -36,17 +36,17 @@ true"""
 
 @dataclass(frozen=True)
 class Machine:
-    """What there is on a machine."""
+    """The remote daemon, TCP ports and settings found on a host."""
 
-    name: str  #: as it calls itself
-    program: str  #: its daemon for remote nodes, "" when it has none
+    name: str  # short host name
+    program: str  # the installed remote daemon, or ""
     path: str = ""
-    running: bool = False  #: that daemon
+    running: bool = False  # the daemon is running
     at_boot: bool = False
     systemd: bool = False
     gnutls: bool = False
-    listening: frozenset[str] = frozenset()  #: ports on which somebody listens
-    connected: frozenset[str] = frozenset()  #: own ports of connections that are open
+    listening: frozenset[str] = frozenset()  # listening TCP ports
+    connected: frozenset[str] = frozenset()  # local ports of established connections
     settings: Settings = Settings("")
 
     @property
@@ -64,19 +64,19 @@ def locate_settings(host: Host) -> Path:
 
 
 def look(host: Host) -> Machine:
-    """Raises HashellError when it is not reached."""
+    """Inspect a host. Raises HashellError if it is unreachable."""
     said = [line.split(" ") for line in host.run(_LOOK).stdout.decode("utf-8", "replace").splitlines()]
     text = decode_text(host.read_optional(locate_settings(host)) or b"")
     return read(said, text)
 
 
 def read(said: list[list[str]], settings: str) -> Machine:
-    """What the machine has said, as data."""
+    """Parse the output of the inspection script."""
     facts = {words[0]: words[1] for words in said if len(words) == 2}
     running = [words[1] for words in said if words[0] == "runs"]
     enabled = [words[1] for words in said if words[0] == "enabled"]
     there = [name for name in SERVICES if name in facts]
-    # The one that is used already; Debian starts its own as soon as it is installed.
+    # Prefer the running daemon; Debian starts pacemaker-remoted as soon as it is installed.
     program = next((name for name in there if name in running), there[0] if there else "")
     sockets = [(int(words[1], 16), words[2]) for words in said if words[0] == "socket" and _is_port(words[1])]
     return Machine(
@@ -98,7 +98,7 @@ def _is_port(word: str) -> bool:
 
 
 def check(machine: Machine, host: Host, port: str, *, connected_to_us: bool) -> None:
-    """Raise HashellError for a machine that cannot be a remote node of this cluster."""
+    """Raise HashellError if the host cannot be a remote node of this cluster."""
     name = host.name
     if not machine.program:
         raise failed(
@@ -126,11 +126,11 @@ def check(machine: Machine, host: Host, port: str, *, connected_to_us: bool) -> 
         )
 
 
-# -- its service -------------------------------------------------------------------------------------------------
+# -- service control ---------------------------------------------------------------------------------------------
 
 
 def start(host: Host, machine: Machine) -> None:
-    """Have the daemon run with its present settings and key, now and after each boot. Raises HashellError."""
+    """Enable and restart the remote daemon, so that it reads its settings and key. Raises HashellError."""
     if machine.systemd:
         if machine.ours:
             write_unit(host, f"{machine.service}.service", machine.path)
@@ -142,7 +142,7 @@ def start(host: Host, machine: Machine) -> None:
 
 
 def stop(host: Host, machine: Machine) -> None:
-    """End the daemon, now and after each boot. Raises HashellError."""
+    """Stop and disable the remote daemon. Raises HashellError."""
     if machine.systemd:
         _systemctl(host, f"disable --quiet --now {machine.service}")
     else:
@@ -150,7 +150,7 @@ def stop(host: Host, machine: Machine) -> None:
 
 
 def put_back(host: Host, machine: Machine) -> None:
-    """Have the service as it was when `machine` was looked at. Raises HashellError."""
+    """Restore the service to the state recorded in `machine`. Raises HashellError."""
     if not machine.running:
         stop(host, machine)
     if machine.systemd and machine.at_boot != machine.running:
@@ -160,7 +160,7 @@ def put_back(host: Host, machine: Machine) -> None:
 
 
 def _end(host: Host, machine: Machine) -> None:
-    """Without systemd the daemon is found by its name; it ends at once when no cluster is connected."""
+    """Terminate the daemon by name, for hosts without systemd. It exits at once if no cluster is connected."""
     name = machine.program[:15]
     host.run(f"pkill -x {name}; for i in $(seq 100); do pgrep -x {name} >/dev/null || break; sleep 0.1; done")
 

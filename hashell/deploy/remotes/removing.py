@@ -1,4 +1,4 @@
-"""Taking a remote node out of the cluster: its services leave it in order, then nothing of it is left."""
+"""`cluster remove-remote`: move resources off a remote node, then delete its configuration and key."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from hashell.stack.wire.remote.credentials import DEFAULT_KEY, KEY
 
 
 def find(running: Running, name: str) -> RemoteNode:
-    """The remote node of that name, or on the machine of that name. Raises HashellError for what is none."""
+    """Find a remote node by node name or host name. Raises HashellError if there is none."""
     config = configuration(running)
     node = config.remote_node(name)
     if node is None and name not in config.member_names() and (address := resolved(name)):
@@ -43,12 +43,12 @@ def find(running: Running, name: str) -> RemoteNode:
 
 
 def host_of(node: RemoteNode) -> Host:
-    """Its machine: by the name of the node if that leads there, since ssh may not know the address."""
+    """Return the host of a remote node, by node name if that resolves to it, since ssh may know only the name."""
     return other_host(node.name if resolved(node.name) == resolved(node.address) else node.address)
 
 
 def reach(node: RemoteNode, host: Host, *, force: bool) -> Machine | None:
-    """What there is on its machine; with `force` None when it is not reached. Raises HashellError."""
+    """Inspect the node's host. If it is unreachable, return None with `force` and raise HashellError otherwise."""
     try:
         return machine.look(host)
     except HashellError as error:
@@ -62,10 +62,9 @@ def reach(node: RemoteNode, host: Host, *, force: bool) -> Machine | None:
 
 
 def check_absent(running: Running, node: RemoteNode, services: Sequence[str]) -> None:
-    """Raise HashellError for a machine that may go on running services while they are started elsewhere.
+    """Raise HashellError if `services` could stay active on a remote node that is unreachable over ssh.
 
-    It is not reached over ssh. The cluster stops them if it is still connected, and makes sure of it if it can have the
-    machine fenced.
+    Removal is safe if the cluster can still connect to stop them, or can fence the node.
     """
     if not services or (node.port.isdigit() and is_served(node.address, int(node.port))):
         return
@@ -79,7 +78,7 @@ def check_absent(running: Running, node: RemoteNode, services: Sequence[str]) ->
 
 
 def plan(running: Running, node: RemoteNode, host: Host, found: Machine | None, services: Sequence[str] = ()) -> Plan:
-    """found: what there is on the machine, None for one that is not reached. services: those that run there."""
+    """Return the plan that removes a remote node running `services`. `found` is None if its host is unreachable."""
     name = node.name
     named = f": {' '.join(services)}" if services else ""
     stop = Step(

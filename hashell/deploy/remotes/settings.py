@@ -1,4 +1,4 @@
-"""The settings of Pacemaker's daemons, which ours read as well: the PCMK_* variables (pure)."""
+"""Reading and editing the PCMK_* variables of Pacemaker's settings file, which hashell also uses. No I/O."""
 
 from __future__ import annotations
 
@@ -15,26 +15,26 @@ _LINE = re.compile(r"(?m)^[ \t]*(?:export[ \t]+)?(PCMK_\w+)=(.*)$")
 
 @dataclass(frozen=True)
 class Settings:
-    """The text of the file."""
+    """The text of a Pacemaker settings file."""
 
     text: str
 
     def get(self, name: str) -> str:
-        """The value of a variable, "" when it is not set; the last one counts."""
+        """Return the last value assigned to a variable, or ""."""
         found = [value for key, value in _LINE.findall(self.text) if key == name]
         try:
             return "".join(shlex.split(found[-1], comments=True)[:1]) if found else ""
-        except ValueError:  # a quotation mark is open
+        except ValueError:  # unbalanced quote
             return ""
 
     @property
     def certificates(self) -> tuple[str, ...]:
-        """The files of the authority, the certificate and its key; none when keys are shared instead."""
+        """The paths of the CA, certificate and private key; empty unless all three are set."""
         files = tuple(map(self.get, CERTIFICATES))
         return files if all(files) else ()
 
     def with_values(self, values: Mapping[str, str]) -> Settings:
-        """The same with other values; all else stays as it is. An empty value takes the variable out."""
+        """Return a copy with `values` set and other lines unchanged. An empty value removes the variable."""
         lines = [line for line in self.text.splitlines(keepends=True) if _name(line) not in values]
         if lines and lines[-1][-1] != "\n":
             lines[-1] += "\n"

@@ -1,1 +1,1 @@
-"""The ring of a cluster as it is set up: corosync.conf on all nodes, its links, its quorum device."""
+"""Cluster-wide management of corosync.conf, including links and the quorum device."""

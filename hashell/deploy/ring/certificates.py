@@ -1,4 +1,4 @@
-"""Certificates of a quorum device: signed by the quorum server through ssh, given to the nodes."""
+"""Quorum device certificates: signed on the quorum server over ssh and distributed to the nodes."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ _WITHOUT = "--qdevice-tls off does without certificates"
 
 
 def issue(server: Host, cluster: str) -> bytes:
-    """A new key with the server's signature, in the file that the original's tools make for all nodes.
+    """Generate a key, have the server sign it, and return a PKCS#12 bundle like that of Corosync's tools.
 
-    Raises HashellError when the server is not reached or has no authority.
+    Raises HashellError if the server is unreachable or has no certificate authority.
     """
-    # Loading these takes longer than most commands, and few make a certificate.
+    # Imported lazily: loading these takes longer than most commands.
     from cryptography import x509
     from cryptography.hazmat.primitives import hashes
     from cryptography.hazmat.primitives.asymmetric import rsa
@@ -57,7 +57,7 @@ def issue(server: Host, cluster: str) -> bytes:
 
 
 def _pem(text: bytes) -> bytes:
-    """The server's file begins with a description of the certificate."""
+    """Strip the textual description that precedes the PEM block."""
     return text[max(0, text.find(b"-----BEGIN")) :]
 
 
@@ -79,12 +79,12 @@ def _signed(server: Host, cluster: str, request: bytes) -> bytes:
 
 
 def give(hosts: Sequence[Host], bundle: bytes) -> None:
-    """Raises HashellError."""
+    """Write the certificate bundle to every host. Raises HashellError."""
     for host in hosts:
         host.write(BUNDLE_PATH, bundle, 0o600)
 
 
 def take_over(contact: Host, own: Host) -> None:
-    """The certificates of the cluster that this machine joins, where it has some. Raises HashellError."""
+    """Copy the certificate bundle, if any, from `contact` to the joining host. Raises HashellError."""
     if contact.run(f"test -e {shlex.quote(str(BUNDLE_PATH))}").returncode == 0:
         own.write(BUNDLE_PATH, contact.read(BUNDLE_PATH), 0o600)

@@ -1,6 +1,6 @@
-"""Whether a ring can run with a corosync.conf: checked by the ring's own reader, and on the machines it names.
+"""Validation of a corosync.conf, with the membership daemon's parser and against the hosts that it names.
 
-What is refused here would stop every node at its next start, after the file has been given to all of them.
+Once distributed, a file that fails these checks would prevent every node from starting.
 """
 
 from __future__ import annotations
@@ -26,21 +26,21 @@ from hashell.stack.membership.transport.knet.fromconf import check_knet
 from hashell.stack.supervisor.prepare import foreign_ring
 
 _NO_KEY = "no key"
-#: What a machine is asked: its addresses as the kernel has them, and the checksum of its key.
+# Prints a host's IPv4 addresses, IPv6 addresses and authkey checksum.
 _ASK = (
     "cat /proc/net/fib_trie; echo; cat /proc/net/if_inet6 2>/dev/null; echo; sha256sum < {key} 2>/dev/null || echo {no}"
 )
 
 
 def runs_bundled(settings: NodeSettings) -> bool:
-    """Whether the ring of this machine is our own rather than a Corosync."""
+    """Return whether this host uses hashell's membership daemon rather than Corosync."""
     return settings.embedded or not (foreign_ring(settings) or shutil.which("corosync"))
 
 
 def checked(text: str, where: str = "the new corosync.conf", *, bundled: bool = False) -> str:
-    """The text if the ring would take it on each of its nodes. Raises HashellError with every fault.
+    """Return `text` if it is a valid corosync.conf for all of its nodes. Raises HashellError with every error.
 
-    bundled: the ring is our own, which lacks some of what Corosync's can.
+    bundled: also reject Corosync features that hashell's membership daemon lacks.
     """
     conf = parse_conf(text, where)
     nodes = required_nodes(conf) if bundled else read_nodes(conf)
@@ -58,7 +58,7 @@ def checked(text: str, where: str = "the new corosync.conf", *, bundled: bool = 
 
 
 def doubts(text: str, before: str = "") -> list[Diagnostic]:
-    """What the ring would start with, but hardly as it is meant; none that were in the file `before` already."""
+    """Return warnings for unknown keys, short timeouts and duplicate addresses that were not in `before`."""
 
     def unread(conf: str) -> dict[str, UnknownKey]:
         return {w.key: w for w in parse_conf(conf, "corosync.conf").warnings if isinstance(w, UnknownKey)}
@@ -68,7 +68,7 @@ def doubts(text: str, before: str = "") -> list[Diagnostic]:
             parsed = parse_conf(conf, "corosync.conf")
             return {doubt.code: doubt for doubt in short_times(parsed, read_nodes(parsed))}
         except HashellError:
-            return {}  # that is no doubt but a fault, and has been told
+            return {}  # an error, which has already been reported
 
     shared = [
         address
@@ -86,10 +86,10 @@ def doubts(text: str, before: str = "") -> list[Diagnostic]:
 
 
 def check_machines(tell: Tell, text: str, hosts: Sequence[Host], known: Collection[tuple[str, str]] = ()) -> None:
-    """Compare the addresses and the key that a file needs with what the machines have.
+    """Check that `hosts` have the addresses and key that a corosync.conf needs. Raises HashellError.
 
-    hosts: those that are asked; whoever does not answer is told and left out. known: nodes and addresses that the ring
-    has already; such an address is missing while a card is down, and holds no other change up. Raises HashellError.
+    Unreachable hosts are skipped with a warning. `known` has the (node, address) pairs already in use. A missing one is
+    only a warning, so that a downed interface does not block unrelated changes.
     """
     conf = parse_conf(text, "the new corosync.conf")
     wanted = {node.label: node for node in read_nodes(conf)}
@@ -114,7 +114,7 @@ def check_machines(tell: Tell, text: str, hosts: Sequence[Host], known: Collecti
 
 
 def addresses_in(text: str) -> set[tuple[str, str]]:
-    """The nodes of a file with their addresses; none of one that cannot be read."""
+    """Return the (node, address) pairs of a corosync.conf; empty if it cannot be parsed."""
     try:
         return {(node.label, word) for node in read_nodes(parse_conf(text, "")) for word in node.addresses}
     except HashellError:
@@ -122,7 +122,7 @@ def addresses_in(text: str) -> set[tuple[str, str]]:
 
 
 def machines_of(text: str, known: Sequence[Host]) -> list[Host]:
-    """The machines that a file names: those known already, and new ones by their names."""
+    """Return a host for each node of a corosync.conf, reusing those in `known`."""
     by_name = {host.name: host for host in known}
     settings = known[0].settings
     return [
@@ -131,7 +131,7 @@ def machines_of(text: str, known: Sequence[Host]) -> list[Host]:
 
 
 def _ask(host: Host) -> tuple[str, str, str] | HashellError:
-    """Its IPv4 and IPv6 addresses as the kernel lists them, and the checksum of its key."""
+    """Return a host's kernel IPv4 and IPv6 address tables and authkey checksum, or the connection error."""
     command = _ASK.format(key=shlex.quote(str(host.settings.authkey)), no=shlex.quote(_NO_KEY))
     try:
         parts = host.run(command).stdout.decode("utf-8", "replace").split("\n\n")
@@ -142,7 +142,7 @@ def _ask(host: Host) -> tuple[str, str, str] | HashellError:
 
 
 def _of_trie(text: str) -> Iterator[ipaddress.IPv4Network]:
-    """Own addresses out of /proc/net/fib_trie: a line `|-- ADDRESS`, below it `/LENGTH host LOCAL`."""
+    """Parse local addresses from /proc/net/fib_trie: `|-- ADDRESS` followed by `/LENGTH host LOCAL`."""
     address = ""
     for line in text.splitlines():
         words = line.split()
@@ -153,7 +153,7 @@ def _of_trie(text: str) -> Iterator[ipaddress.IPv4Network]:
 
 
 def _of_table(text: str) -> Iterator[ipaddress.IPv6Network]:
-    """Own addresses out of /proc/net/if_inet6: thirty-two digits each."""
+    """Parse local addresses from /proc/net/if_inet6, where each is 32 hex digits."""
     for line in text.splitlines():
         digits = line.partition(" ")[0]
         if len(digits) == 32:
@@ -163,7 +163,7 @@ def _of_table(text: str) -> Iterator[ipaddress.IPv6Network]:
 def _missing(
     conf: Conf, node: ConfNode, own: list[ipaddress.IPv4Network | ipaddress.IPv6Network]
 ) -> Iterator[tuple[str, Diagnostic]]:
-    """The addresses of a node that its machine does not have, and what to say of each."""
+    """Yield each configured address that the node's host does not have, with its diagnostic."""
     for word in node.addresses:
         try:
             found = {
@@ -192,7 +192,7 @@ def _missing(
 
 
 def _keys(keys: dict[str, str], hosts: Sequence[Host]) -> Iterator[Diagnostic]:
-    """Machines without the key that the others have."""
+    """Yield errors for missing or differing authkeys."""
     place = hosts[0].settings.authkey if hosts else ""
     for name, key in keys.items():
         if key in ("", _NO_KEY):

@@ -1,4 +1,4 @@
-"""corosync.conf on the machines of a cluster: a change is checked first, and then made on all of them or on none."""
+"""Changes to corosync.conf: validated first, then written to all hosts or to none."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ from hashell.stack.corosyncconf.editor import CorosyncEditor
 from hashell.stack.corosyncconf.lines import decode_conf, is_portable
 from hashell.stack.corosyncconf.text import CorosyncText, cluster_in
 
-#: Has the ring of a machine read its file, be it ours or Corosync's.
+# Reloads corosync.conf under either hashell or Corosync.
 _RELOAD = "if command -v hashell >/dev/null; then hashell corosync reload; else corosync-cfgtool -R; fi"
 
 
 def check_writable(settings: NodeSettings) -> None:
-    """Raise HashellError for users who cannot write the files of the ring."""
+    """Raise HashellError if the user cannot write to the Corosync configuration directory."""
     folder = settings.corosync_conf.parent
     if not os.access(folder if folder.exists() else folder.parent, os.W_OK):
         raise failed(
@@ -41,15 +41,15 @@ def check_writable(settings: NodeSettings) -> None:
 
 
 def cluster_of(host: Host) -> CorosyncText | None:
-    """The cluster that a machine is in, by its file. Raises HashellError when it is not reached."""
+    """Return the host's corosync.conf if it defines a cluster. Raises HashellError if the host is unreachable."""
     said = host.run(f"cat -- {shlex.quote(str(host.settings.corosync_conf))}").stdout
     return cluster_in(decode_conf(said))
 
 
 def usable(tell: Tell, hosts: Sequence[Host], own: Host, text: str, where: str = "", before: str = "") -> str:
-    """The text if the ring can run with it on every machine that it names. Raises HashellError.
+    """Return `text` if it is a usable corosync.conf on every host that it names. Raises HashellError.
 
-    hosts: the cluster. before: the file that it replaces.
+    hosts: the cluster's hosts. before: the text being replaced.
     """
     old = set(before.split("\n"))
     new_lines = "\n".join("" if line in old else line for line in text.split("\n"))
@@ -61,12 +61,12 @@ def usable(tell: Tell, hosts: Sequence[Host], own: Host, text: str, where: str =
 
 
 def next_step(text: str, before: str) -> str:
-    """What puts a change of corosync.conf into force."""
+    """Return a hint on how to apply a corosync.conf change: reload or restart."""
     return restart_for(kept(before, text)) or "`corosync reload` puts it into force"
 
 
 def restart_for(waiting: Kept) -> str:
-    """How the ring takes what a reload does not change; '' for nothing."""
+    """Return a hint on the restart needed for settings that a reload does not apply, or ''."""
     if waiting.together:
         return (
             f"the ring takes {' and '.join(waiting.together)} only when it starts, and nodes that differ in it do not "
@@ -87,9 +87,9 @@ def plan_change(
     *,
     everywhere: bool = False,
 ) -> Plan:
-    """What `work` makes of the own file, on this machine. Raises HashellError where the ring could not run with it.
+    """Return the plan that edits the local corosync.conf with `work`. Raises HashellError if the result is invalid.
 
-    everywhere: all machines get it, and `endings` put it into force. Embedded nodes always get it.
+    everywhere: write it to all hosts, after which `endings` apply it. Embedded nodes always all get it.
     """
     for host in hosts if everywhere else []:
         host.run("true")
@@ -97,7 +97,7 @@ def plan_change(
     before = str(text)
     work(text)
     new = str(text)
-    # A change of all that was broken off may have got no further than this machine.
+    # An interrupted cluster-wide change may have reached only this host.
     if new == before and all(text_for(host.conf(), host, own) == new for host in (hosts if everywhere else [])):
         return Plan([], [], endings=[remark("corosync.conf says so already"), *endings])
     usable(tell, hosts, own, new, before=before)
@@ -118,12 +118,12 @@ def _difference(before: str, text: str) -> list[str]:
 def plan_links(
     tell: Tell, running: Running, hosts: Sequence[Host], own: Host, work: Callable[[CorosyncEditor], object]
 ) -> Plan:
-    """A change of the links on all machines, which a ring that runs takes at once. Raises HashellError."""
+    """Return the plan that changes links on all hosts and reloads a running cluster. Raises HashellError."""
     return plan_change(tell, hosts, own, work, [_reload(running)] if is_running(own.settings) else [], everywhere=True)
 
 
 def plan_name(tell: Tell, running: Running, hosts: Sequence[Host], own: Host, name: str) -> Plan:
-    """Another name for the cluster, in corosync.conf and as a property. Raises HashellError."""
+    """Return the plan that renames the cluster in corosync.conf and the CIB. Raises HashellError."""
     check_name(name)
     endings = [
         Step(
@@ -142,9 +142,9 @@ def _reload(running: Running) -> Step:
 
 
 def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Collection[str] = ()) -> None:
-    """Raise HashellError where the file of the node `origin` is of the past, by the files that it would replace.
+    """Raise HashellError if the corosync.conf from node `origin` is stale compared with those on `targets`.
 
-    leaving: nodes that it lacks on purpose.
+    leaving: nodes that it omits deliberately.
     """
     names = CorosyncText(text).names()
     others = [host for host in targets if host.name != origin and not host.settings.embedded]
@@ -169,20 +169,20 @@ def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Coll
 
 
 def check_one_cluster(hosts: Sequence[Host]) -> None:
-    """Raise HashellError unless all are reached, and the others agree with this machine on who is in their cluster."""
+    """Raise HashellError unless all hosts are reachable and agree with this host's node list."""
     own = own_of(hosts)
     check_current(own.conf(), own.name, hosts)
 
 
 def copying(text: str, own: Host, targets: Sequence[Host], *, force: bool = False) -> Plan:
-    """The file of a machine on others, on all of them or on none. Raises HashellError."""
+    """Return the plan that copies corosync.conf from `own` to all `targets` or none. Raises HashellError."""
     return Plan(targets if len(targets) > 1 else [], [writing(text, own, targets, force=force)])
 
 
 def writing(
     text: str, own: Host, targets: Sequence[Host], leaving: Collection[str] = (), *, force: bool = False
 ) -> Step:
-    """The step that gives machines the file of one of them. Raises HashellError for one of the past, unless forced."""
+    """Return the step that writes corosync.conf to `targets`. Raises HashellError if it is stale, unless forced."""
     if not force:
         check_current(text, own.name, targets, leaving)
 
@@ -197,7 +197,7 @@ def writing(
 
 
 def text_for(text: str, origin: Host, host: Host) -> str:
-    """The file of one machine for another: embedded nodes differ in their log file."""
+    """Adapt the corosync.conf of `origin` for `host`. Embedded nodes differ in their log directory."""
     if host.settings.embedded:
         return text.replace(str(origin.settings.log_dir), str(host.settings.log_dir))
     return text
@@ -215,9 +215,9 @@ def check_encoding(host: Host, data: bytes) -> None:
 
 
 def check_files(tell: Tell, hosts: Sequence[Host], known: Collection[tuple[str, str]] = ()) -> None:
-    """Raise HashellError when the ring could not start, or go on, with the files that nodes have now.
+    """Raise HashellError if any host's current corosync.conf would fail a start or reload.
 
-    known: nodes and addresses that a running ring goes on with, be they there or not.
+    known: (node, address) pairs already in use, which may be missing on their host.
     """
     for host in hosts:
         try:
@@ -232,7 +232,7 @@ def check_files(tell: Tell, hosts: Sequence[Host], known: Collection[tuple[str, 
 
 
 def reload(host: Host) -> None:
-    """Have the ring of a machine read its file again. Raises HashellError."""
+    """Reload corosync.conf on `host`. Raises HashellError."""
     result = host.run(_RELOAD)
     if result.returncode:
         raise failed(

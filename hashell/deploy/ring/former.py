@@ -1,4 +1,4 @@
-"""Whether this machine was taken out of its cluster while it was off: then it still has the files, and starts alone."""
+"""Detection of a node that was removed while it was down, and so starts alone with stale files."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from hashell.lightclass import replace
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.text import CorosyncText
 
-#: Seconds for the others to answer: mostly whoever is alone is cut off, and waits in vain.
+# Seconds to wait for the other nodes. Short, because a lone node usually cannot reach them.
 _PATIENCE = 3.0
 
 
 def removal(hosts: Sequence[Host]) -> Warned | None:
-    """What to say on a machine that the others have no more in their cluster; None where one has, or none answers."""
+    """Return a warning if the other nodes no longer list this one; None if one does or none responds."""
     own = next((host for host in hosts if host.local), None)
     if own is None or own.settings.embedded or os.geteuid():
         return None
@@ -34,7 +34,7 @@ def removal(hosts: Sequence[Host]) -> Warned | None:
 
 
 def removal_here(environ: dict[str, str]) -> Warned | None:
-    """The same for the cluster that `environ` leads to."""
+    """Return a warning if this node was removed from the cluster that `environ` selects."""
     try:
         return removal(all_hosts(environ))
     except HashellError:

@@ -1,4 +1,4 @@
-"""The quorum device of a cluster: added to corosync.conf on all nodes, and removed from it."""
+"""Adding and removing a cluster's quorum device."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _POLL_SECONDS = 0.25
 def add(
     tell: Tell, running: Running, hosts: Sequence[Host], net: Mapping[str, str], heuristics: Mapping[str, str]
 ) -> ExitCode:
-    """Give a cluster a device, with certificates by its server where it is to be spoken to over TLS."""
+    """Add a quorum device to the cluster, with certificates signed by its server unless TLS is off."""
     with locked(tell, _machines(hosts)):
         hosts = machines_of(own_of(hosts).conf(), hosts)  # others may have joined meanwhile
         carry_out(plan(hosts, lambda text: text.add_device(strip_login(net), heuristics), net), tell)
@@ -60,7 +60,10 @@ def _machines(hosts: Sequence[Host]) -> Sequence[Host]:
 
 
 def plan(hosts: Sequence[Host], work: Callable[[CorosyncEditor], None], net: Mapping[str, str] | None = None) -> Plan:
-    """The file that `work` makes, on all nodes. net: a new device's. Raises HashellError."""
+    """Return the plan that edits corosync.conf with `work` on all nodes. Raises HashellError.
+
+    net: the settings of a new device.
+    """
     text = CorosyncEditor(own_of(hosts).conf())
     work(text)
     new = checked(str(text), bundled=True)
@@ -71,7 +74,7 @@ def plan(hosts: Sequence[Host], work: Callable[[CorosyncEditor], None], net: Map
 
 
 def _put_into_force(tell: Tell, running: Running, hosts: Sequence[Host], done: str) -> ExitCode:
-    """The ring takes a device at its start, so it starts anew where no resource is interrupted by that."""
+    """Restart the cluster to apply a quorum device change, or only advise a restart if resources are running."""
     names = ", ".join(h.name for h in hosts)
     if not running.is_idle():
         note(tell, f"{done} on {names}; `cluster restart --all` puts it into force")
@@ -84,7 +87,7 @@ def _put_into_force(tell: Tell, running: Running, hosts: Sequence[Host], done: s
 
 
 def configured(hosts: Sequence[Host]) -> CorosyncText:
-    """The corosync.conf of this node, which has a quorum device. Raises HashellError for one without."""
+    """Return the local corosync.conf. Raises HashellError if it has no quorum device."""
     text = CorosyncText(own_of(hosts).conf())
     if not text.get("quorum.device.model"):
         raise failed(
@@ -96,7 +99,7 @@ def configured(hosts: Sequence[Host]) -> CorosyncText:
 
 
 def server_status(hosts: Sequence[Host]) -> str:
-    """What the device's server says of this cluster. Raises HashellError."""
+    """Return the quorum server's status report for this cluster. Raises HashellError."""
     text = configured(hosts)
     server = other_host(text.value("quorum.device.net.host"))
     result = server.run(f"corosync-qnetd-tool -lv -c {shlex.quote(text.cluster)}")
@@ -110,7 +113,7 @@ def server_status(hosts: Sequence[Host]) -> str:
 
 
 def certification(hosts: Sequence[Host], net: Mapping[str, str], cluster: str) -> Step:
-    """The step that has the server of a new device run, and sign a certificate for all nodes."""
+    """Return the step that starts the quorum server and has it sign the nodes' certificate."""
     server = other_host(net["host"], hosts[0].settings)
 
     def do(tell: Tell) -> None:
@@ -122,7 +125,7 @@ def certification(hosts: Sequence[Host], net: Mapping[str, str], cluster: str) -
 
 
 def _serve(tell: Tell, server: Host, port: int) -> None:
-    """Start corosync-qnetd where it does not run: a device without its server takes votes instead of giving one."""
+    """Start corosync-qnetd if needed. Without it, the device raises the expected votes but casts none."""
     if is_served(server.name, port):
         return
     result = server.run(f"systemctl enable --now {_SERVICE}")

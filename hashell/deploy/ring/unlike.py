@@ -1,6 +1,6 @@
-"""Whether all machines of a cluster have one corosync.conf: a change that was broken off leaves several.
+"""Detection of corosync.conf files that differ between nodes, for example after an interrupted change.
 
-Each node takes its own file at its next start, and may then be alone with it.
+Each node reads its own file at its next start, and may then be unable to join.
 """
 
 from __future__ import annotations
@@ -13,12 +13,12 @@ from hashell.deploy.ring.conffile import cluster_of
 from hashell.model.diagnostics import HashellError
 from hashell.stack.corosyncconf.text import CorosyncText
 
-#: What all nodes have to agree on, and the one key of it that is each node's own.
+# The sections that must match on all nodes, and the one key in them that may differ.
 _SHARED, _OWN = ("totem", "nodelist", "quorum"), "bindnetaddr"
 
 
 def unlike(hosts: Sequence[Host]) -> Warned | None:
-    """What to say where machines that answer have another one than this machine, else None. Raises HashellError."""
+    """Return a warning if a reachable host's corosync.conf differs from the local one. Raises HashellError."""
     own = _shared(CorosyncText(own_of(hosts).conf()))
     texts = zip(hosts, at_once(hosts, _cluster))
     others = [host.name for host, text in texts if text is not None and _shared(text) != own]
@@ -32,7 +32,7 @@ def unlike(hosts: Sequence[Host]) -> Warned | None:
 
 
 def _shared(text: CorosyncText) -> list[tuple[str, list[tuple[str, str]]]]:
-    """Sections and values that count, whatever their order."""
+    """Return the sections and values that must match, sorted for comparison."""
     return sorted(
         (section.path, sorted((key, value) for key, (value, _) in section.keys.items() if key != _OWN))
         for section in text.sections()

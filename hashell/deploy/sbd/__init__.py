@@ -1,1 +1,1 @@
-"""Fencing through shared disks by sbd: its settings, what it is on one machine, and setting it up on all."""
+"""Setup of SBD fencing with shared disks: settings, per-host operations and cluster-wide changes."""

@@ -1,7 +1,7 @@
-"""Applying a set-up of sbd: it starts anew with it on all nodes of a running cluster, or on none.
+"""Applying an SBD setup to a running cluster by restarting sbd on all nodes, with rollback.
 
-Meanwhile a node cannot be fenced through the disk, though the agent would report success. So the fencing devices that
-use it are held: who has to be fenced then waits, and nothing is started twice.
+While sbd is down, fence_sbd would report success without fencing. Its fence devices are therefore stopped during the
+change, so that fencing waits and no resource starts twice.
 """
 
 from __future__ import annotations
@@ -25,13 +25,13 @@ from hashell.stack.watchdog.variables import Variables
 
 
 def plan(running: Running, hosts: Sequence[Host], setup: Setup, *, crashdump: bool | None = None) -> Plan:
-    """Another set-up for a cluster that runs; `crashdump`: whether a node that is fenced dumps its memory, if told."""
+    """Return the plan that applies `setup`. `crashdump` enables or disables crash dumps; None leaves them."""
     endings = [Step("", lambda _: fencing.set_crashdump(running, wanted=bool(crashdump)))]
     return Plan([], [step(running, hosts, setup)], endings=[] if crashdump is None else endings)
 
 
 def plan_end(running: Running, hosts: Sequence[Host], devices: Sequence[str]) -> Plan:
-    """No fencing by disk any more; this cannot be taken back."""
+    """Return the irreversible plan that removes SBD fencing."""
     names = [host.name for host in hosts]
 
     def free(_tell: Tell) -> None:
@@ -55,13 +55,12 @@ def _uninstall(hosts: Sequence[Host]) -> None:
 
 
 def step(running: Running, hosts: Sequence[Host], setup: Setup) -> Step:
-    """The step that brings a set-up into force; it takes back by itself what it did when it fails."""
+    """Return the step that applies `setup` and rolls itself back on failure."""
     return Step(f"fence through {', '.join(setup.devices)}", lambda tell: _renew(tell, running, hosts, setup))
 
 
 def _renew(tell: Tell, running: Running, hosts: Sequence[Host], setup: Setup) -> None:
-    """Bring a set-up into force on all nodes, and the cluster's configuration with it. Raises HashellError with the
-    former state restored."""
+    """Apply `setup` on all nodes and in the CIB. Raises HashellError after restoring the previous state."""
     before = {host.name: machine.files_of(host) for host in hosts}
     saved = {path: machine.save(hosts[0], path) for path in setup.fresh}
     race = _race(hosts)
@@ -96,11 +95,11 @@ def _renew(tell: Tell, running: Running, hosts: Sequence[Host], setup: Setup) ->
 
 
 def _start_anew(hosts: Sequence[Host], setup: Setup, delay: int) -> None:
-    """Give all machines what they need, and have sbd start anew with it where a node runs."""
+    """Install the settings, initialize new disks, and restart sbd on the running nodes."""
     for host in hosts:
         if host.name in setup.drivers:
             machine.load_driver(host, setup.drivers[host.name])
-    # The delay is for a node that was fenced and comes back too soon; nobody waits for it now.
+    # The start delay is only for fenced nodes that reboot quickly, so skip it for this restart.
     at_once(hosts, lambda host: machine.install(host, delayed(setup, 0), delay))
     at_once(hosts, machine.stop)
     written = {path: machine.create(hosts[0], path, setup.timeouts) for path in setup.fresh}
@@ -110,7 +109,7 @@ def _start_anew(hosts: Sequence[Host], setup: Setup, delay: int) -> None:
 
 
 def _check_written(writer: Host, host: Host, written: Mapping[str, str]) -> None:
-    """Raise HashellError when a machine does not see the UUID that another has written, by disk."""
+    """Raise HashellError unless `host` sees the UUID that `writer` wrote to each disk."""
     for path, uuid in written.items():
         header = machine.look(host, path).header
         if header is None or header.uuid != uuid:
@@ -118,7 +117,7 @@ def _check_written(writer: Host, host: Host, written: Mapping[str, str]) -> None
 
 
 def delayed(setup: Setup, seconds: int) -> str:
-    """The settings with the delay before sbd starts, 0 for none, and the timeout as Pacemaker's own tools read it."""
+    """Return the settings text with a start delay (0 for none) and the watchdog timeout that Pacemaker reads."""
     variables = Variables(setup.settings)
     variables.set("SBD_DELAY_START", str(seconds) if seconds else "no")
     variables.set("SBD_WATCHDOG_TIMEOUT", str(setup.timeouts.watchdog))
@@ -128,7 +127,7 @@ def delayed(setup: Setup, seconds: int) -> str:
 def _take_back(
     tell: Tell, hosts: Sequence[Host], before: Mapping[str, machine.Files], saved: Mapping[str, bytes]
 ) -> list[str]:
-    """Make disks and machines what they were; the names of those where that failed."""
+    """Restore the disks and hosts, and return the names of the hosts where that failed."""
     broken: dict[str, None] = {}
 
     def on_each(work: Callable[[Host], object]) -> None:
@@ -157,19 +156,19 @@ def _take_back(
 
 
 def ring_seconds(host: Host) -> int:
-    """How long the ring of a machine takes to give up a node and make a new membership. Raises HashellError."""
+    """Return the token plus consensus timeout in seconds: the time to exclude a lost node. Raises HashellError."""
     text = host.conf()
     values = milliseconds(parse_conf(text, str(host.settings.corosync_conf)), len(CorosyncText(text).names()))
     return -(-(values["token"] + values["consensus"]) // 1000)
 
 
 def _race(hosts: Sequence[Host]) -> int:
-    """Seconds by which one of two nodes may be late, where nobody else says which of them goes on."""
+    """Return the maximum random fencing delay in seconds; nonzero only for two nodes without a quorum device."""
     return RACE_SECONDS if len(hosts) == 2 and not has_quorum_device(hosts[0]) else 0
 
 
 def install_joining(here: Host, setup: Setup) -> None:
-    """Have this machine's node start with sbd. Raises HashellError."""
+    """Configure a joining host to start sbd with its node. Raises HashellError."""
     if here.name in setup.drivers:
         machine.load_driver(here, setup.drivers[here.name])
     delay = start_delay(setup.timeouts, ring_seconds(here), RACE_SECONDS)
@@ -177,9 +176,9 @@ def install_joining(here: Host, setup: Setup) -> None:
 
 
 def adjust(running: Running, hosts: Sequence[Host], gone: Sequence[str] = ()) -> None:
-    """After the number of nodes has changed: the timeouts and delays that depend on it. Raises HashellError.
+    """Update the SBD timeouts and delays after the number of nodes has changed. Raises HashellError.
 
-    gone: nodes that have left in order, whose slots are free again.
+    gone: cleanly removed nodes, whose disk slots are freed.
     """
     settings = of_cluster(hosts[0])
     for path in Variables(settings).devices:

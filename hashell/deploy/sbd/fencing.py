@@ -1,4 +1,4 @@
-"""The fencing devices of a cluster that use sbd: resources in its configuration, and the options they need."""
+"""The fence_sbd resources in the CIB, and the cluster properties that they need."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ _CRASHDUMP = "crashdump"
 
 
 def fencing_devices(cib: etree._Element) -> list[etree._Element]:
-    """The resources that fence through sbd."""
+    """Return the fence_sbd primitives."""
     query = CibQuery(cib)
     return [each for each in find_fence_primitives(query) if query.agent(each).type == _AGENT]
 
 
 def unheld(running: Running) -> list[str]:
-    """The fencing devices that use sbd, but for those that somebody has given a target-role."""
+    """Return the IDs of the fence_sbd devices that have no explicit target-role."""
     found = Cib(running.ask(lambda cluster: cluster.cib()))
     return [
         e.get("id", "")
@@ -41,7 +41,7 @@ def unheld(running: Running) -> list[str]:
 
 
 def hold(running: Running, names: Sequence[str]) -> None:
-    """Stop fencing devices: until `release` nobody is taken for fenced by them."""
+    """Stop the fence devices `names`, so that they cannot report a node as fenced until `release`."""
 
     def work(cib: Cib) -> None:
         for name in names:
@@ -54,7 +54,7 @@ def hold(running: Running, names: Sequence[str]) -> None:
 def release(running: Running, held: Sequence[str]) -> None:
     def work(cib: Cib) -> None:
         for name in held:
-            if values.find_pair(cib.resource(name), "meta_attributes", "target-role") is not None:  # it was held
+            if values.find_pair(cib.resource(name), "meta_attributes", "target-role") is not None:  # set by `hold`
                 values.delete_parameter(cib, name, "target-role", tag="meta_attributes", keep=False)
 
     if held:
@@ -62,9 +62,9 @@ def release(running: Running, held: Sequence[str]) -> None:
 
 
 def configure(running: Running, disks: Sequence[str], timeouts: Timeouts, ring: int, race: int) -> None:
-    """A fencing device that uses the disks, and timeouts that leave it its time.
+    """Create or update the fence_sbd device for `disks`, and raise stonith-timeout if it is too short.
 
-    ring: seconds that the ring takes to give up a node. race: by which one of two nodes may be late.
+    ring: seconds needed to exclude a lost node. race: the maximum random fencing delay, in seconds.
     """
     devices = ",".join(disks)
     existing = [e.get("id", "") for e in fencing_devices(running.ask(lambda cluster: cluster.cib()))]
@@ -90,7 +90,7 @@ def configure(running: Running, disks: Sequence[str], timeouts: Timeouts, ring: 
 
 
 def _set_race(cib: Cib, name: str, race: int) -> None:
-    """The delay of two nodes, which more of them do not need; another one that somebody chose stays."""
+    """Set pcmk_delay_max for a two-node cluster and remove it otherwise. A custom value is kept."""
     pair = values.find_pair(cib.resource(name), "instance_attributes", _DELAY)
     if race and _DELAY not in cib.query.parameters(cib.resource(name)):
         values.set_parameter(cib, name, _DELAY, f"{race}s")
@@ -128,7 +128,7 @@ def take_out_devices(tell: Tell, running: Running) -> None:
 
 
 def set_crashdump(running: Running, *, wanted: bool) -> None:
-    """Have the devices wait for the dump of memory that a fenced node writes, or no longer."""
+    """Set or remove the `crashdump` parameter on all fence_sbd devices."""
 
     def work(cib: Cib) -> None:
         for name in [found.get("id", "") for found in fencing_devices(cib.root)]:

@@ -1,4 +1,4 @@
-"""sbd on one machine: its disks and watchdog, its files, and how it is started and stopped."""
+"""SBD operations on one host: disks, watchdog, configuration files, and starting and stopping the daemon."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from hashell.stack.watchdog.variables import Variables
 _SBD_PART = Path("/etc/systemd/system/sbd.service.d/hashelld.conf")
 _MODULE = Path("/etc/modules-load.d/hashell-watchdog.conf")
 WATCHDOG = "/dev/watchdog"
-SOFTDOG = "softdog"  #: the kernel's own, where no hardware has one
+SOFTDOG = "softdog"  # the kernel's software watchdog, for hosts without a hardware one
 _PACKAGES = {"sbd": "sbd", "fence_sbd": "fence-agents-sbd"}
 _STOP_SECONDS = 30.0
 _AGAIN_SECONDS = 15.0
@@ -31,21 +31,21 @@ _POLL_SECONDS = 0.2
 #: What `sbd create` writes at most: 511 sectors of 4096 bytes.
 _HEADER_MIB = 2
 
-#: A node of ours is not started where sbd did not start: the others would take it for dead while it lives.
+# The node must not start without sbd, or the other nodes could consider it fenced while it is running.
 _NODE_TEXT = (
     "# Written by hashell: this node runs only together with sbd.\n[Unit]\nRequires=sbd.service\nAfter=sbd.service\n"
 )
-#: sbd ends with the node, in order: alone it would reset the machine when its disk is taken away.
+# sbd stops with the node. Left running, it would reset the host when its disk is removed.
 _SBD_TEXT = (
     "# Written by hashell: sbd is stopped after the node, and its start may take as long as SBD_DELAY_START.\n"
     f"[Unit]\nPartOf={UNIT}\n[Service]\nTimeoutStartSec={{seconds}}\n"
 )
 
-#: Whose start brings sbd along, where it runs: our node, or the Pacemaker beside which our shell is used.
+# Finds the active unit that pulls in sbd: hashelld, or Pacemaker.
 _RUNNING_UNIT = f"for unit in {UNIT} pacemaker.service; do systemctl is-active -q $unit && break; unit=; done"
 _ENDED = 'case "$(systemctl show -p ActiveState --value sbd.service)" in inactive|failed) ;; *) exit 1;; esac'
 
-#: A disk: its number, size, what has it or lies on it, and what sbd says of it.
+# Prints a disk's device number, size, mounts, partitions, signatures, and SBD slots and header.
 _LOOK = """
 test -b {disk} || exit 9
 stat -Lc 'number %t:%T' {disk}
@@ -59,12 +59,12 @@ sbd -d {disk} dump 2>/dev/null
 
 @dataclass(frozen=True)
 class Disk:
-    """A disk as one machine sees it."""
+    """A shared disk as seen from one host."""
 
     path: str
-    number: str  #: of the device, which several paths may have in common
+    number: str  # major:minor, which several paths may share
     size: int
-    user: str  #: who has it open: a mount point, or a device made of it
+    user: str  # mount points and devices built on it
     content: str  #: file system, volume or partition table on it
     header: Header | None
     slots: tuple[str, ...]  #: nodes that use it for sbd
@@ -75,7 +75,7 @@ def quoted(*words: str) -> str:
 
 
 def look(host: Host, path: str) -> Disk:
-    """Raises HashellError when the machine has no such disk."""
+    """Inspect a disk on `host`. Raises HashellError if it is not a block device."""
     result = host.run(_LOOK.format(disk=shlex.quote(path)))
     if result.returncode == 9:
         raise failed(
@@ -102,7 +102,7 @@ def look(host: Host, path: str) -> Disk:
 
 
 def check_programs(hosts: Sequence[Host]) -> None:
-    """Raises HashellError when a machine lacks a package, or systemd."""
+    """Raise HashellError if a host lacks sbd, fence_sbd or systemd."""
     for host in hosts:
         ask = "; ".join(f"command -v {program} >/dev/null || echo {package}" for program, package in _PACKAGES.items())
         missing = host.run(f"PATH=$PATH:/usr/sbin; {ask}").stdout.decode().split()
@@ -122,7 +122,7 @@ def check_programs(hosts: Sequence[Host]) -> None:
 
 
 def check_watchdog(host: Host, device: str, driver: str) -> str:
-    """The driver to load for a machine without the watchdog, '' where it is there. Raises HashellError."""
+    """Return the watchdog driver to load on `host`, or '' if none is needed. Raises HashellError."""
     there = f"test -e {quoted(device)} -a ! -f {quoted(device)} -a ! -d {quoted(device)}"
     if device == "/dev/null":
         raise failed(
@@ -146,7 +146,7 @@ def check_watchdog(host: Host, device: str, driver: str) -> str:
 
 
 def load_driver(host: Host, driver: str) -> None:
-    """A watchdog's driver, now and at boot. Raises HashellError."""
+    """Load a watchdog driver now and at every boot. Raises HashellError."""
     result = host.run(f"modprobe {quoted(driver)}")
     if result.returncode:
         raise failed(
@@ -161,7 +161,7 @@ def load_driver(host: Host, driver: str) -> None:
 
 
 def create(host: Host, path: str, timeouts: Timeouts) -> str:
-    """Initialise a disk for sbd; its UUID. Raises HashellError."""
+    """Initialize a disk for SBD and return its UUID. Raises HashellError."""
     result = host.run(f"PATH=$PATH:/usr/sbin; sbd -d {quoted(path)} {timeouts.options()} create")
     header = look(host, path).header if result.returncode == 0 else None
     if header is None:
@@ -174,13 +174,13 @@ def create(host: Host, path: str, timeouts: Timeouts) -> str:
 
 
 def dump(host: Host, path: str) -> str:
-    """What sbd prints of the header of a disk."""
+    """Return the output of `sbd dump` for a disk."""
     said = host.run(f"PATH=$PATH:/usr/sbin; sbd -d {quoted(path)} dump").stdout
     return said.decode("utf-8", "replace").rstrip()
 
 
 def save(host: Host, path: str) -> bytes:
-    """The begin of a disk, as far as `create` writes."""
+    """Read the part of a disk that `create` overwrites."""
     return host.run(f"dd if={quoted(path)} iflag=direct bs=1M count={_HEADER_MIB} 2>/dev/null").stdout
 
 
@@ -189,7 +189,7 @@ def restore(host: Host, path: str, data: bytes) -> None:
 
 
 def free(host: Host, path: str, names: Sequence[str]) -> None:
-    """Give back the slots of nodes whose sbd has ended for good: a sector, and the next as mailbox.
+    """Free the slots of permanently removed nodes by zeroing each slot sector and the mailbox after it.
 
     See docs/reference/sbd.md 1.2.
     """
@@ -208,7 +208,7 @@ def free(host: Host, path: str, names: Sequence[str]) -> None:
 
 @dataclass(frozen=True)
 class Files:
-    """What a machine has of sbd's set-up, to be put back."""
+    """A host's SBD configuration, saved for rollback."""
 
     settings: bytes | None
     enabled: bool
@@ -220,7 +220,7 @@ def locate_settings(host: Host) -> Path:
 
 
 def former_settings(host: Host) -> str:
-    """The text that settings are made from: those there are, or were before sbd was purged."""
+    """Return the text of sbd's settings file, or of the backup left by `sbd purge`."""
     path = locate_settings(host)
     return decode_text(host.run(f"cat -- {path} 2>/dev/null || cat -- {path}.bak").stdout)
 
@@ -234,9 +234,9 @@ def files_of(host: Host) -> Files:
 
 
 def install(host: Host, settings: str, delay: int) -> None:
-    """Give a machine its settings, and have its node start only with sbd. Raises HashellError.
+    """Write sbd's settings on `host` and make its node depend on sbd. Raises HashellError.
 
-    delay: what SBD_DELAY_START says, in seconds.
+    delay: the SBD_DELAY_START in seconds that the unit's start timeout must allow for.
     """
     host.write(locate_settings(host), encode_text(settings))
     host.write(WITH_SBD, _NODE_TEXT.encode())
@@ -264,13 +264,13 @@ def disable_if_unconfigured(tell: Tell, host: Host) -> None:
 
 
 def sbd_delay() -> int:
-    """Seconds that sbd waits here before the node starts; 0 without it."""
+    """Return the local SBD_DELAY_START in seconds, or 0 if sbd is not used."""
     said = read_variables().get("SBD_DELAY_START", "") if WITH_SBD.exists() else ""
     return int(said) if said.isdigit() else 0
 
 
 def uninstall(host: Host, *, keep: bool = True) -> None:
-    """End sbd and take its set-up off a machine. What is not there is no fault. keep: the settings stay beside."""
+    """Stop sbd and remove its configuration from `host`, if present. With `keep`, back up the settings."""
     stop(host)
     path = locate_settings(host)
     aside = f"mv -f -- {path} {path}.bak" if keep else f"rm -f -- {path}"
@@ -281,7 +281,7 @@ def uninstall(host: Host, *, keep: bool = True) -> None:
 
 
 def put_back(host: Host, before: Files) -> None:
-    """The set-up that there was."""
+    """Restore a host's previous SBD configuration."""
     if not before.enabled:
         uninstall(host, keep=False)
     if before.settings is not None:
@@ -289,7 +289,7 @@ def put_back(host: Host, before: Files) -> None:
 
 
 def stop(host: Host) -> None:
-    """End sbd in order, which disarms the watchdog, while the node runs on. Raises HashellError."""
+    """Stop sbd gracefully, which disarms the watchdog, while the node keeps running. Raises HashellError."""
     host.run("systemctl kill --kill-whom=main sbd.service")
     deadline = time.monotonic() + _STOP_SECONDS
     while host.run(_ENDED).returncode:
@@ -299,9 +299,10 @@ def stop(host: Host) -> None:
 
 
 def start(host: Host) -> None:
-    """Start sbd where a node runs. It refuses to be started by hand, but comes with whoever requires it.
+    """Start sbd if a node is running on `host`. Raises HashellError.
 
-    Tried for some seconds: systemd may refuse it right after its end. Raises HashellError.
+    sbd.service refuses manual starts, so the unit that requires it is started. This is retried for some seconds,
+    because systemd may refuse right after a stop.
     """
     began = host.run("date +%s").stdout.decode().strip()
     deadline = time.monotonic() + _AGAIN_SECONDS

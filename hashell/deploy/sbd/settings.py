@@ -1,4 +1,4 @@
-"""The settings of sbd: the variables of its settings file, and timeouts that depend on each other (pure)."""
+"""SBD device lists and interdependent timeouts. No I/O."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ from hashell.model.timing import compute_sbd_agent_timeout
 from hashell.stack.watchdog.variables import split_devices
 
 MAX_DEVICES = 3
-#: Of two nodes that fence each other at once, one waits up to this many seconds, so that one survives.
+# Maximum random fencing delay in a two-node cluster, so that one node survives a fence race.
 RACE_SECONDS = 30
-#: Names in commands, as in crm's, and the words by which `sbd dump` tells them and `sbd create` takes them.
+# Timeout names, as in crmsh and `sbd dump`, with their `sbd create` options.
 TIMEOUTS = {"watchdog": "-1", "allocate": "-2", "loop": "-3", "msgwait": "-4"}
 _LEAST_STONITH_TIMEOUT = 60
-#: Units of systemd give up on a start after this many seconds unless told otherwise.
+# systemd's default start timeout.
 _UNIT_SECONDS = 90
 
 
 @dataclass(frozen=True)
 class Timeouts:
-    """Those in the header of a disk, in seconds (docs/reference/sbd.md 1.1 and 2); the defaults are crm's."""
+    """The timeouts in an SBD disk header, in seconds (docs/reference/sbd.md 1.1 and 2), with crmsh's defaults."""
 
     watchdog: int = 15
     allocate: int = 2
@@ -31,7 +31,7 @@ class Timeouts:
     msgwait: int = 30
 
     def changed(self, values: Mapping[str, int]) -> Timeouts:
-        """With some of them changed; of watchdog and msgwait the one that is not named follows the other."""
+        """Return a copy with `values` applied. If only one of watchdog and msgwait is given, the other is derived."""
         derived = dict(values)
         if "watchdog" in values:
             derived.setdefault("msgwait", 2 * values["watchdog"])
@@ -40,7 +40,7 @@ class Timeouts:
         return replace(self, **derived)
 
     def fault(self) -> str:
-        """Why a node could outlive its own fencing with them, or lose its disk for nothing; '' if they are sound."""
+        """Return why these timeouts could let a fenced node keep running or cause a false disk failure, or ''."""
         if min(asdict(self).values()) < 1:
             return "a timeout of sbd is at least 1 second"
         if self.msgwait <= self.watchdog:
@@ -53,7 +53,7 @@ class Timeouts:
         return ""
 
     def options(self) -> str:
-        """As `sbd create` takes them."""
+        """Return the timeouts as `sbd create` options."""
         return " ".join(f"{option} {getattr(self, name)}" for name, option in TIMEOUTS.items())
 
 
@@ -63,14 +63,14 @@ SLOW_VOTES = Timeouts(watchdog=35, msgwait=85)
 
 @dataclass(frozen=True)
 class Header:
-    """The header of a disk, read from what `sbd dump` prints."""
+    """An SBD disk header, parsed from `sbd dump`."""
 
     uuid: str
     timeouts: Timeouts
 
 
 def read_dump(text: str) -> Header | None:
-    """None for a disk that is not initialised."""
+    """Parse the output of `sbd dump`; return None if the disk is not initialized."""
     pairs = dict(re.findall(r"^(.+?) *: *(\S+)$", text, re.MULTILINE))
     try:
         return Header(pairs.get("UUID", ""), Timeouts(**{name: int(pairs[f"Timeout ({name})"]) for name in TIMEOUTS}))
@@ -79,22 +79,22 @@ def read_dump(text: str) -> Header | None:
 
 
 def stonith_timeout(timeouts: Timeouts, ring: int) -> int:
-    """How long the cluster waits for a fencing, in seconds (docs/reference/sbd.md 2); ring: token and consensus."""
+    """Return the required stonith-timeout in seconds (docs/reference/sbd.md 2); `ring` is token plus consensus."""
     return max(_LEAST_STONITH_TIMEOUT, compute_sbd_agent_timeout(timeouts.msgwait)) + ring
 
 
 def start_delay(timeouts: Timeouts, ring: int, race: int) -> int:
-    """Seconds that sbd waits at its start: longer than the others may still wait for the end of this node."""
+    """Return SBD_DELAY_START in seconds: long enough for the other nodes to finish fencing this one."""
     return ring + race + timeouts.msgwait
 
 
 def unit_seconds(delay: int) -> int:
-    """How long systemd has to wait for the start of sbd."""
+    """Return the systemd start timeout for sbd with the given start delay."""
     return _UNIT_SECONDS + delay
 
 
 def chosen_devices(words: list[str]) -> tuple[str, ...]:
-    """Devices that were named for sbd. Raises HashellError for too many, or for what is no path."""
+    """Parse the SBD device arguments. Raises HashellError for too many, relative or duplicate paths."""
     devices = split_devices(words)
     if len(devices) > MAX_DEVICES:
         raise failed(

@@ -1,4 +1,4 @@
-"""What sbd is to be on every node, chosen after a look at their disks and watchdogs. Nothing is changed here."""
+"""Computation of the desired SBD setup from the nodes' disks and watchdogs. Nothing is modified here."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ WATCHDOG_DEVICE, CRASHDUMP = "watchdog-device", "crashdump-watchdog-timeout"
 
 @dataclass(frozen=True)
 class Setup:
-    """What is to be on every node."""
+    """The desired SBD configuration of all nodes."""
 
-    settings: str  #: the text of sbd's settings file, without the delay at the start
+    settings: str  # the text of sbd's settings file, without the start delay
     timeouts: Timeouts
-    fresh: tuple[str, ...] = ()  #: disks that are initialised
-    erased: Mapping[str, str] = field(default_factory=dict)  #: data on those disks; whoever owns them has to agree
-    drivers: Mapping[str, str] = field(default_factory=dict)  #: of a watchdog, to be loaded, by machine
+    fresh: tuple[str, ...] = ()  # disks to initialize
+    erased: Mapping[str, str] = field(default_factory=dict)  # existing data by disk; the user must confirm its loss
+    drivers: Mapping[str, str] = field(default_factory=dict)  # watchdog driver to load, by host
 
     @property
     def devices(self) -> tuple[str, ...]:
@@ -39,9 +39,9 @@ class Setup:
 def new(
     tell: Tell, hosts: Sequence[Host], devices: Sequence[str], watchdog: str = "", *, quorum_device: bool = False
 ) -> Setup:
-    """A new set-up with these disks; `watchdog` is a device or the name of its driver. Raises HashellError.
+    """Return a new setup for `devices`; `watchdog` is a device or a driver name. Raises HashellError.
 
-    A disk that other nodes use for sbd keeps its header, and with it its timeouts.
+    A disk that other nodes already use for SBD keeps its header and timeouts.
     """
     machine.check_programs(hosts)
     if lacking := [host.name for host in hosts if host.run(f"ls {SCHEMAS}/*.rng").returncode]:
@@ -62,7 +62,7 @@ def new(
 def new_of_running(
     tell: Tell, hosts: Sequence[Host], devices: Sequence[str], watchdog: str = "", *, force: bool = False
 ) -> Setup:
-    """A new set-up for a cluster that runs. Raises HashellError for one that uses other disks, but with `force`."""
+    """Return a new setup for a running cluster. Raises HashellError if it uses other disks, unless forced."""
     old = Variables(of_cluster(hosts[0])).devices
     if old and set(old) != set(devices) and not force:
         raise failed(
@@ -74,7 +74,7 @@ def new_of_running(
 
 
 def with_watchdog(hosts: Sequence[Host], setup: Setup, watchdog: str) -> Setup:
-    """The set-up with this watchdog, or the one of its settings. Raises HashellError where a machine lacks it."""
+    """Return `setup` with `watchdog`, by default the configured one. Raises HashellError if a host lacks it."""
     variables = Variables(setup.settings)
     driver = "" if watchdog.startswith("/") else watchdog
     device = watchdog if watchdog.startswith("/") else variables.get("SBD_WATCHDOG_DEV", machine.WATCHDOG)
@@ -84,9 +84,9 @@ def with_watchdog(hosts: Sequence[Host], setup: Setup, watchdog: str) -> Setup:
 
 
 def look_at(tell: Tell, hosts: Sequence[Host], devices: Sequence[str], setup: Setup) -> Setup:
-    """The set-up with the timeouts that hold for these disks, and those of them that are to be initialised.
+    """Inspect `devices` and return `setup` with the applicable timeouts and the disks to initialize.
 
-    Raises HashellError for one that cannot be had.
+    Raises HashellError for an unusable disk.
     """
     names = {host.name.lower() for host in hosts}
     erased: dict[str, str] = {}
@@ -136,7 +136,7 @@ def look_at(tell: Tell, hosts: Sequence[Host], devices: Sequence[str], setup: Se
 
 
 def _check_shared(seen: Mapping[str, machine.Disk]) -> None:
-    """Raise HashellError for what cannot be one disk of all machines."""
+    """Raise HashellError if the hosts do not all see the same disk."""
     first, *others = seen.items()
     for name, disk in others:
         same = disk.header == first[1].header and disk.content == first[1].content and disk.size == first[1].size
@@ -158,7 +158,7 @@ def has_quorum_device(host: Host) -> bool:
 
 
 def of_cluster(contact: Host) -> str:
-    """The settings of sbd on a node that fences by disk, '' for one that does not."""
+    """Return a node's sbd settings, or '' if it does not use disk-based SBD."""
     files = machine.files_of(contact)
     text = decode_text(files.settings or b"")
     uses = files.enabled or contact.run("systemctl is-active -q sbd").returncode == 0
@@ -166,7 +166,7 @@ def of_cluster(contact: Host) -> str:
 
 
 def of_joining(contact: Host, here: Host) -> Setup | None:
-    """What this machine needs to be fenced as the others are; None where they do not use sbd. Raises HashellError."""
+    """Return the SBD setup for a joining host, or None if the cluster does not use SBD. Raises HashellError."""
     settings = of_cluster(contact)
     if not settings:
         return None
@@ -185,7 +185,7 @@ def of_joining(contact: Host, here: Host) -> Setup | None:
 
 
 def settings_of(hosts: Sequence[Host]) -> Variables:
-    """Those of a cluster, this machine first, which fences by disk. Raises HashellError for one that does not."""
+    """Read sbd's settings from the first (local) host. Raises HashellError if no disk is configured."""
     settings = Variables(decode_text(machine.read_settings(hosts[0]) or b""))
     if not settings.devices:
         raise failed(
@@ -200,7 +200,7 @@ def settings_of(hosts: Sequence[Host]) -> Variables:
 
 
 def present(hosts: Sequence[Host]) -> Setup:
-    """That of a cluster, this machine first, with the timeouts of a disk that can be read. Raises HashellError."""
+    """Return the current setup, with the timeouts of the first readable disk on `hosts[0]`. Raises HashellError."""
     settings = settings_of(hosts)
     for path in settings.devices:
         try:
@@ -217,7 +217,7 @@ def present(hosts: Sequence[Host]) -> Setup:
 
 
 def with_values(tell: Tell, hosts: Sequence[Host], setup: Setup, values: Mapping[str, str], *, force: bool) -> Setup:
-    """Changed by what `sbd configure` takes: timeouts, the watchdog, the dump of memory. Raises HashellError."""
+    """Return `setup` with the `sbd configure` values applied: timeouts, watchdog, crash dump. Raises HashellError."""
     if WATCHDOG_DEVICE in values:
         setup = with_watchdog(hosts, setup, values[WATCHDOG_DEVICE])
     names = [name for name in TIMEOUTS if f"{name}-timeout" in values]
@@ -228,9 +228,9 @@ def with_values(tell: Tell, hosts: Sequence[Host], setup: Setup, values: Mapping
 
 
 def with_timeouts(tell: Tell, hosts: Sequence[Host], setup: Setup, seconds: Mapping[str, int], *, force: bool) -> Setup:
-    """Some timeouts changed, for which all disks are initialised anew. Raises HashellError.
+    """Return `setup` with changed timeouts, which reinitializes all disks. Raises HashellError.
 
-    force: also when a node could outlive its fencing with them, or other nodes use a disk.
+    force: accept unsafe timeouts, and disks that other nodes use.
     """
     timeouts = setup.timeouts.changed(seconds)
     if (fault := timeouts.fault()) and not force:
@@ -258,7 +258,7 @@ def with_timeouts(tell: Tell, hosts: Sequence[Host], setup: Setup, seconds: Mapp
 
 
 def with_disks(tell: Tell, hosts: Sequence[Host], setup: Setup, added: Sequence[str]) -> Setup:
-    """Further disks. Raises HashellError for one that cannot be had."""
+    """Return `setup` with disks added. Raises HashellError for an unusable disk."""
     known = {_number(hosts[0], path): path for path in setup.devices}
     for path in added:
         if twice := known.get(machine.look(hosts[0], path).number):
@@ -286,7 +286,7 @@ def _number(host: Host, path: str) -> str:
 
 
 def without_disks(tell: Tell, setup: Setup, removed: Sequence[str]) -> Setup:
-    """Some disks less. Raises HashellError."""
+    """Return `setup` with disks removed. Raises HashellError."""
     if unknown := [path for path in removed if path not in setup.devices]:
         raise failed(
             f"sbd does not use {unknown[0]}", f"it uses {' '.join(setup.devices)}", reason="sbd-not-configured"
@@ -315,7 +315,7 @@ def _with_values(setup: Setup, **values: str) -> Setup:
 
 
 def with_crashdump(hosts: Sequence[Host], setup: Setup, seconds: int) -> Setup:
-    """A node that is fenced dumps its memory first, for `seconds` at most. Raises HashellError where nobody would."""
+    """Return `setup` with a crash dump of at most `seconds` on fencing. Raises HashellError without kdump."""
     for host in hosts:
         if host.run("systemctl is-active -q kdump-tools || systemctl is-active -q kdump").returncode:
             raise failed(
@@ -332,7 +332,7 @@ def without_crashdump(setup: Setup) -> Setup:
 
 
 def _other_options(setup: Setup) -> str:
-    """The options of sbd but for that of memory dumps."""
+    """Return SBD_OPTS without the crash dump option -C."""
     words = shlex.split(Variables(setup.settings).get("SBD_OPTS"))
     while "-C" in words:
         del words[words.index("-C") : words.index("-C") + 2]

@@ -1,4 +1,4 @@
-"""The state of sbd on the nodes of a cluster, and what would keep a node from being fenced."""
+"""SBD status across the cluster, including problems that would prevent fencing."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from hashell.model.diagnostics import HashellError
 from hashell.model.query import CibQuery
 from hashell.stack.watchdog.variables import Variables
 
-#: What a machine is asked, a line each.
+# Prints one status value per line.
 _ASK = """
 systemctl is-active sbd.service
 systemctl is-enabled sbd.service
@@ -34,7 +34,7 @@ cat "/sys/class/watchdog/$name/timeout" 2>/dev/null || echo
 
 @dataclass(frozen=True)
 class Node:
-    """sbd on one node; texts as systemd and the kernel give them."""
+    """The state of sbd on one node, as reported by systemd and the kernel."""
 
     name: str
     reached: bool = True
@@ -47,13 +47,13 @@ class Node:
 @dataclass(frozen=True)
 class State:
     nodes: Sequence[Node]
-    disks: Sequence[Disk]  #: those that can be read
+    disks: Sequence[Disk]  # readable disks
     devices: dict[str, str]  #: the disks of each fencing device
     problems: Sequence[Warned]
 
 
 def look(hosts: Sequence[Host], settings: Variables, cib: etree._Element) -> State:
-    """This machine is the first of the hosts."""
+    """Collect the SBD status of all nodes and disks. `hosts[0]` must be the local host."""
     question = _ASK.format(device=shlex.quote(settings.get("SBD_WATCHDOG_DEV", machine.WATCHDOG)))
     nodes = at_once(hosts, lambda host: _node(host, question))
     devices = fencing_devices(cib)
@@ -78,7 +78,7 @@ def _node(host: Host, question: str) -> Node:
 
 
 def _disk(host: Host, path: str, lost: list[Warned]) -> Disk | None:
-    """A disk, or None where it is gone; what is wrong with it goes to `lost`."""
+    """Inspect a disk, or return None if it is missing. Problems are appended to `lost`."""
     try:
         disk = machine.look(host, path)
     except HashellError as error:

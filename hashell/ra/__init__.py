@@ -1,1 +1,1 @@
-"""Resource agents: what kinds there are, where they lie, what they say about themselves, and how they are run."""
+"""Resource agents: classes, discovery, metadata and execution."""

@@ -1,4 +1,4 @@
-"""Which agent, and what it is to do. Pure data, shared by all classes."""
+"""Data types shared by all agent classes: agent identifiers, jobs and fence results."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ class AgentId:
 
     @classmethod
     def parse(cls, text: str) -> AgentId:
-        """Inverse of str(). A bare name means ocf:heartbeat, as in the crm language. Raises ValueError."""
+        """Parse `class:provider:type`. A bare name means ocf:heartbeat, as in crmsh. Raises ValueError."""
         parts = text.split(":")
         if not all(parts) or len(parts) > 3:
             raise ValueError(f"{text!r} is not an agent name such as ocf:heartbeat:IPaddr2")
@@ -35,7 +35,7 @@ class AgentId:
 
 @dataclass(frozen=True)
 class AgentJob:
-    """One action to carry out. Times are seconds; a timeout of 0 means none."""
+    """One agent action to execute. Times are in seconds; a timeout of 0 means none."""
 
     agent: AgentId
     resource: str
@@ -47,7 +47,7 @@ class AgentJob:
 
 @dataclass(frozen=True)
 class FenceResult:
-    """End of one fence agent call. `rc` is the agent's own exit code, 0 = success; a timeout implies a kill."""
+    """The result of a fence agent call. `rc` is its exit code (0 is success); an agent that times out is killed."""
 
     rc: int
     status: ExecStatus
@@ -61,7 +61,7 @@ class FenceResult:
 
 
 def file_stamp(path: Path | None) -> object:
-    """A value that changes when the file does; None without one, or where it cannot be looked at."""
+    """Return a cache key that changes when the file is modified, or None if it is missing or inaccessible."""
     try:
         return (path, path.stat().st_mtime_ns) if path else None
     except OSError:

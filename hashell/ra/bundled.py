@@ -1,4 +1,4 @@
-"""Where the bundled agents lie, under which names they are found, and how they are started."""
+"""Paths, names and command lines of the agents bundled with hashell."""
 
 from __future__ import annotations
 
@@ -7,22 +7,22 @@ from pathlib import Path
 
 AGENTS = Path(__file__).parent / "agents"
 PROVIDER = "hashell"
-#: Providers under which a bundled agent stands in when the system has no agent of that name.
+# Bundled agents that serve as a fallback for a provider's agent that is not installed.
 STANDS_IN = {"heartbeat": ("Dummy", "IPaddr2", "Stateful"), "pacemaker": ("Dummy", "Stateful")}
-#: Where nodes share one machine the system's agent cannot do it: it needs root, and each node would find the address.
+# Embedded nodes cannot use the system's agent: it needs root, and every node would see the address.
 FIRST_WHEN_EMBEDDED = frozenset({"ocf:heartbeat:IPaddr2"})
-#: What agents of others call: ocf-shellfuncs, and equivalents of Pacemaker's tools under their names.
+# Helpers for third-party agents: ocf-shellfuncs, and replacements for Pacemaker's tools.
 SHELL_FUNCTIONS = AGENTS / "lib"  #: ocf-shellfuncs
 TOOLS = Path(__file__).parents[1] / "agenttools" / "bin"
 
 
 def ocf_types(provider: str = PROVIDER) -> list[str]:
-    """The bundled agents of a provider, those included that stand in for its own."""
+    """Return the bundled agents of a provider, including fallbacks."""
     return sorted(_ocf_files(provider))
 
 
 def ocf_path(provider: str, name: str) -> Path | None:
-    """The bundled agent for provider and type, or None."""
+    """Return the path of a bundled OCF agent, or None."""
     return _ocf_files(provider).get(name)
 
 
@@ -32,7 +32,7 @@ def _ocf_files(provider: str) -> dict[str, Path]:
         return ours
     if provider not in STANDS_IN:
         return {}
-    # Beside those that also go by our own name, a provider may have a folder of agents that only go by its.
+    # A provider may also have a directory of agents that are not available as ocf:hashell.
     return {name: ours[name] for name in STANDS_IN[provider]} | _files(AGENTS / provider)
 
 
@@ -49,8 +49,11 @@ def fence_path(name: str) -> Path | None:
 
 
 def command(path: Path, python: str) -> list[str]:
-    """How to start an agent file. A bundled one goes straight to its interpreter: no `env`, no site packages, and
-    an installation that lost the executable bit still works."""
+    """Return the command line that runs an agent file.
+
+    Bundled agents are passed directly to their interpreter. That skips `env` and site packages, and works without the
+    executable bit.
+    """
     if not path.is_relative_to(AGENTS):
         return [str(path)]
     with path.open("rb") as file:
@@ -61,7 +64,7 @@ def command(path: Path, python: str) -> list[str]:
 
 
 def given(path: Path) -> dict[str, str]:
-    """Parameters that the bundled agent takes for given, and other agents of its name do not."""
+    """Return the parameters that a bundled agent implies, unlike the system agent of the same name."""
     return {"nodad": "true"} if path == AGENTS / "ocf/IPaddr2" else {}
 
 

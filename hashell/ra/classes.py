@@ -1,5 +1,8 @@
-"""What a class of agents must offer. A class (ocf, lsb, systemd, service, stonith) is a file of its own that implements
-AgentClass and one entry in `registry.standard_classes`; nothing else knows the classes by name."""
+"""The interface of an agent class (ocf, lsb, systemd, service, stonith).
+
+Each class has a module that implements AgentClass and an entry in `registry.standard_classes`. No other code refers to
+classes by name.
+"""
 
 from __future__ import annotations
 
@@ -10,32 +13,32 @@ from hashell.ra.agent import AgentId, AgentJob
 
 
 class AgentClass(Protocol):
-    """One class of agents on this node."""
+    """Discovery, metadata and execution for one class of agents on this node."""
 
-    name: str  #: as in `ocf`
+    name: str  # for example `ocf`
 
     def providers(self) -> list[str]:
-        """Names of providers, sorted; empty for a class without them."""
+        """Return the sorted provider names; empty if the class has no providers."""
         ...
 
     def types(self, provider: str) -> list[str]:
-        """Names of agents of that provider ('' for a class without), sorted."""
+        """Return the sorted agent names of `provider` ('' if the class has no providers)."""
         ...
 
     def installed(self, agent: AgentId) -> bool: ...
 
     def places(self, agent: AgentId) -> tuple[str, ...]:
-        """Where such an agent would be looked for, for messages."""
+        """Return the locations searched for the agent, for error messages."""
         ...
 
     def stamp(self, agent: AgentId) -> object:
-        """A value that changes when the agent does, so that cached metadata can be told to be old."""
+        """Return a value that changes when the agent does, to invalidate cached metadata."""
         ...
 
     async def metadata(self, agent: AgentId) -> str:
-        """The text of the agent's metadata. Raises HashellError (MetadataFailed, AgentNotInstalled)."""
+        """Return the agent's metadata XML. Raises HashellError (MetadataFailed, AgentNotInstalled)."""
         ...
 
     async def run(self, job: AgentJob) -> OperationResult:
-        """Carry out one action. Never raises but CancelledError, and leaves nothing of the action running then."""
+        """Execute one action. Raises only CancelledError, after stopping everything that the action started."""
         ...

@@ -1,6 +1,6 @@
-"""The system bus: calls that survive a bus that goes away and comes back. The only file that knows the D-Bus library.
+"""A D-Bus system bus client that reconnects and retries calls. No other module imports the D-Bus library.
 
-Only what both dbus-next and its maintained successor dbus-fast offer is used, so that one can take the other's place.
+It uses only the API common to dbus-next and its maintained successor dbus-fast, so that they are interchangeable.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _OVERLOADED = f"{_BUS}.Error.LimitsExceeded"
 
 
 class BusError(Exception):
-    """An error reply: `name` is the D-Bus error name, str() the words that came with it."""
+    """A D-Bus error reply: `name` is the error name, and str() its message."""
 
     def __init__(self, name: str, text: str) -> None:
         super().__init__(text)
@@ -36,18 +36,18 @@ class BusError(Exception):
 
 
 class BusLost(Exception):
-    """There is no system bus, or it went away and did not come back in time."""
+    """The system bus is unavailable and did not return in time."""
 
 
 Call = Callable[..., Awaitable[list[Any]]]
 
 
 class SystemBus:
-    """One connection to the system bus, made when it is first needed and again when it was lost.
+    """A system bus connection, opened on first use and reopened when lost.
 
-    `on_signal(interface, member, body)` gets the signals that the match rules `matches` select; `greet`,
-    which gets a function that calls like `call`, is awaited on each new connection, for what a service wants to be told
-    by every client. `address` is that of the bus, by default the system's (DBUS_SYSTEM_BUS_ADDRESS is heeded).
+    `on_signal(interface, member, body)` receives the signals selected by the rules in `matches`. `greet` is awaited on
+    each new connection with a function like `call`, for per-client setup such as subscribing. `address` defaults to the
+    system bus and honours DBUS_SYSTEM_BUS_ADDRESS.
     """
 
     def __init__(
@@ -167,7 +167,7 @@ class SystemBus:
 
 
 def _take_note(ending: asyncio.Future[Any]) -> None:
-    """The end of a connection is told by the calls that it breaks; nobody waits for this."""
+    """Consume the disconnect exception. The failed calls already report it, and nothing awaits this future."""
     if not ending.cancelled():
         ending.exception()
 

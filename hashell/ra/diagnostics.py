@@ -1,4 +1,4 @@
-"""What hashell says about agents: not found, not of a supported class, no metadata. Codes H6xx."""
+"""Agent diagnostics (codes H6xx): unsupported class, agent not installed, and metadata failure."""
 
 from __future__ import annotations
 
@@ -35,8 +35,8 @@ class MetadataFailed(Diagnostic):
     exit_code: ClassVar[ExitCode] = ExitCode.ERROR
     agent: str
     problem: str
-    path: str = ""  #: its file
-    advice: str = ""  #: what helps, where it is known
+    path: str = ""  # the agent's file
+    advice: str = ""  # a specific remedy, if known
     says = "agent {agent} did not give its metadata: {problem}"
 
     def remedy(self) -> str:

@@ -1,4 +1,4 @@
-"""The environment in which agents run (docs/reference/daemons.md 6.2). The inherited one is an argument."""
+"""Environment variables for agents (docs/reference/daemons.md 6.2). Callers pass in the inherited environment."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 def daemon_environment(settings: NodeSettings, inherited: Mapping[str, str], python: str) -> dict[str, str]:
-    """What every agent of this node gets; `python` is the interpreter that bundled Python agents are run with."""
+    """Return the environment common to all agents of this node; `python` runs the bundled Python agents."""
     env = dict(inherited)
     env.update(settings.env)
     env.update(
@@ -40,7 +40,7 @@ def daemon_environment(settings: NodeSettings, inherited: Mapping[str, str], pyt
         env.setdefault("HASHELL_NODE", settings.name)
     if settings.embedded:
         env["HASHELL_EMBEDDED"] = "1"
-        env["HA_VARRUN"] = str(settings.agent_dir)  # instead of /run, which belongs to root and is one for all nodes
+        env["HA_VARRUN"] = str(settings.agent_dir)  # instead of /run, which is root's and shared by all nodes
     env.update(_tools(settings, env.get("PATH") or DEFAULT_PATH))
     if not (settings.ocf_root / "lib/heartbeat/ocf-shellfuncs").exists():
         env.setdefault("OCF_FUNCTIONS_DIR", str(SHELL_FUNCTIONS))
@@ -48,17 +48,17 @@ def daemon_environment(settings: NodeSettings, inherited: Mapping[str, str], pyt
 
 
 def tools_socket(settings: NodeSettings) -> Path:
-    """Where the executor has the tools that agents call carried out."""
+    """Return the socket of the executor's server for agent tools such as crm_attribute."""
     return settings.run_dir / "agenttools"
 
 
 def _tools(settings: NodeSettings, path: str) -> dict[str, str]:
-    """How agents find attrd_updater, crm_attribute and the like: Pacemaker's own where they are installed.
+    """Return the variables by which agents find attrd_updater and similar tools, preferring Pacemaker's.
 
-    Those do not know the daemons of an embedded node, and would change the cluster that the machine itself belongs to.
+    Embedded nodes always use hashell's tools, because Pacemaker's would act on the host's real cluster.
     """
     if settings.embedded:
-        # A user's PATH may lack the folders where ip, fping and others are.
+        # A user's PATH may lack the sbin directories with ip, fping and others.
         further = [folder for folder in DEFAULT_PATH.split(":") if folder not in path.split(":")]
         return {"PATH": ":".join([str(TOOLS), path, *further]), "HA_SBIN_DIR": str(TOOLS)}
     theirs = is_real_tool("attrd_updater")
@@ -66,9 +66,9 @@ def _tools(settings: NodeSettings, path: str) -> dict[str, str]:
 
 
 def ocf_environment(base: Mapping[str, str], job: AgentJob, ocf_root: str) -> dict[str, str]:
-    """The environment of one OCF action: `base` from daemon_environment plus what section 6.2 lists.
+    """Return the environment of one OCF action: `base` from daemon_environment plus the OCF_* variables.
 
-    A NUL cannot stand in an environment: such a parameter is cut there, as the original's C strings are.
+    A parameter is truncated at its first NUL, as in Pacemaker, because the environment cannot hold one.
     """
     env = dict(base)
     env.update(

@@ -1,4 +1,4 @@
-"""Fence agents as programs: where they are, and running one with its options on stdin.
+"""Discovery and execution of fence agents, which take their options on stdin.
 
 See docs/reference/daemons.md 5.2.
 """
@@ -27,7 +27,7 @@ METADATA_TIMEOUT = 10.0
 _METADATA_LIMIT = 4 * 1024 * 1024
 #: The fence-agents library ends every failure with this line.
 _USAGE = "Please use '-h' for usage"
-#: Plugins of the STONITH library, which crmsh and Pacemaker take as agents, too: `external/ipmi`, `meatware`.
+# STONITH library plugins, which crmsh and Pacemaker also accept as agents: `external/ipmi`, `meatware`.
 PLUGINS = Path("/usr/lib/stonith/plugins")
 _PLUGINS_64 = Path("/usr/lib64/stonith/plugins")  #: on SUSE and Red Hat
 _SCRIPT_RUNNERS = ("external", "rhcs")  #: plugins that run the scripts in the directory of their name
@@ -35,7 +35,7 @@ _SYSTEM_FOLDERS = ("/usr/sbin", "/sbin", "/usr/local/sbin")
 
 
 def plugin_names() -> list[str]:
-    """The plugins of the STONITH library that are installed."""
+    """Return the names of the installed STONITH library plugins."""
     names: set[str] = set()
     for root in (PLUGINS, _PLUGINS_64):
         names.update(p.stem for p in root.glob("stonith2/*.so") if p.stem not in _SCRIPT_RUNNERS)
@@ -63,8 +63,7 @@ def _directories(search_path: str) -> list[Path]:
 
 
 class FenceAgents:
-    """The fence agents of this node: `fence_*` in PATH and sbin, and the bundled ones. Running ones are noted in
-    `record`."""
+    """This node's fence agents: `fence_*` in PATH and sbin, plus the bundled ones. `record` tracks running agents."""
 
     def __init__(
         self,
@@ -108,7 +107,7 @@ class FenceAgents:
         return tuple(str(folder) for folder in self._folders()[:2])
 
     async def metadata(self, name: str) -> str:
-        """Metadata text of agent `name`. Raises HashellError (AgentNotInstalled, MetadataFailed)."""
+        """Return the metadata XML of agent `name`. Raises HashellError (AgentNotInstalled, MetadataFailed)."""
         agent = f"stonith:{name}"
         path = self.path(name)
         if path is None:
@@ -127,10 +126,10 @@ class FenceAgents:
         limit: int = 65536,
         secrets: Sequence[str] = (),
     ) -> FenceResult:
-        """Run agent `name` with `options` as `key=value` lines on stdin, at most `timeout` seconds (0: no limit).
+        """Run agent `name` with `options` as `key=value` lines on stdin, for at most `timeout` seconds (0: no limit).
 
-        The result's `stderr` is an excerpt, with passwords and `secrets` redacted.
-        Never raises but CancelledError; the agent's process group is killed then.
+        The result's `stderr` is an excerpt, with passwords and `secrets` redacted. Raises only CancelledError, after
+        killing the agent's process group.
         """
         from hashell.ra.process import RunningProcess
 
@@ -172,7 +171,7 @@ class FenceAgents:
 
 
 def _line(value: str) -> str:
-    """A value may not smuggle in further options."""
+    """Flatten a value to one line, so that it cannot inject further options."""
     return value.replace("\n", " ").replace("\0", "")
 
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from hashell.ra.orphans import AgentRecord
 
 INIT_FOLDER = Path("/etc/init.d")
-#: What an init script returns for `status`, as the code an OCF agent would return for `monitor`.
+# Maps LSB `status` exit codes to OCF `monitor` codes.
 _STATUS = {
     0: OcfCode.OK,
     1: OcfCode.NOT_RUNNING,
@@ -77,7 +77,7 @@ class LsbClass:
         return []
 
     def path(self, agent: AgentId) -> Path | None:
-        """The script; None when there is none."""
+        """Return the path of the init script, or None."""
         if "/" in agent.type or "\0" in agent.type or agent.type in ("", ".", ".."):
             return None
         path = self._folder / agent.type
@@ -93,7 +93,7 @@ class LsbClass:
         return file_stamp(self.path(agent))
 
     async def metadata(self, agent: AgentId) -> str:
-        """Made of the comment block that init scripts open with."""
+        """Build agent metadata from the script's INIT INFO block."""
         path = self.path(agent)
         if path is None:
             raise HashellError(AgentNotInstalled(agent=str(agent), searched=self.places(agent)))
@@ -123,13 +123,13 @@ class LsbClass:
         if code is not None and code >= 0:
             own = _STATUS.get(code, OcfCode.UNKNOWN_ERROR) if status else (code if code <= 7 else 1)
             ended = replace(ended, returncode=int(own))
-        # Init scripts print what they like: a line that looks like an exit reason is none.
+        # Init scripts do not follow the OCF convention, so ignore output that looks like an exit reason.
         outcome = process_outcome(ended, job.timeout)
         return replace(outcome, reason="") if outcome.status == ExecStatus.DONE else outcome
 
 
 def header(text: str) -> dict[str, str]:
-    """The fields of a script's INIT INFO block; continued lines are joined."""
+    """Parse a script's INIT INFO block, joining continuation lines."""
     fields: dict[str, str] = {}
     name = ""
     _before, found, block = text.partition(_BEGIN)

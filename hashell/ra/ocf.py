@@ -30,9 +30,12 @@ _METADATA_LIMIT = 4 * 1024 * 1024
 
 
 class OcfClass:
-    """Discovery and execution of OCF agents. `env` is the result of environment.daemon_environment; running agents
-    are noted in `record`. with_bundled: off where another's executor runs them, which has none of ours.
-    `addresses` is for the executor: it starts and stops them without a process."""
+    """Discovery and execution of OCF agents.
+
+    `env` is the result of environment.daemon_environment, and `record` tracks running agents. `with_bundled` is false
+    when Pacemaker's executor runs the agents, since it lacks hashell's. The executor sets `addresses` to manage virtual
+    IPs in-process.
+    """
 
     name = "ocf"
     addresses: AddressKeeper | None = None
@@ -72,13 +75,13 @@ class OcfClass:
         return sorted(found)
 
     def _offered(self, path: Path) -> bool:
-        """Whether a file is taken for an agent, as is a script of the user's own that he forgot to make executable."""
+        """Return whether to list a file as an agent. The user's own scripts count even if not executable."""
         if path.name.startswith(".") or path.name.endswith("~"):
             return False
         return bundled.runnable(path) or (self._own in path.parents and is_script(path))
 
     def path(self, agent: AgentId) -> Path | None:
-        """The file of the agent: the user's own before a system one before a bundled one; None when there is none."""
+        """Return the agent's path, or None. The user's agents come first, then the system's, then bundled ones."""
         if not _plain(agent.provider) or not _plain(agent.type):
             return None
         ours = bundled.ocf_path(agent.provider, agent.type) if self._with_bundled else None
@@ -125,7 +128,7 @@ class OcfClass:
             return not_installed(job.agent)
         if self.addresses is None:
             return await self._run(path, job)
-        # The user wants what is in an agent of his own, whatever its name.
+        # A user's own agent is always executed, even if it is named IPaddr2.
         known = None if self._own in path.parents else bundled.given(path)
         return await self.addresses.run(job, lambda job: self._run(path, job), known)
 
@@ -152,5 +155,5 @@ class OcfClass:
 
 
 def _plain(name: str) -> bool:
-    """A name that is one path component: nothing from the CIB may lead out of the agents' folders."""
+    """Return whether `name` is a single path component, which prevents path traversal from the CIB."""
     return bool(name) and "/" not in name and "\0" not in name and name not in (".", "..")

@@ -1,8 +1,7 @@
-"""Agents that a killed daemon left behind: they are noted while they run, and ended before the next daemon serves.
+"""Tracking of running agents, so that a restarted daemon can kill those orphaned by its predecessor.
 
-An agent outlives the daemon that started it. Its start would end long after the new daemon was asked whether the
-resource runs, and had said no: the resource would be started elsewhere and be active twice. What an agent has started
-and left, a service for instance, is not noted and goes on.
+An orphaned start could finish after a probe has reported the resource stopped, leaving it active on two nodes. Services
+left running by an agent that has exited are not tracked and keep running.
 """
 
 from __future__ import annotations
@@ -21,16 +20,16 @@ log = logging.getLogger(__name__)
 
 
 class AgentRecord:
-    """The agents that one daemon runs, each a file of `folder` named by its process group.
+    """The running agents of one daemon, recorded as one file per process group in `folder`.
 
-    The folder is to be one that a boot empties; a process id that was given again is told by its start time.
+    The directory must be cleared at boot. A reused PID is recognized by its start time.
     """
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
 
     def began(self, pid: int) -> None:
-        """An agent was started as the leader of a process group."""
+        """Record an agent that was started as a process group leader."""
         try:
             self._folder.mkdir(parents=True, exist_ok=True)
             (self._folder / str(pid)).write_text(_started(pid))
@@ -38,12 +37,12 @@ class AgentRecord:
             log.warning("cannot note that an agent runs in %s: %s", self._folder, error.strerror)
 
     def ended(self, pid: int) -> None:
-        """The agent has exited."""
+        """Delete the record of an agent that has exited."""
         with contextlib.suppress(OSError):
             (self._folder / str(pid)).unlink()
 
     async def end_former(self) -> int:
-        """Kill what a former daemon left running and wait until it is gone; how many agents there were."""
+        """Kill the agents left by a previous daemon, wait for them to exit, and return their number."""
         try:
             pids = sorted(int(entry.name) for entry in self._folder.iterdir() if entry.name.isdecimal())
         except OSError:
@@ -71,7 +70,7 @@ class AgentRecord:
 
 
 def _started(pid: int) -> str:
-    """When a process was started, in ticks since the machine was; '' when it is gone or only waits to be reaped."""
+    """Return a process's start time in ticks since boot, or '' if it has exited or is a zombie."""
     try:
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     except OSError:

@@ -1,7 +1,7 @@
-"""Running one program without ever blocking the loop: own process group, limited output, a deadline, a sure end.
+"""Non-blocking execution of a program in its own process group, with an output limit and a timeout.
 
-The end of the program is its own exit, not the end of its output: an agent may leave a server behind that still
-holds the pipes. On a timeout the whole process group is killed at once with SIGKILL (docs/reference/daemons.md 6.1).
+Completion means process exit, not end of output, because an agent may leave a server holding the pipes. On timeout, the
+whole group gets SIGKILL (docs/reference/daemons.md 6.1).
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _SCARCE_PAUSE = 0.1
 
 
 class LimitedText:
-    """Keeps the first and the last half of `limit` bytes of a stream and says what it dropped between them."""
+    """A stream buffer that keeps the first and last `limit` / 2 bytes and counts those dropped in between."""
 
     def __init__(self, limit: int) -> None:
         self._half = limit // 2
@@ -56,14 +56,14 @@ class LimitedText:
         return self._dropped
 
     def text(self) -> str:
-        """The text, undecodable bytes as U+FFFD, with a line in place of what was dropped."""
+        """Return the text with a truncation marker if needed. Undecodable bytes become U+FFFD."""
         note = f"\n[output truncated: {self._dropped} bytes left out]\n".encode() if self._dropped else b""
         return (bytes(self._head) + note + bytes(self._tail)).decode("utf-8", "replace").replace("\0", "\ufffd")
 
 
 @dataclass(frozen=True)
 class ProcessResult:
-    """`returncode` is None after a timeout, negative for death by signal; output is decoded and limited."""
+    """The exit status and truncated output of a process. `returncode` is None on timeout, negative for a signal."""
 
     returncode: int | None
     stdout: str
@@ -73,7 +73,7 @@ class ProcessResult:
 
 @contextlib.contextmanager
 def _usual_priority() -> Iterator[None]:
-    """What is started meanwhile does not come before others, as we may: agents start servers that run for years."""
+    """Keep processes started in the block from inheriting a raised priority, since agents start long-lived servers."""
     if os.getpriority(os.PRIO_PROCESS, 0) >= 0:
         yield
         return
@@ -82,12 +82,12 @@ def _usual_priority() -> Iterator[None]:
     try:
         yield
     finally:
-        with contextlib.suppress(PermissionError):  # only root may take it back, and others start nothing that matters
+        with contextlib.suppress(PermissionError):  # only root can clear the flag; harmless for other users
             os.sched_setscheduler(0, os.SCHED_OTHER, ours)
 
 
 class RunningProcess:
-    """One started program. Raises OSError from start() when it cannot be executed."""
+    """A running child process. start() raises OSError if the program cannot be executed."""
 
     def __init__(self, popen: subprocess.Popen[bytes], limit: int, record: AgentRecord | None = None) -> None:
         self._popen = popen
@@ -112,9 +112,9 @@ class RunningProcess:
         user: str | None = None,
         record: AgentRecord | None = None,
     ) -> RunningProcess:
-        """Start `argv`, as `user` with that user's groups when one is named, which takes root.
+        """Start `argv`, optionally as `user` with that user's groups, which requires root.
 
-        `stdin` is what it reads, or the descriptor that it gets. With a `record` it is noted there until its exit.
+        `stdin` is input data or a file descriptor. `record` tracks the process until it exits.
         """
         account = pwd.getpwnam(user) if user else None
         with _usual_priority():
@@ -136,7 +136,7 @@ class RunningProcess:
         try:
             running = cls(popen, limit, record)
         except OSError as error:
-            # It runs and nobody would see its end; and whoever tries again must not have two.
+            # Its exit could not be detected, and a retry must not create a second instance.
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(popen.pid, signal.SIGKILL)
             raise OSError(errno.EIO, f"it cannot be watched: {error.strerror}") from error
@@ -146,8 +146,10 @@ class RunningProcess:
 
     @classmethod
     async def begin(cls, argv: Sequence[str], **options: Any) -> RunningProcess:
-        """As `start`, but tried again for a while when the system has no process, memory or descriptor to spare: an
-        agent that is not run makes a service that works look failed, and a stop that fails costs a node."""
+        """Call `start`, retrying for a few seconds while the system is out of processes, memory or descriptors.
+
+        Otherwise a healthy resource would appear failed, and a failed stop gets the node fenced.
+        """
         loop = asyncio.get_running_loop()
         end = loop.time() + _SCARCE_SECONDS
         while True:
@@ -176,7 +178,7 @@ class RunningProcess:
             self._loop.call_later(_POLL, self._reap)
 
     def _feed(self, data: bytes) -> None:
-        """Write stdin as the pipe takes it: an agent that never reads must not stop the daemon."""
+        """Write to stdin without blocking, so that an agent that never reads cannot stall the daemon."""
         stream = self._popen.stdin
         assert stream is not None
         fd = stream.fileno()
@@ -227,12 +229,12 @@ class RunningProcess:
             self._exited.set_result(code)
 
     def kill_group(self) -> None:
-        """SIGKILL to the whole process group; nothing when it is gone already."""
+        """Send SIGKILL to the process group, if it still exists."""
         with contextlib.suppress(ProcessLookupError, PermissionError):
             os.killpg(self._popen.pid, signal.SIGKILL)
 
     def _close(self) -> None:
-        """Take what is still in the pipes, then let go of them, even if a child of the agent holds the other end."""
+        """Drain and close the pipes, even if a child of the agent still holds the other end."""
         for fd, sink in list(self._readers.items()):
             self._loop.remove_reader(fd)
             with contextlib.suppress(OSError):
@@ -249,7 +251,7 @@ class RunningProcess:
                     stream.close()
 
     async def wait(self, timeout: float = 0.0) -> ProcessResult:
-        """Wait for the exit, at most `timeout` seconds (0: for ever), killing the group then or when cancelled."""
+        """Wait up to `timeout` seconds (0: no limit) for the exit. Kill the group on timeout or cancellation."""
         try:
             async with asyncio.timeout(timeout or None):
                 code = await asyncio.shield(self._exited)
@@ -267,6 +269,6 @@ class RunningProcess:
         return ProcessResult(code, self.stdout.text(), self.stderr.text())
 
     async def _gone(self) -> None:
-        """A process in uninterruptible sleep survives SIGKILL for a while: do not wait for it for ever."""
+        """Wait up to 5 s for a killed process, which may survive SIGKILL in uninterruptible sleep."""
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(asyncio.shield(self._exited), 5.0)

@@ -1,4 +1,4 @@
-"""Removal of secrets from what an agent prints."""
+"""Redaction of secrets in agent output."""
 
 from __future__ import annotations
 
@@ -39,5 +39,5 @@ def extract_evidence(op: Operation, private: Iterable[str], *, remote: bool) -> 
 
 
 def redact_assignments(line: str) -> str:
-    """Hide secrets that the cluster does not know by their form: `password=VALUE`, and passwords in URLs."""
+    """Hide unknown secrets that are recognizable by their form: `password=VALUE`, and passwords in URLs."""
     return masked(line, SECRET_PARAMETERS, "=") if "=" in line or "@" in line else line

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 
 def agent_folder(settings: NodeSettings) -> Path:
-    """Where agents are started: the cores folder where there is one, else the root (docs/reference/daemons.md 6.2)."""
+    """Return the agents' working directory: the cores directory if it exists, or / (docs/reference/daemons.md 6.2)."""
     cores = settings.state_dir / "cores"
     return cores if cores.is_dir() else Path("/")
 
@@ -47,21 +47,24 @@ def standard_classes(
     record: AgentRecord | None = None,
     with_bundled: bool = True,
 ) -> list[AgentClass]:
-    """The classes supported on this node. `inherited` is the environment that agents get, by default our own; running
-    agents are noted in `record`. with_bundled: off for a cluster of Pacemaker's, which cannot run ours."""
+    """Return the agent classes supported on this node.
+
+    `inherited` is the agents' base environment, by default this process's. `record` tracks running agents.
+    `with_bundled` is false for a Pacemaker cluster, which cannot run hashell's agents.
+    """
     env = daemon_environment(settings, os.environ if inherited is None else inherited, python)
     cwd = agent_folder(settings)
     stonith = StonithClass(FenceAgents(env, python, cwd, with_bundled=with_bundled))
     classes: list[AgentClass] = [OcfClass(settings, env, python, cwd, record, with_bundled=with_bundled), stonith]
     if not settings.embedded:
-        # Embedded nodes share one machine: what its init system runs would be active on each of them.
+        # Embedded nodes share a host, so a system service would appear active on all of them.
         lsb, systemd = LsbClass(env, cwd, record=record), SystemdClass()
         classes += [lsb, systemd, ServiceClass(lsb, systemd)]
     return classes
 
 
 class MetadataTexts(Protocol):
-    """What agents said, each with its stamp then."""
+    """A cache of agent metadata XML, each entry with the agent's stamp at the time."""
 
     def get(self, agent: AgentId, /) -> tuple[object, str] | None: ...
 
@@ -71,8 +74,8 @@ class MetadataTexts(Protocol):
 class AgentRegistry:
     """All agents of one node. Metadata is cached until the agent's file changes (docs/reference/daemons.md 6.2).
 
-    `secrets` is the folder of CIB secrets, which are filled into the parameters of jobs. `texts` may know what agents
-    said to processes before this one.
+    `secrets` is the directory of CIB secrets, which are substituted into job parameters. `texts` is an optional cache
+    that may persist across processes.
     """
 
     def __init__(
@@ -92,7 +95,7 @@ class AgentRegistry:
         return sorted(self._classes)
 
     def get(self, klass: str) -> AgentClass:
-        """Raises HashellError (UnknownAgentClass)."""
+        """Return the agent class named `klass`. Raises HashellError (UnknownAgentClass)."""
         found = self._classes.get(klass)
         if found is None:
             raise HashellError(UnknownAgentClass(klass=klass, known=tuple(self.class_names())))
@@ -108,35 +111,35 @@ class AgentRegistry:
         return agent.klass in self._classes and self._classes[agent.klass].installed(agent)
 
     def stamp(self, agent: AgentId) -> object:
-        """A value that changes when what is installed here does; None for an agent that is not."""
+        """Return a value that changes when the installed agent does, or None if it is not installed."""
         return self._classes[agent.klass].stamp(agent) if agent.klass in self._classes else None
 
     async def metadata_text(self, agent: AgentId, *, fresh: bool = False) -> str:
-        """Metadata as the agent printed it. Raises HashellError with the reason when there is none."""
+        """Return the agent's metadata XML, from the cache unless `fresh`. Raises HashellError."""
         klass = self.get(agent.klass)
         try:
             if not fresh and (known := self._known(agent)):
                 return known
             stamp = klass.stamp(agent)
             text = await klass.metadata(agent)
-        except OSError as error:  # a name that no file can have, for instance
+        except OSError as error:  # for example, an invalid file name
             raise HashellError(MetadataFailed(agent=str(agent), problem=error.strerror or str(error))) from None
         self._texts[agent] = (stamp, text)
         return text
 
     async def metadata(self, agent: AgentId, *, fresh: bool = False) -> AgentMetadata:
-        """Metadata as data. Raises HashellError as metadata_text does, and for unusable XML."""
+        """Return the agent's parsed metadata. Raises HashellError if it is unavailable or invalid."""
         return self._parsed(agent, await self.metadata_text(agent, fresh=fresh))
 
     def known_metadata(self, agent: AgentId) -> AgentMetadata | None:
-        """What `metadata` would give without asking the agent, None if it would ask. Raises HashellError."""
+        """Return the cached metadata without running the agent, or None. Raises HashellError."""
         with suppress(OSError):
             if text := self._known(agent):
                 return self._parsed(agent, text)
         return None
 
     def _known(self, agent: AgentId) -> str:
-        """What the agent printed last, '' when it may print something else now. Raises OSError and HashellError."""
+        """Return the cached metadata XML, or '' if it is missing or stale. Raises OSError and HashellError."""
         stamp, text = self._texts.get(agent) or (None, "")
         return text if text and stamp == self.get(agent.klass).stamp(agent) else ""
 
@@ -163,12 +166,12 @@ class AgentRegistry:
         return values
 
     async def run(self, job: AgentJob) -> OperationResult:
-        """Carry out one action; an unsupported class is `not installed`, never an exception."""
+        """Execute one action. An unsupported class gives a `not installed` result, not an exception."""
         klass = self._classes.get(job.agent.klass)
         if klass is None:
             text = UnknownAgentClass(klass=job.agent.klass, known=tuple(self.class_names())).text()
             return OperationResult(OcfCode.NOT_INSTALLED, ExecStatus.NOT_INSTALLED, text)
-        if self._secrets is not None and klass.name != "stonith":  # the fencer fills in those of its devices
+        if self._secrets is not None and klass.name != "stonith":  # the fencer resolves its devices' secrets
             try:
                 job = replace(job, params=resolve(job.params, job.resource, self._secrets))
             except SecretMissing as error:

@@ -1,4 +1,4 @@
-"""What the end of an agent's process means to the cluster, and the words for it."""
+"""Conversion of an agent process's exit into an operation result and exit reason."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def signal_text(number: int) -> str:
 
 
 def process_outcome(result: ProcessResult, timeout: float) -> OperationResult:
-    """Map the end of an agent process to status, return code and exit reason (docs/reference/daemons.md 6.1, 6.2)."""
+    """Map an agent's exit to a status, return code and exit reason (docs/reference/daemons.md 6.1, 6.2)."""
     output = result.stderr or result.stdout
     if result.timed_out or result.returncode is None:
         reason = f"Resource agent did not complete within {readable_interval(round(timeout * 1000))}"
@@ -40,7 +40,7 @@ def process_outcome(result: ProcessResult, timeout: float) -> OperationResult:
 
 
 def start_failure(error: OSError, agent: AgentId, path: Path) -> OperationResult:
-    """The result for an agent that exists but could not be started."""
+    """Return the result for an agent that exists but could not be executed."""
     problem, remedy = start_fault(path, error)
     why = f"{problem} ({remedy})" if remedy else problem
     if isinstance(error, FileNotFoundError):
@@ -55,7 +55,7 @@ def not_installed(agent: AgentId, why: str = "") -> OperationResult:
 
 
 def exit_reason(stderr: str) -> str:
-    """The text after the last OCF exit reason prefix in stderr, one line, cut to 128 characters; '' when none."""
+    """Return the last OCF exit reason in `stderr`, cut to 128 characters, or ''."""
     at = stderr.rfind(EXIT_REASON_PREFIX)
     if at < 0:
         return ""

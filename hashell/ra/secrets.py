@@ -19,7 +19,7 @@ _RETRY_DELAYS = (0.002, 0.02)
 
 
 class SecretMissing(Exception):
-    """A secret cannot be had; the text says which one and why."""
+    """A secret is missing or damaged; the message names it and the cause."""
 
 
 def secrets_folder(state_dir: Path) -> Path:
@@ -43,7 +43,7 @@ def decode_secret(data: bytes, sign: bytes) -> str | None:
 
 
 def resolve(params: Mapping[str, str], resource: str, folder: Path) -> dict[str, str]:
-    """The parameters with secrets filled in. Raises SecretMissing."""
+    """Return the parameters with their secrets substituted. Raises SecretMissing."""
     found = dict(params)
     for name, value in params.items():
         if value == PLACEHOLDER:

@@ -14,7 +14,7 @@ from hashell.ra.systemd import SystemdClass
 
 
 class ServiceClass:
-    """Passes everything on to the class that has the agent."""
+    """The `service` agent class, which delegates to `lsb` or `systemd`."""
 
     name = "service"
 
@@ -51,7 +51,7 @@ class ServiceClass:
         home, own = self._home(job.agent)
         if not home.installed(own):
             reason = f"There is neither an init script nor a systemd unit {job.agent.type}"
-            # A resource that was never there is stopped, as the init system would say itself.
+            # A service that is not installed counts as stopped, as it does for the init system.
             if job.action == "stop":
                 return OperationResult(OcfCode.OK, ExecStatus.DONE)
             return OperationResult(OcfCode.NOT_INSTALLED, ExecStatus.NOT_INSTALLED, reason)

@@ -1,4 +1,4 @@
-"""Why the file of an agent could not be started, and what helps: what a first agent of one's own stumbles over."""
+"""Explanations and remedies for an agent file that cannot be executed, a common problem with custom agents."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 
 
 def start_fault(path: Path, error: OSError) -> tuple[str, str]:
-    """What is wrong, and a remedy ("" where none is known)."""
+    """Return the cause of an exec failure and its remedy ("" if unknown)."""
     if isinstance(error, PermissionError):
         return f"{path} may not be executed", f"chmod +x {path}"
     if isinstance(error, FileNotFoundError):
@@ -27,7 +27,7 @@ def is_script(path: Path) -> bool:
 
 
 def _interpreter(path: Path) -> str:
-    """What stands behind `#!`, up to the first blank; "" without one."""
+    """Return the interpreter in a script's `#!` line, or ""."""
     try:
         with path.open("rb") as file:
             first = file.readline(200)

@@ -1,5 +1,7 @@
-"""The class `stonith`: fence agents as resources. Its actions are the fencer's business, so whoever has a
-connection to the fencer (the executor) gives the runner; discovery and metadata need none."""
+"""The class `stonith`: fence agents as resources.
+
+The fencer executes their actions, so the executor supplies a runner. Discovery and metadata need no fencer.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +16,7 @@ FenceRunner = Callable[[AgentJob], Awaitable[OperationResult]]
 
 
 class StonithClass:
-    """`runner` carries out start, stop and monitor of a fence device; None where there is no fencer."""
+    """Fence agents as an agent class. `runner` executes start, stop and monitor; it is None without a fencer."""
 
     name = "stonith"
 

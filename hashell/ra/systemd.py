@@ -1,6 +1,6 @@
-"""The class `systemd`: units as agents, told by their files, so that it works where systemd does not run.
+"""The class `systemd`: units as agents. Discovery reads unit files, so it works without a running systemd.
 
-What is done with them is in `hashell.ra.unitjobs`. See docs/reference/daemons.md 6.4.
+Actions are implemented in `hashell.ra.unitjobs`. See docs/reference/daemons.md 6.4.
 """
 
 from __future__ import annotations
@@ -41,12 +41,12 @@ _SPECIFIER = re.compile("%.")
 
 
 def unit_name(agent: str) -> str:
-    """The unit of an agent: `.service` is understood."""
+    """Return the unit name for an agent type, adding `.service` by default."""
     return agent if agent.endswith(SUFFIXES) else f"{agent}.service"
 
 
 class SystemdClass:
-    """Units of this machine: `unit_folders` is where systemd reads them from, `bus_address` the bus it is on."""
+    """This host's systemd units as agents. `unit_folders` is the unit search path, `bus_address` the D-Bus address."""
 
     name = "systemd"
 
@@ -62,7 +62,7 @@ class SystemdClass:
         self._unit_folders = unit_folders
         self._bus_address = bus_address
         self._override_folder = override_folder
-        self._jobs: UnitJobs | None = None  #: made for the first action
+        self._jobs: UnitJobs | None = None  # created on the first action
 
     # -- discovery: from the files, so that it works where systemd does not run -----------------------------------
 
@@ -95,7 +95,7 @@ class SystemdClass:
         return next((path for path in paths if path.is_file()), None)
 
     async def metadata(self, agent: AgentId) -> str:
-        """Made of the unit's description: a unit has no parameters."""
+        """Build agent metadata from the unit's description. Units have no parameters."""
         path = self._file(agent)
         if path is None:
             raise HashellError(AgentNotInstalled(agent=str(agent), searched=self.places(agent)))
@@ -119,7 +119,7 @@ class SystemdClass:
 
 
 def description(text: str, unit: str) -> str:
-    """The description in a unit's file, with the parts of the unit's name filled in."""
+    """Return a unit file's Description, with specifiers such as %i expanded."""
     found = _DESCRIPTION.findall(text)
     stem, _, instance = unit.rpartition(".")[0].partition("@")
     parts = {"%i": instance, "%I": instance, "%n": unit, "%N": unit.rpartition(".")[0], "%p": stem, "%%": "%"}

@@ -1,7 +1,7 @@
-"""Units of systemd started, stopped and watched through the system bus (docs/reference/daemons.md 6.4).
+"""Starting, stopping and monitoring systemd units over D-Bus (docs/reference/daemons.md 6.4).
 
-Starting and stopping are jobs of systemd that go on after the call has returned. The end of a job is heard from its
-signal, and the unit's state is looked at now and then besides, because signals are lost when the bus is.
+systemd jobs are asynchronous. Completion is detected by the JobRemoved signal and also by polling, because signals are
+lost while the bus is down.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ _MONITOR_MARGIN = 5.0
 
 
 class UnitJobs:
-    """The units of the systemd that is on the bus at `bus_address`, None for that of this machine."""
+    """Executes resource actions on systemd units over the bus at `bus_address` (None: the system bus)."""
 
     def __init__(self, bus_address: str | None, override_folder: Path, journalctl: str = "journalctl") -> None:
         self._journalctl = journalctl
@@ -64,7 +64,7 @@ class UnitJobs:
         await self._bus.close()
 
     async def run(self, unit: str, job: AgentJob) -> OperationResult:
-        """Carry out an action on a unit. A failure comes with the failed command and the unit's journal."""
+        """Execute an action on a unit. A failure result includes the failed command and the unit's journal."""
         since = time.time() - (job.interval + _MONITOR_MARGIN if job.interval else 0)
         result = await self._perform(unit, job)
         is_probe = job.action in ("monitor", "status") and not job.interval
@@ -155,12 +155,12 @@ class UnitJobs:
         if await self._property(path, "LoadState") == "not-found":
             return _missing(unit)
         if await self._property(path, "NeedDaemonReload"):
-            await self._manager("Reload")  # or it would start as its files were
+            await self._manager("Reload")  # otherwise it would start with outdated unit files
 
         async def take_control() -> None:
-            # Reading all units again takes long, and users wait for the service.
+            # Reload only after the start has begun, because a reload is slow and would prolong the outage.
             self._write_override(unit, agent)
-            await self._property(path, "ActiveState")  # by its answer systemd has come to the job
+            await self._property(path, "ActiveState")  # the reply shows that systemd has begun the job
             await self._manager("Reload")
 
         return await self._carried_out("StartUnit", path, unit, look, take_control)
@@ -215,7 +215,7 @@ class UnitJobs:
     async def _carried_out(
         self, member: str, path: str, unit: str, look: float, meanwhile: Callable[[], Awaitable[None]] | None = None
     ) -> OperationResult:
-        """Have a job done after which the unit has to run; a reload that fails leaves it running as it was."""
+        """Run a job that must leave the unit active. A reload must also succeed, since the unit stays active anyway."""
         result = await self._job(member, unit, look, meanwhile)
         state = await self._settled(path, look)
         if state in _RUNNING and (member != "ReloadUnit" or result in ("done", "")):
@@ -223,13 +223,13 @@ class UnitJobs:
         return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.DONE, await self._why(path, unit, state, result))
 
     async def _settled(self, path: str, look: float) -> str:
-        """The unit's state, once it is not on its way to another."""
+        """Return the unit's ActiveState once it is no longer activating or deactivating."""
         while (state := str(await self._property(path, "ActiveState"))) in _CHANGING:
             await asyncio.sleep(look)
         return state
 
     async def _why(self, path: str, unit: str, state: str, result: str) -> str:
-        """Why a unit is not running after its job ended, in the words of systemd."""
+        """Return systemd's reason why a unit is not running after its job."""
         with contextlib.suppress(BusError):
             if await self._property(path, "LoadState") == "masked":
                 return f"{unit} is masked"
@@ -256,7 +256,7 @@ class UnitJobs:
                 return [condition for condition, result in results.items() if result < 0] or list(results)
         return []
 
-    # -- what Pacemaker puts beside a unit it controls -----------------------------------------------------------------
+    # -- Pacemaker-compatible unit overrides ---------------------------------------------------------------------
 
     def _override(self, unit: str) -> Path:
         return self._override_folder / f"{unit}.d" / _OVERRIDE
@@ -269,7 +269,7 @@ class UnitJobs:
                 await reload_drop_ins(self._bus)
 
     def _write_override(self, unit: str, agent: str) -> None:
-        """systemd must not restart what the cluster watches, nor stop it before the cluster at shutdown."""
+        """Write the drop-in that keeps systemd from restarting the unit, or stopping it early at shutdown."""
         path = self._override(unit)
         path.parent.mkdir(parents=True, exist_ok=True)
         lines = ["[Unit]", f"Description=Cluster Controlled {agent}", f"Before={' '.join(CLUSTER_UNITS)}", ""]
@@ -287,7 +287,7 @@ class UnitJobs:
 
     @staticmethod
     async def _subscribe(call: Call) -> None:
-        """systemd signals nothing before somebody has asked for it."""
+        """Subscribe to systemd's signals, which it emits only while it has subscribers."""
         try:
             await call(_SERVICE, _PATH, _MANAGER, "Subscribe")
         except BusError as error:
@@ -307,7 +307,7 @@ class UnitJobs:
         return await self._bus.call(_SERVICE, _PATH, _MANAGER, member, signature, *body)
 
     async def _load(self, unit: str) -> str:
-        """The object path of the unit; one that does not exist has one too."""
+        """Return the unit's D-Bus object path. Nonexistent units have one too."""
         return str((await self._manager("LoadUnit", "s", unit))[0])
 
     async def _property(self, path: str, name: str, interface: str = _UNIT) -> Any:
@@ -317,7 +317,7 @@ class UnitJobs:
     async def _job(
         self, member: str, unit: str, look: float, meanwhile: Callable[[], Awaitable[None]] | None = None
     ) -> str:
-        """Have systemd do a job and wait for its end; its result, '' when the signal of its end was missed."""
+        """Queue a systemd job, wait for it, and return its result, or '' if the completion signal was missed."""
         (job,) = await self._manager(member, "ss", unit, "replace")
         waiting: asyncio.Future[str] = asyncio.get_running_loop().create_future()
         self._jobs[job] = waiting
@@ -344,7 +344,7 @@ class UnitJobs:
 
 
 def _end(outcome: str, code: int) -> str:
-    """How a process has ended, by what systemd calls it and the number that it has beside that."""
+    """Format a service's Result together with its exit code or signal name."""
     if outcome in ("signal", "core-dump") and code in {*signal.Signals}:
         return f"{outcome} {signal.Signals(code).name}"
     return f"{outcome} {code}" if outcome == "exit-code" and code else outcome
@@ -355,7 +355,7 @@ def _missing(unit: str, what: str = "not found") -> OperationResult:
 
 
 def _refusal(action: str, unit: str, error: BusError) -> OperationResult:
-    """What an error of systemd means for the cluster."""
+    """Convert a D-Bus error from systemd into an operation result."""
     if error.name in _NO_UNIT:
         return _missing(unit, "is masked" if error.name.endswith("Masked") else "not found")
     if error.name in _REFUSED:

@@ -1,4 +1,4 @@
-"""What a systemd unit wrote to the journal around a failure."""
+"""Reading a systemd unit's journal entries around a failure."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Floating addresses put on network cards and announced without a process, where `IPaddr2` would do it in many."""
+"""In-process fast path for `IPaddr2`: adds and announces virtual IPs without spawning processes."""

@@ -1,7 +1,7 @@
-"""Start, stop and monitor of an address by netlink, as `ocf:heartbeat:IPaddr2` does them in a dozen processes.
+"""Start, stop and monitor of a virtual IP through netlink, equivalent to `ocf:heartbeat:IPaddr2`.
 
-Only what goes well is done here. Whatever is unusual, not permitted or refused by the kernel is left to the agent,
-which finds the same state as without us and tells of it in its own words.
+Only the successful common case is handled here. Anything unusual or refused by the kernel falls back to the agent,
+which finds the state unchanged and reports the error itself.
 """
 
 from __future__ import annotations
@@ -24,9 +24,9 @@ from hashell.ra.agent import AgentJob
 
 log = logging.getLogger(__name__)
 
-#: The kernel asks for up to two seconds whether another machine has an IPv6 address.
+# IPv6 duplicate address detection (DAD) takes up to two seconds.
 _ASKING, _LOOK = 5.0, 0.05
-#: Another machine that has the address says so within this time, and then it is not announced.
+# A host that has the address answers DAD within this time; the address is then not announced.
 _OBJECTION = 0.02
 _LONGEST_LABEL = 15
 _DONE = OperationResult(OcfCode.OK, ExecStatus.DONE)
@@ -35,7 +35,7 @@ _NOT_RUNNING = OperationResult(OcfCode.NOT_RUNNING, ExecStatus.DONE)
 
 @dataclass(frozen=True, slots=True)
 class _View:
-    """Where an address has to be, and as what it is there now."""
+    """The interface for an address, its desired assignment, and its current one if any."""
 
     card: Card
     wanted: Placed
@@ -43,12 +43,12 @@ class _View:
 
 
 class AddressActions:
-    """What this process does itself. `run` gives None for all that the agent has to do."""
+    """In-process IPaddr2 actions. `run` returns None when the agent must handle the job."""
 
     def __init__(self, calls: KernelCalls) -> None:
         self._calls = calls
         self._announcer = Announcer()
-        #: What was put on a card for which resource: its network may be gone when it has to be taken away.
+        # The assigned address by resource, because its route may be gone by the time of the stop.
         self._started: dict[str, Placed] = {}
 
     def close(self) -> None:
@@ -92,9 +92,11 @@ class AddressActions:
         return None
 
     async def _announce(self, view: _View) -> bool:
-        """Returns when the kernel knows that no other machine has the address; False when one has, or nobody can say.
-        The neighbours hear of it before, if it is of use by then: within the cluster, its last holder has put it down
-        or is silent."""
+        """Announce the address and wait for duplicate address detection. Return False on a duplicate or timeout.
+
+        An optimistic address is announced before detection ends. That is safe within the cluster, because its previous
+        holder has stopped it or is blocked by the fencing lease.
+        """
         placed, announced = view.wanted, False
         loop = asyncio.get_running_loop()
         end = loop.time() + _ASKING
@@ -129,7 +131,7 @@ class AddressActions:
         return result
 
 
-# What follows waits for the kernel.
+# The functions below block on the kernel.
 
 
 def _monitor(wanted: Wanted) -> OperationResult | None:
@@ -139,7 +141,7 @@ def _monitor(wanted: Wanted) -> OperationResult | None:
 
 
 def _put(wanted: Wanted) -> _View | None:
-    """Put an address on its card, unless it is there already."""
+    """Add an address to its interface, unless it is already there."""
     with Netlink() as kernel, ExitStack() as undo:
         view = _look(kernel, wanted)
         if view is None or view.there:
@@ -155,7 +157,7 @@ def _put(wanted: Wanted) -> _View | None:
 
 
 def _take_back(view: _View | None, wanted: Wanted) -> None:
-    """Leave things as they were before `_put`."""
+    """Undo `_put`."""
     if view is None or view.there:
         return
     try:
@@ -190,7 +192,7 @@ def _all_on(kernel: Netlink, placed: Placed) -> list[Placed]:
 
 
 def _look(kernel: Netlink, wanted: Wanted) -> _View | None:
-    """None when the agent has to find out."""
+    """Determine the address's interface and current state, or return None to defer to the agent."""
     card = kernel.card(wanted.card) if wanted.card else None
     present = kernel.addresses(wanted.address.version)
     placed = place(wanted, card, kernel.routes(wanted.address.version), present)

@@ -1,7 +1,6 @@
-"""Telling the neighbours at which card an address is now: ARP for IPv4, neighbour advertisements for IPv6.
+"""Announcement of a moved address: gratuitous ARP for IPv4, neighbour advertisements for IPv6.
 
-The first goes out at once, because whoever speaks to the address waits for it. The others are for neighbours and
-switches that missed it.
+The first is sent immediately, because clients are waiting. Repeats are for neighbours and switches that missed it.
 """
 
 from __future__ import annotations
@@ -13,13 +12,13 @@ from collections.abc import Awaitable, Callable
 
 from hashell.ra.address.netlink import Address, Card
 
-#: Seconds after the first one at which it is repeated.
+# Times of the repeats, in seconds after the first announcement.
 REPEATED = (0.02, 0.1, 0.5, 1.0, 2.0)
 _ARP, _IPV6 = 0x0806, 0x86DD
 
 
 def frames(address: Address, hardware: bytes) -> list[tuple[int, bytes]]:
-    """What is sent to all each time, with its protocol number in Ethernet."""
+    """Return the frames of one announcement, each with its EtherType."""
     ip = address.packed
     if address.version == 4:
         start = b"\xff" * 6 + hardware + struct.pack("!HHHBB", _ARP, 1, 0x0800, 6, 4)
@@ -27,7 +26,7 @@ def frames(address: Address, hardware: bytes) -> list[tuple[int, bytes]]:
         reply = start + struct.pack("!H", 2) + hardware + ip + hardware + ip
         return [(_ARP, request), (_ARP, reply)]
     everybody = bytes.fromhex("ff02000000000000 0000000000000001")
-    # Neighbour advertisement that overrides what was known, with the option "target link-layer address" (RFC 4861).
+    # Neighbour advertisement with the override flag and the "target link-layer address" option (RFC 4861).
     told = struct.pack("!BBHI", 136, 0, 0, 0x20000000) + ip + b"\x02\x01" + hardware
     pseudo_header = ip + everybody + struct.pack("!II", len(told), socket.IPPROTO_ICMPV6)
     told = told[:2] + struct.pack("!H", _checksum(pseudo_header + told)) + told[4:]
@@ -43,15 +42,15 @@ def _checksum(data: bytes) -> int:
 
 
 class Announcer:
-    """The addresses that are announced now."""
+    """Sends and repeats address announcements over a raw socket."""
 
     def __init__(self) -> None:
         self._socket: socket.socket | None = None
         self._repeating: dict[Address, asyncio.Task[None]] = {}
 
     def prepare(self) -> None:
-        """Raises OSError where this process may not send frames."""
-        # It is kept, because closing one takes the kernel up to 20 ms.
+        """Open the raw socket. Raises OSError without the required privilege."""
+        # The socket stays open, because closing it takes up to 20 ms.
         self._socket = self._socket or socket.socket(socket.AF_PACKET, socket.SOCK_RAW | socket.SOCK_NONBLOCK, 0)
 
     def close(self) -> None:
@@ -61,7 +60,7 @@ class Announcer:
             self._socket.close()
 
     def begin(self, address: Address, card: Card, still_there: Callable[[], Awaitable[bool]]) -> None:
-        """Announce an address now, and again as long as it is there."""
+        """Announce an address now, and repeat while it stays assigned."""
         self.end(address)
         self._send(address, card)
         self._repeating[address] = asyncio.create_task(self._repeat(address, card, still_there))
@@ -85,4 +84,4 @@ class Announcer:
                 assert self._socket
                 self._socket.sendto(frame, (card.name, protocol))
             except OSError:
-                pass  # a card without room or carrier: the next one is due soon
+                pass  # full queue or no carrier; a repeat follows soon

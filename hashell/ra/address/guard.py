@@ -1,41 +1,41 @@
-"""Who has to know of a floating address before it is started, so that a node that is cut off falls silent."""
+"""The interface that puts a virtual IP under the fencing lease, which blocks it if the node is isolated."""
 
 from __future__ import annotations
 
 from typing import Protocol
 
-#: Parameter of a start: when it was ordered, in nanoseconds of CLOCK_BOOTTIME. Not every client says it.
+# Optional start parameter: when the start was requested, in nanoseconds of CLOCK_BOOTTIME.
 ORDERED_AT = "CRM_meta_ordered_at"
-#: Why a monitor fails whose address is still on its card.
+# Exit reason of a monitor whose address is assigned but blocked. The controller compares this text, so keep it.
 SILENCED = "silent since this node was out of the ring; it has to be started anew"
 
 
 class NotCovered(Exception):
-    """The address must not be started here; the text says why."""
+    """The address must not be started on this node; the message gives the reason."""
 
 
 class AddressGuard(Protocol):
-    """Its methods may wait for the kernel, but for `knows` and `is_silenced`."""
+    """Tracks virtual IPs for the fencing lease. All methods except `knows` and `is_silenced` may block."""
 
     def cover(self, address: str, card: str, ordered_at: int, resource: str) -> None:
-        """Called before each start of an address, also of one that is there already. `card` is '' when no network of
-        this machine has the address; `ordered_at` is the parameter ORDERED_AT, 0 when nobody says it. Raises
-        NotCovered."""
+        """Put an address under the lease before each start, even if it is already assigned. Raises NotCovered.
+
+        `card` is the interface, or '' if no local network contains the address. `ordered_at` is ORDERED_AT, or 0.
+        """
         ...
 
     def found(self, address: str, card: str, resource: str) -> None:
-        """Called when a probe finds an address, which may have been started before the guard was there, and when a
-        monitor finds one that the guard does not know."""
+        """Register an active address found by a probe, or an untracked one found by a recurring monitor."""
         ...
 
     def knows(self, address: str) -> bool:
-        """Was it started or found, and neither stopped nor forgotten since?"""
+        """Return whether the address was started or found, and has not been stopped or forgotten since."""
         ...
 
     def is_silenced(self, address: str) -> bool:
-        """Is an address that is here of no use until it is started anew?"""
+        """Return whether an assigned address is blocked until its resource restarts."""
         ...
 
     def uncover(self, address: str) -> None:
-        """Called after each stop."""
+        """Release an address from the lease after each stop."""
         ...

@@ -1,4 +1,4 @@
-"""Each action on a floating address: the guard hears of it, and it is done here or by the agent."""
+"""Dispatch of virtual IP actions: notify the lease guard, then run in-process or through the agent."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _STANDS_IN_FOR = "IPaddr2"
 
 
 class AddressKeeper:
-    """The addresses of one executor."""
+    """Routes an executor's virtual IP actions through the lease guard and the in-process fast path."""
 
     def __init__(self, guard: AddressGuard) -> None:
         self._guard = guard
@@ -35,8 +35,10 @@ class AddressKeeper:
     async def run(
         self, job: AgentJob, agent: Callable[[AgentJob], Awaitable[OperationResult]], defaults: Mapping[str, str] | None
     ) -> OperationResult:
-        """Carry out any action of an OCF agent. `defaults` are the parameters that it takes for given; None: nobody
-        knows what this agent does, so it has to do it itself."""
+        """Execute an OCF action, in-process if possible and through `agent` otherwise.
+
+        `defaults` are the agent's implied parameters. None means a custom agent, which is always executed.
+        """
         about = target(job)
         if about is None:
             return await agent(job)
@@ -58,8 +60,8 @@ class AddressKeeper:
             result = await agent(job)
         if result.rc == OcfCode.OK:
             silenced = job.action == "monitor" and self._guard.is_silenced(str(about.address))
-            # A cluster that has to probe may have started the address elsewhere. If it were found here, too, it would
-            # be stopped there.
+            # The cluster may have started the address elsewhere. If this probe reported it active too, the working
+            # instance would be stopped.
             if silenced and not job.interval:
                 silenced = (await self.run(replace(job, action="stop"), agent, defaults)).rc == OcfCode.OK
             if silenced:
@@ -68,10 +70,13 @@ class AddressKeeper:
         return result
 
     async def _tell(self, job: AgentJob, about: Target) -> None:
-        """An address that a probe finds was started before this guard was there; one that a monitor finds may have been
-        forgotten while no resource had it."""
+        """Report a successful stop or monitor to the guard.
+
+        A probe may find an address that predates the guard, and a recurring monitor one that the guard dropped while no
+        resource had it.
+        """
         address = str(about.address)
-        with suppress(TimeoutError):  # it is done all the same, before anything else
+        with suppress(TimeoutError):  # the call still completes, ahead of later ones
             async with asyncio.timeout(job.timeout or None):
                 if job.action == "stop":
                     await self._calls.finish(lambda: self._guard.uncover(address))
@@ -86,7 +91,7 @@ def _too_late(job: AgentJob) -> OperationResult:
 
 
 def _card(about: Target) -> str:
-    """Waits for the kernel."""
+    """Return the name of the address's interface, or ''. Blocks on the kernel."""
     if about.card:
         return about.card
     try:

@@ -1,8 +1,9 @@
-"""The kernel's lists of addresses, routes and cards, and changes to its addresses, by rtnetlink.
+"""A minimal rtnetlink client: lists interfaces, addresses and routes, and changes addresses.
 
-By hand, because it is little: a library for all of rtnetlink (pyroute2) takes 0.5 s to load and 13 MB of memory.
-The kernel has one lock for all of this, and some hold it for seconds: a driver that resets its card, a container engine
-that removes hundreds of them. So no event loop may ask here; `waiting.py` has a thread for it.
+pyroute2 is avoided because it takes 0.5 s to import and 13 MB of memory.
+
+All calls take the kernel's RTNL lock, which a resetting driver or a container engine can hold for seconds. Never call
+from an event loop; use `KernelCalls`.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ Network = IPv4Network | IPv6Network
 #: flags of an address
 NO_PREFIX_ROUTE, NO_DAD, OPTIMISTIC, DAD_FAILED, TENTATIVE = 0x200, 0x02, 0x04, 0x08, 0x40
 FOREVER = 0xFFFFFFFF
-KERNEL_ROUTE = 2  #: the protocol of a route that came with an address
+KERNEL_ROUTE = 2  # protocol of the route that the kernel adds with an address
 _LINK_SCOPE = 253
 
 _NEW_LINK, _GET_LINK, NEW_ADDRESS, DELETE_ADDRESS, _GET_ADDRESS = 16, 18, 20, 21, 22
@@ -34,14 +35,14 @@ _ERROR, _DONE = 2, 3
 _SOL_NETLINK, _STRICT = 270, 12
 _MAIN_TABLE = 254
 _UP, _LOOPBACK, _RUNNING, _NO_ARP = 0x1, 0x8, 0x40, 0x80
-ETHERNET, LOOPBACK = 1, 772  #: hardware types of cards
+ETHERNET, LOOPBACK = 1, 772  # interface hardware types
 _SKIP_STATISTICS = 8
 _BRIDGES = ("bridge", "openvswitch")
-#: A list that changes while it is read is read again, since it may lack something that was there all the time.
+# A dump that changes while it is read may omit entries, so it is retried.
 _TRIES = 10
-#: The kernel answers within the call that asks. Seconds after which an answer is lost.
+# Seconds until a reply counts as lost. The kernel normally replies during the send call.
 _LOST = 5.0
-#: A router may know a million routes. Reading them would stop everything else, and the agent asks for few.
+# A router may have a million routes. Reading them would stall everything else, so the agent takes over.
 _MANY = 2000
 
 
@@ -49,16 +50,16 @@ _MANY = 2000
 class Card:
     index: int
     name: str
-    hardware: bytes  #: its own address
+    hardware: bytes  # MAC address
     ready: bool  #: up, with a carrier, and Ethernet
     kind: int = ETHERNET  #: its hardware type
-    answers: bool = True  #: neighbours who ask for an address of this machine get an answer there
-    bridged: bool = False  #: it is a part of a bridge, and so passes on what others say; known of `cards` only
+    answers: bool = True  # answers ARP and neighbour solicitations
+    bridged: bool = False  # a bridge port, which forwards other hosts' traffic; set only by `cards`
 
 
 @dataclass(frozen=True, slots=True)
 class Placed:
-    """An address on a card, with its prefix length and what else it was given."""
+    """An address assigned to an interface, with its prefix length and attributes."""
 
     card: int
     address: Address
@@ -67,12 +68,12 @@ class Placed:
     label: str = ""
     flags: int = 0
     metric: int = 0
-    preferred: int = FOREVER  #: seconds, of IPv6
+    preferred: int = FOREVER  # IPv6 preferred lifetime, in seconds
 
 
 @dataclass(frozen=True, slots=True)
 class Route:
-    """A route of the main table to a network that is on the card itself. `source` is the card's own address in it."""
+    """A directly connected route in the main table. `source` is the interface's address in that network."""
 
     to: Network
     card: int
@@ -82,13 +83,13 @@ class Route:
 
 
 class Netlink:
-    """One conversation with the kernel, to be used in a `with` statement. Its methods raise OSError."""
+    """An rtnetlink socket, used as a context manager. Its methods raise OSError."""
 
     def __enter__(self) -> Self:
         self._socket = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_CLOEXEC, 0)
         self._socket.settimeout(_LOST)
         try:
-            # So the kernel leaves out what was not asked for. One that cannot tells everything.
+            # Let the kernel filter dumps. Older kernels return everything.
             self._socket.setsockopt(_SOL_NETLINK, _STRICT, 1)
         except OSError:
             pass
@@ -100,7 +101,7 @@ class Netlink:
         self._socket.close()
 
     def card(self, which: str | int) -> Card:
-        """A card by its name or index."""
+        """Return an interface by name or index."""
         name = which if isinstance(which, str) else ""
         index = 0 if isinstance(which, str) else which
         body = struct.pack("=BxHiII", 0, 0, index, 0, 0) + (attribute(3, name.encode() + b"\0") if name else b"")
@@ -110,7 +111,7 @@ class Netlink:
         raise OSError(errno.ENODEV, os.strerror(errno.ENODEV))
 
     def cards(self) -> list[Card]:
-        """Every card of this network namespace."""
+        """Return all interfaces of this network namespace."""
         body = bytes(16) + attribute(29, struct.pack("=I", _SKIP_STATISTICS))
         answers = [answer for kind, answer in self.dump(_GET_LINK, body) if kind == _NEW_LINK]
         found = {card.index: card for card in map(_card, answers)}
@@ -123,13 +124,13 @@ class Netlink:
         return [replace(card, bridged=bridged(card.index)) for card in found.values()]
 
     def addresses(self, version: int, card: int = 0) -> list[Placed]:
-        """The addresses of IP version 4 or 6, on one card or on all."""
+        """Return the IPv4 or IPv6 addresses of one interface, or of all."""
         body = struct.pack("=BBBBI", _family(version), 0, 0, 0, card)
         found = [placed(answer) for kind, answer in self.dump(_GET_ADDRESS, body) if kind == NEW_ADDRESS]
         return [one for one in found if one and one.address.version == version and card in (0, one.card)]
 
     def routes(self, version: int) -> list[Route]:
-        """The routes to networks that the cards of this machine are in."""
+        """Return the routes to directly connected networks."""
         body = struct.pack("=BBBBBBBBI", _family(version), 0, 0, 0, _MAIN_TABLE, 0, 0, 0, 0)
         found = []
         try:
@@ -149,19 +150,19 @@ class Netlink:
         self.change(DELETE_ADDRESS, 0, _address_message(bare))
 
     def add_source_label(self, address: Address, label: int) -> None:
-        """Have connections from this machine begin at `address` only when it is asked for (RFC 6724, IPv6)."""
+        """Add an IPv6 address label, so that `address` is not chosen as a default source address (RFC 6724)."""
         self.change(_NEW_LABEL, CREATE, _label_message(address, label))
 
     def delete_source_label(self, address: Address, label: int) -> None:
         self.change(_DELETE_LABEL, 0, _label_message(address, label))
 
     def change(self, kind: int, flags: int, body: bytes) -> None:
-        """Ask for something that has no other answer than that it is done."""
+        """Send a request and wait for its acknowledgement."""
         for _ in self.ask(kind, flags | _ACKNOWLEDGE, body):
             pass
 
     def dump(self, kind: int, body: bytes, most: int = 0) -> list[tuple[int, bytes]]:
-        """A whole list, of no more than `most` entries if that is given."""
+        """Return a consistent dump. Raises OSError if `most` is set and the dump has more entries."""
         for _ in range(_TRIES - 1):
             with suppress(BlockingIOError):
                 return self._dump_once(kind, body, most)
@@ -176,8 +177,7 @@ class Netlink:
         return found
 
     def ask(self, kind: int, flags: int, body: bytes) -> Iterator[tuple[int, bytes]]:
-        """The kind and the body of each answer, until the last. Raises BlockingIOError at the end of a list that may
-        lack something, because it changed meanwhile."""
+        """Send a request and yield each reply's type and body. Raises BlockingIOError after an inconsistent dump."""
         self._socket.send(struct.pack("=IHHII", 16 + len(body), kind, flags | _REQUEST, 1, 0) + body)
         broken = False
         while True:
@@ -195,7 +195,7 @@ class Netlink:
 
 
 def messages(data: bytes) -> Iterator[tuple[int, int, bytes]]:
-    """Kind, flags and body of each message that came at once."""
+    """Yield the type, flags and body of each netlink message in a datagram."""
     while len(data) >= 16:
         length, kind, marks = struct.unpack_from("=IHH", data)
         yield kind, marks, data[16:length]
@@ -238,13 +238,13 @@ def _card(data: bytes) -> Card:
 
 
 def _part_of(data: bytes) -> tuple[int, str]:
-    """The card that a card is a part of, and the kind of that one: a bridge, a bond, …"""
+    """Return the index and kind (bridge, bond, …) of an interface's master."""
     found = attributes(data[16:])
     return _number(found.get(10)), _text(attributes(found.get(18, b"")).get(4, b""))
 
 
 def placed(data: bytes) -> Placed | None:
-    """An address that the kernel tells of; None for one that is neither IPv4 nor IPv6."""
+    """Parse an address message; return None unless it is IPv4 or IPv6."""
     family, prefix, flags, _, card = struct.unpack_from("=BBBBI", data)
     if family not in (socket.AF_INET, socket.AF_INET6):
         return None
@@ -261,7 +261,7 @@ def placed(data: bytes) -> Placed | None:
 
 
 def _route(data: bytes) -> Route | None:
-    """A route that leads to a neighbouring network; None for any other."""
+    """Parse a route message; return None unless the route is directly connected."""
     family, length, _, _, table, protocol, scope, kind, _ = struct.unpack_from("=BBBBBBBBI", data)
     found = attributes(data[12:])
     direct = 1 in found and 4 in found and 5 not in found and (scope == _LINK_SCOPE or family == socket.AF_INET6)

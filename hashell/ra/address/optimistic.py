@@ -1,7 +1,7 @@
-"""IPv6 addresses that are of use while the kernel still asks whether another machine has them (RFC 4429).
+"""Optimistic duplicate address detection (RFC 4429), which makes a new IPv6 address usable immediately.
 
-Otherwise the kernel lets nobody use an address for the one or two seconds in which it asks. It does so only on cards
-that are set up for it, and each is for the moment in which the address comes.
+Detection otherwise blocks the address for one or two seconds. The interface's optimistic_dad setting is enabled only
+while the address is added.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ _CARDS = Path("/proc/sys/net/ipv6/conf")
 
 @contextmanager
 def usable_at_once(card: str, wanted: Placed) -> Iterator[Placed]:
-    """What to ask the kernel for. One that cannot do it, or may not here, makes the address wait."""
+    """Enable optimistic DAD during the block and yield the address to add. Falls back to normal DAD."""
     if wanted.address.version == 4 or wanted.flags & NO_DAD:
         yield wanted
         return

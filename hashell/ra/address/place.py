@@ -1,6 +1,7 @@
-"""Where an address belongs: the card, the prefix length and what else follows from its network. Pure.
+"""Selection of a virtual IP's interface, prefix length, broadcast address and metric from the routes. No I/O.
 
-`IPaddr2` chooses so, too (observed in Debian 13, resource-agents 4.16; tests/lab/agents/test_address_peer.py compares).
+It matches `IPaddr2` as observed in Debian 13, resource-agents 4.16; tests/lab/agents/test_address_peer.py compares
+them.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from hashell.ra.address.wanted import Wanted
 
 
 def home(address: Address, prefix: int, card: int, routes: Iterable[Route]) -> list[Route]:
-    """The closest networks that hold the address with all its prefix, on one card or (0) on all of them."""
+    """Return the most specific routes that contain the address's whole prefix, on interface `card` (0: any)."""
     longest = prefix or address.max_prefixlen
     found = [r for r in routes if address in r.to and r.to.prefixlen <= longest and card in (0, r.card)]
     closest = max((route.to.prefixlen for route in found), default=0)
@@ -21,9 +22,9 @@ def home(address: Address, prefix: int, card: int, routes: Iterable[Route]) -> l
 
 
 def place(wanted: Wanted, card: Card | None, routes: Iterable[Route], present: Iterable[Placed]) -> Placed | None:
-    """What has to be on which card; None when it is not clear, and the agent has to find out.
+    """Return the address assignment to make, or None if it is ambiguous and the agent must decide.
 
-    `card` is the one that was asked for. `present` are the addresses of all cards.
+    `card` is the requested interface; `present` are the addresses of all interfaces.
     """
     address = wanted.address
     networks = home(address, wanted.prefix, card.index if card else 0, routes)
@@ -40,7 +41,7 @@ def place(wanted: Wanted, card: Card | None, routes: Iterable[Route], present: I
             own = [one for one in present if one.address == network.source and one.card == index]
             if not own:
                 return None
-            # The agent does not see the broadcast address of one that has a metric.
+            # The agent misses the broadcast address of an address that has a metric.
             broadcast = None if own[0].metric else own[0].broadcast
         if wanted.broadcast == "+":
             broadcast = ip_network((address, prefix), strict=False).broadcast_address if prefix <= 30 else None

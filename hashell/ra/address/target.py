@@ -1,6 +1,6 @@
-"""Which address an agent is going to start on which card, from its parameters.
+"""The address and interface that an agent job refers to, derived from its parameters.
 
-For the guard, who has to know of addresses that the agents themselves bring up, too.
+The lease guard needs them even when the agent itself adds the address.
 """
 
 from __future__ import annotations
@@ -20,11 +20,11 @@ _PROVIDERS = ("heartbeat", "hashell")
 @dataclass(frozen=True, slots=True)
 class Target:
     address: Address
-    card: str  #: '' when only the routes can tell
+    card: str  # interface name; '' if the routes determine it
 
 
 def target(job: AgentJob) -> Target | None:
-    """None for a job that concerns no address which others could reach, or one in another network namespace."""
+    """Return the job's virtual IP, or None if it has none, or one on loopback or in another network namespace."""
     name = ADDRESSES.get(job.agent.type) if job.agent.provider in _PROVIDERS else None
     if name is None or job.params.get(NAMESPACE):
         return None
@@ -33,12 +33,12 @@ def target(job: AgentJob) -> Target | None:
         if job.params.get("unique_clone_address", "").lower() in ("true", "yes", "on", "1"):
             address += int(job.params.get("CRM_meta_clone") or 0)
     except ValueError:
-        return None  # the agent says what is wrong
+        return None  # the agent reports the error
     return None if address.is_loopback else Target(address, job.params.get("nic", "").partition(":")[0])
 
 
 def card_of(wanted: Target, routes: Iterable[Route], name: Callable[[int], str]) -> str:
-    """The name of the card, '' when no network of this machine has the address: then no agent starts it."""
+    """Return the address's interface name, or '' if no local network contains it, so that no agent can start it."""
     if wanted.card:
         return wanted.card
     networks = home(wanted.address, 0, 0, routes)

@@ -1,7 +1,7 @@
-"""Calls that may have to wait for the kernel, one after the other, while everything else goes on.
+"""A worker thread for blocking kernel calls, which keeps the event loop responsive.
 
-A call that waits for the kernel's lock cannot be broken off, not even by killing its process: sooner or later it is
-done. Whoever is called off meanwhile has it undone, and that comes before anything he asks for later.
+A call waiting for the RTNL lock cannot be interrupted, even by SIGKILL, and eventually takes effect. If its caller is
+cancelled, an undo is queued ahead of any later call.
 """
 
 from __future__ import annotations
@@ -15,17 +15,17 @@ _T = TypeVar("_T")
 
 
 class KernelCalls:
-    """One thread: the kernel does one thing after the other, too, and so nothing overtakes."""
+    """Runs blocking calls in order on a single thread. The kernel serializes them anyway."""
 
     def __init__(self) -> None:
         self._thread = ThreadPoolExecutor(1, "kernel")
 
     def close(self) -> None:
-        """Takes nothing new. What was asked for is still done, before this process ends."""
+        """Stop accepting calls. Queued calls still complete before the process exits."""
         self._thread.shutdown(wait=False)
 
     async def do(self, work: Callable[[], _T], undo: Callable[[_T], object] | None = None) -> _T:
-        """What `work` gives. For a caller that was called off it is not begun any more, or `undo` gets the result."""
+        """Run `work` and return its result. On cancellation, skip it or, if it has begun, pass its result to `undo`."""
         call = self._thread.submit(work)
         try:
             return await asyncio.wrap_future(call)
@@ -35,9 +35,9 @@ class KernelCalls:
             raise
 
     def begin(self, work: Callable[[], object]) -> Future[object]:
-        """Have it done, whoever is called off."""
+        """Queue `work` without waiting. It runs even if the caller is cancelled."""
         return self._thread.submit(work)
 
     async def finish(self, work: Callable[[], object]) -> None:
-        """The same, and wait for it."""
+        """Queue `work` and wait for it. It runs even if the caller is cancelled."""
         await asyncio.shield(asyncio.wrap_future(self.begin(work)))

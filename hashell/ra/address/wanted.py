@@ -1,7 +1,6 @@
-"""What the parameters of `ocf:heartbeat:IPaddr2` ask for, as far as it can be done here. Pure.
+"""Parsing of the `ocf:heartbeat:IPaddr2` parameters that the fast path supports. No I/O.
 
-Whatever is not fully known here, a parameter as well as a value, is left to the agent. So it says in its own words
-what is wrong, and new parameters of later agents work.
+Any unknown parameter or value falls back to the agent, so that it reports errors itself and newer parameters work.
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ from hashell.ra.address.netlink import FOREVER, NO_DAD, NO_PREFIX_ROUTE, Address
 _TRUE, _FALSE = "true|True|TRUE|yes|on|1", "false|False|FALSE|no|off|0"
 _BOOLEAN = f"{_TRUE}|{_FALSE}"
 _NUMBER = "[1-9][0-9]*"
-#: The values that are known of each parameter. One that is empty counts as not given.
+# Patterns of each parameter's supported values. An empty value counts as unset.
 _KNOWN = {
     "ip": "[0-9a-fA-F.:]+",
     "cidr_netmask": f"{_NUMBER}|[0-9]+[.][0-9.]+",
@@ -26,9 +25,9 @@ _KNOWN = {
     "noprefixroute": _BOOLEAN,
     "nodad": _BOOLEAN,
     "preferred_lft": f"forever|0|{_NUMBER}",
-    "arp_count": "[1-6]",  # as many as are sent anyway
+    "arp_count": "[1-6]",  # six are always sent
     "arp_interval": _NUMBER,  # has no effect in the agent either
-    "arp_bg": _BOOLEAN,  # a start never waits for them here
+    "arp_bg": _BOOLEAN,  # announcements are always repeated in the background
     "arp_count_refresh": "0",
     "lvs_support": _FALSE,
     "lvs_ipv6_addrlabel": _BOOLEAN,
@@ -37,13 +36,13 @@ _KNOWN = {
     "flush_routes": _FALSE,
     "run_arping": _FALSE,
 }
-#: Meta attributes reach agents under names that begin so; those of clones make a shared address of it.
+# Prefixes of meta attributes in agent parameters. Clone attributes imply a shared address, which needs the agent.
 _META, _OF_CLONES = "CRM_meta_", ("CRM_meta_clone", "CRM_meta_globally_unique")
 
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """An address as it was asked for. 0 and '' leave a thing to the network that the address belongs to."""
+    """A requested virtual IP. Fields that are 0 or '' are derived from its network."""
 
     address: Address
     prefix: int = 0
@@ -52,11 +51,11 @@ class Wanted:
     broadcast: str = ""
     flags: int = 0
     preferred: int = FOREVER
-    source_label: int = 0  #: of IPv6: keeps the machine's own connections from beginning at the address
+    source_label: int = 0  # IPv6 address label that keeps it from being the default source address
 
 
 def read(parameters: Mapping[str, str]) -> Wanted | None:
-    """None when the agent has to do it."""
+    """Parse IPaddr2 parameters, or return None if the agent must handle them."""
     given = {name: value for name, value in parameters.items() if value and not _means_nothing(name)}
     if not all(name in _KNOWN and re.fullmatch(_KNOWN[name], value) for name, value in given.items()):
         return None
@@ -88,7 +87,7 @@ def _true(given: Mapping[str, str], name: str, default: str = "0") -> bool:
 
 
 def _address(text: str) -> Address | None:
-    """An address that other machines of the network can speak to."""
+    """Parse an ordinary unicast address; return None for an invalid or special one."""
     try:
         address = ip_address(text)
     except ValueError:
@@ -98,7 +97,7 @@ def _address(text: str) -> Address | None:
 
 
 def _prefix(text: str, address: Address) -> int | None:
-    """The length of the prefix, 0 when none is given, None when it is not understood."""
+    """Parse a netmask into a prefix length: 0 if empty, None if invalid."""
     if "." in text and address.version == 4:
         try:
             return IPv4Network(f"0.0.0.0/{text}").prefixlen or None

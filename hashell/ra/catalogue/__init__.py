@@ -1,13 +1,14 @@
-"""The common agents of resource-agents 4.16, Pacemaker 3.0, DRBD, fence-agents 4.12 and ours: what there is to set.
+"""Offline metadata for the common agents of resource-agents 4.16, Pacemaker 3.0, DRBD, fence-agents 4.12 and hashell.
 
-For configuring a cluster from a machine where they are not installed. Names, types, defaults and advised times are what
-the agents answer to `meta-data`; the texts are our own. A file has the agents of one class and provider, each with
-`about`, `actions` (`NAME|TIMEOUT|INTERVAL|ROLE`, parted by blanks) and `parameters`: `[type, flags, default, text,
-choices …]`. Flags are r: required, u: unique in the cluster, c: common, most people set it. Types are those of agents,
-or more exact: ip, netmask, port, secret. Fence agents are much alike: their file has `shared` parameters, which an
-agent names, and `former` names with the present ones.
+It allows configuring a cluster from a host without the agents. Names, types, defaults and advised times come from
+`meta-data`; the descriptions are hashell's own.
 
-`purposes.json` has the words by which people look for what agents and set-ups do.
+Each file covers one class and provider. An agent has `about`, `actions` (space-separated `NAME|TIMEOUT|INTERVAL|ROLE`)
+and `parameters` (`[type, flags, default, text, choices …]`). The flags are r (required), u (unique in the cluster) and
+c (commonly set). Types are the OCF types plus ip, netmask, port and secret. The fence agents' file also has `shared`
+parameters, which agents refer to by name, and `former`, which maps old parameter names to current ones.
+
+`purposes.json` has search keywords for agents and wizards.
 """
 
 from __future__ import annotations
@@ -22,13 +23,13 @@ from hashell.lightclass import dataclass
 from hashell.model.agentmeta import Action, AgentMetadata, Parameter
 
 _FILES = ("ocf-heartbeat", "ocf-pacemaker", "ocf-linbit", "ocf-hashell", "stonith")
-#: Types that agents do not have, and what they call them.
+# Maps the catalogue's more specific types to OCF types.
 _EXACT = {"ip": "string", "netmask": "string", "secret": "string", "port": "integer"}
 
 
 @dataclass(frozen=True)
 class Hint:
-    """What agents do not say of a parameter: what its string means exactly, and whether most people set it."""
+    """Parameter details that agent metadata lacks: a more specific type, and whether it is commonly set."""
 
     means: str = ""
     common: bool = False
@@ -46,24 +47,24 @@ def _file_of(standard: str, provider: str) -> Mapping[str, Any]:
 
 
 def _parameters(standard: str, provider: str, agent: str) -> dict[str, list[str]]:
-    """The recorded parameters of an agent, its own first."""
+    """Return an agent's catalogued parameters, its own before the shared ones."""
     file = _file_of(standard, provider)
     entry = file["agents"].get(agent, {"parameters": {}})
     return {**entry["parameters"], **{name: file["shared"][name] for name in entry.get("shared", "").split()}}
 
 
 def known_names() -> list[str]:
-    """The full names of all that are recorded."""
+    """Return the full names of all catalogued agents."""
     return [f"{file.replace('-', ':')}:{agent}" for file in _FILES for agent in _read(file)["agents"]]
 
 
 def providers_of(agent: str) -> list[str]:
-    """The OCF providers that have an agent of that name."""
+    """Return the OCF providers that have an agent of that name."""
     return [file.partition("-")[2] for file in _FILES if file.startswith("ocf") and agent in _read(file)["agents"]]
 
 
 def summary_of(name: str) -> str:
-    """What the agent of that full name is for, in a few words; '' for one that is not known."""
+    """Return the short description of an agent, given its full name, or '' if it is not catalogued."""
     standard, _, rest = name.partition(":")
     provider, _, agent = rest.rpartition(":")
     about: str = _file_of(standard, provider)["agents"].get(agent, {}).get("about", "")
@@ -71,7 +72,7 @@ def summary_of(name: str) -> str:
 
 
 def known_metadata(standard: str, provider: str, agent: str) -> AgentMetadata | None:
-    """What is recorded of an agent; None for one that is not known."""
+    """Return an agent's catalogued metadata, or None."""
     file = _file_of(standard, provider)
     entry = file["agents"].get(agent)
     if entry is None:
@@ -90,13 +91,13 @@ def known_metadata(standard: str, provider: str, agent: str) -> AgentMetadata | 
 
 
 def hints_of(standard: str, provider: str, agent: str) -> dict[str, Hint]:
-    """What is known of an agent's parameters beyond its own words, by their names."""
+    """Return the type and usage hints for an agent's parameters, by name."""
     said = _parameters(standard, provider, agent)
     return {name: Hint(kind if kind in _EXACT else "", "c" in flags) for name, (kind, flags, *_) in said.items()}
 
 
 def purposes() -> Mapping[str, str]:
-    """The words by which people look for an agent or a set-up, by its name as one adds it."""
+    """Return the search keywords of each agent and wizard, by name."""
     found: Mapping[str, str] = _read("purposes")
     return found
 

@@ -1,1 +1,1 @@
-"""The daemons of a node, and what they say to each other, to their clients and to other nodes."""
+"""The cluster daemons and their protocols for clients and peers."""

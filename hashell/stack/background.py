@@ -1,4 +1,4 @@
-"""Work that a daemon does beside answering: held until it is done, and never failing in silence."""
+"""Background asyncio tasks of a daemon, kept alive until they finish and with every failure logged."""
 
 from __future__ import annotations
 
@@ -14,30 +14,30 @@ log = logging.getLogger(__name__)
 
 
 class BackgroundTasks:
-    """Running tasks in the order of their start.
+    """A set of running tasks, in start order.
 
-    `on_failure()` is called when one ends with an exception, which is logged: a daemon that cannot go on without that
-    work ends then, to be started anew. With `vital` an exception that nobody foresaw is the daemon's internal error.
+    If a task raises, the exception is logged and `on_failure()` is called, so that a daemon that depends on the task
+    can exit and be restarted. With `vital`, an unexpected exception is an internal error of the daemon.
     """
 
     def __init__(self, on_failure: Callable[[], None] | None = None, *, vital: bool = False) -> None:
         self._on_failure = on_failure
         self._vital = vital
-        # The loop itself holds tasks weakly: one that nobody holds may vanish in the middle of its work.
+        # The loop holds only weak references, so an unreferenced task could be garbage-collected.
         self._running: dict[asyncio.Task[Any], None] = {}
 
     def __len__(self) -> int:
         return len(self._running)
 
     def start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-        """Begin to do `work` on the running loop."""
+        """Start `work` as a task on the running loop."""
         task = asyncio.get_running_loop().create_task(work)
         self._running[task] = None
         task.add_done_callback(self._ended)
         return task
 
     async def cancel(self) -> None:
-        """Stop everything and wait for its end; failures on the way are logged and not told."""
+        """Cancel all tasks and wait for them. Failures are logged but no longer call `on_failure`."""
         self._on_failure, self._vital = None, False
         tasks = list(self._running)
         for task in tasks:

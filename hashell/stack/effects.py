@@ -30,7 +30,7 @@ class SetTimer(Effect):
 
 @dataclass(frozen=True, slots=True)
 class CancelTimer(Effect):
-    """Forget the timer; one that is not running is not an error."""
+    """Cancel a timer, if it is running."""
 
     name: str
 
@@ -46,9 +46,9 @@ class LogLine(Effect):
 
 @dataclass(frozen=True, slots=True)
 class SendPeer(Effect):
-    """A message for the node named `to`, or for all with None; both come back to us if we are meant.
+    """Send a message to node `to`, or to all nodes if None. The sender receives it too if it is addressed.
 
-    `to_daemon` is the daemon there that it is for; None is our own kind.
+    `to_daemon` is the receiving daemon; None means the same kind as the sender.
     """
 
     element: etree._Element
@@ -58,7 +58,7 @@ class SendPeer(Effect):
 
 @dataclass(frozen=True, slots=True)
 class ReplyClient(Effect):
-    """The answer to a client's request: where the client waits for it with `sync`, else as an event."""
+    """Reply to a client's request: as a response if `sync`, otherwise as an event."""
 
     client_id: str
     request_id: int
@@ -68,7 +68,7 @@ class ReplyClient(Effect):
 
 @dataclass(frozen=True, slots=True)
 class AckClient(Effect):
-    """Tell a client that waits with its request that it was heard; `status` is an exit code."""
+    """Acknowledge a waiting client's request; `status` is an exit code."""
 
     client_id: str
     request_id: int
@@ -77,7 +77,7 @@ class AckClient(Effect):
 
 @dataclass(frozen=True, slots=True)
 class SendEvent(Effect):
-    """An event for one client."""
+    """Send an event to one client."""
 
     client_id: str
     element: etree._Element
@@ -85,9 +85,9 @@ class SendEvent(Effect):
 
 @dataclass(frozen=True, slots=True)
 class AskCib(Effect):
-    """A request to the CIB manager, answered through `cib_reply(call_id, rc, output, now)`.
+    """Send a request to the CIB manager; the reply arrives through `cib_reply(call_id, rc, output, now)`.
 
-    `options` are the `cib_callopt` bits; `section` an XPath when bit 2 is set; `user` is whose access rules count.
+    `options` are the `cib_callopt` bits; `section` is an XPath when bit 2 is set; the ACLs of `user` apply.
     """
 
     call_id: int
@@ -101,7 +101,7 @@ class AskCib(Effect):
 
 @dataclass(frozen=True, slots=True)
 class RunAgent(Effect):
-    """Run an agent; its end comes back as `agent_ended(run, result, …)`."""
+    """Run an agent; its result arrives through `agent_ended(run, result, …)`."""
 
     run: int
     job: AgentJob
@@ -109,7 +109,7 @@ class RunAgent(Effect):
 
 @dataclass(frozen=True, slots=True)
 class KillRun(Effect):
-    """End the run now; `agent_ended` still comes for it."""
+    """Kill a running agent; `agent_ended` is still called."""
 
     run: int
 
@@ -123,13 +123,13 @@ class FetchMetadata(Effect):
 
 @dataclass(frozen=True, slots=True)
 class TellAlerts(Effect):
-    """Something happened that alert agents may want to hear of."""
+    """Send an event to the alert agents."""
 
     event: AlertEvent
 
 
 @dataclass(frozen=True, slots=True)
 class Exit(Effect):
-    """End the daemon with this exit code."""
+    """Exit the daemon with this code."""
 
     code: int

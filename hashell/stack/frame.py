@@ -1,8 +1,8 @@
-"""The frame of a daemon: what stands around its core, the same for all.
+"""The base class that connects a daemon's sans-I/O core to clients, peers and timers.
 
-A core's inputs return effects, and the frame carries them out in their order. It brings timers back to the core, knows
-the clients and which of their requests wait for an answer, holds the link to the peers, and ends the daemon. A daemon
-derives from `Daemon`, makes its core, and has an action for each effect of its own.
+A core's input methods return effects, which `Daemon` executes in order. It also tracks clients and their pending
+requests, holds the peer link, and handles shutdown. A subclass creates its core and registers an action for each of its
+own effects.
 """
 
 from __future__ import annotations
@@ -47,12 +47,12 @@ if TYPE_CHECKING:
 
 
 class Part(Protocol):
-    """What a daemon has of its own and must close."""
+    """A component that a daemon must close when it exits."""
 
     def close(self) -> Coroutine[Any, Any, None]: ...
 
 
-#: How long a CIB manager that is just being started is waited for, and after what pause again.
+# Connection timeout for a CIB manager that is starting, and the pause before a retry.
 _CIB_SECONDS, _CIB_AGAIN_SECONDS = 10.0, 1.0
 
 Core = TypeVar("Core")
@@ -60,7 +60,7 @@ Owned = TypeVar("Owned", bound=Part)
 
 
 class TimerTable:
-    """Fulfils SetTimer and CancelTimer of one core on the running loop."""
+    """Implements one core's SetTimer and CancelTimer effects on the running loop."""
 
     def __init__(self, fire: Callable[[str], None]) -> None:
         self._fire = fire
@@ -85,16 +85,16 @@ class TimerTable:
 
 
 class Daemon(Generic[Core]):
-    """One run of a daemon. `clock()` gives what its core takes for the time.
+    """Base class of the daemons. `clock()` supplies the time that is passed to the core.
 
-    In `__init__` a daemon says what it has: `join` a group of peers, `serve` clients, `own` parts that must be closed,
-    and `actions` for its own effects. `run` does the rest. What comes in reaches the core as `timer`, `peer_message`,
-    `client_request` and `client_closed`; a daemon that has more to do for one of them overrides the method here.
+    In `__init__`, a subclass calls `join` for a peer group, `serve` for client services and `own` for components to
+    close, and adds `actions` for its effects. `run` does the rest. Inputs reach the core as `timer`, `peer_message`,
+    `client_request` and `client_closed`; override the corresponding method here to do more.
     """
 
-    #: Attributes that every acknowledgement of the daemon has.
+    # Extra attributes of every acknowledgement.
     acknowledgement: ClassVar[Mapping[str, str]] = MappingProxyType({})
-    #: Its exit code when it is told to stop before it has started.
+    # Exit code if a stop is requested before startup has finished.
     stopped_early: ClassVar[int] = ExitCode.OK
 
     def __init__(
@@ -104,7 +104,7 @@ class Daemon(Generic[Core]):
         self.stop = stop
         self.log = logging.getLogger(name)
         self.now = clock
-        self.ended: asyncio.Future[int] = asyncio.get_running_loop().create_future()  #: with the exit code
+        self.ended: asyncio.Future[int] = asyncio.get_running_loop().create_future()  # resolves to the exit code
         self.timers = TimerTable(self.timer)
         self.tasks = BackgroundTasks(lambda: self.end(ExitCode.SOFTWARE), vital=True)
         self.clients: dict[str, Client] = {}
@@ -128,10 +128,10 @@ class Daemon(Generic[Core]):
         self._parts = AsyncExitStack()
         self._closing = False
 
-    # -- what a daemon says of itself ------------------------------------------------------------------------
+    # -- subclass interface ----------------------------------------------------------------------------------
 
     def make_core(self) -> Core:
-        """The core; called when the first input comes, and our name is known then if there are peers."""
+        """Create the core. Called on the first input, when a daemon with peers already knows its node name."""
         raise NotImplementedError
 
     async def start(self) -> None:
@@ -139,16 +139,16 @@ class Daemon(Generic[Core]):
         await self.listen()
 
     def shutdown(self) -> None:
-        """Told to stop: `end` at once, or when the core has nothing left to do."""
+        """Handle a stop request: call `end` now, or once the core has finished its work."""
         self.end(ExitCode.OK)
 
     def own(self, part: Owned) -> Owned:
-        """Have the part closed at the end: the last one first."""
+        """Register `part` to be closed at exit, in reverse order of registration, and return it."""
         self._parts.push_async_callback(part.close)
         return part
 
     def join(self, group: str, **options: Any) -> None:
-        """Have a link to the peers in this group, with the options of `ClusterLink`; `start` connects it."""
+        """Create the link to the peers in `group`, with `ClusterLink` options. `start` must connect it."""
         from hashell.stack.wire.peers.link import ClusterLink  # a remote node has no peers
 
         self.link = self.own(
@@ -158,7 +158,7 @@ class Daemon(Generic[Core]):
         )
 
     def serve(self, *services: str, gate: Gate) -> None:
-        """Have servers with these names; `listen` opens them."""
+        """Create an IPC server for each service name; `listen` opens them."""
         guests = cluster_guests(self.settings)
         for service in services:
             server = PacemakerServer(
@@ -173,10 +173,10 @@ class Daemon(Generic[Core]):
             )
             self.servers.append(self.own(server))
 
-    # -- life ------------------------------------------------------------------------------------------------
+    # -- lifecycle -------------------------------------------------------------------------------------------
 
     async def run(self) -> int:
-        """Serve until the end is decided, then close everything; the exit code. Raises HashellError."""
+        """Serve until stopped, close everything, and return the exit code. Raises HashellError."""
         starting, stopping = asyncio.ensure_future(self.start()), asyncio.ensure_future(self.stop.wait())
         ends: list[asyncio.Future[Any]] = [stopping, self.ended]
         try:
@@ -196,17 +196,17 @@ class Daemon(Generic[Core]):
             await self.close()
 
     async def listen(self) -> None:
-        """Let clients come. Raises HashellError when a name is taken."""
+        """Start accepting clients. Raises HashellError if an IPC name is in use."""
         for server in self.servers:
             await server.start()
 
     def end(self, code: int) -> None:
-        """End with this exit code, unless another was decided before."""
+        """Make `run` return `code`, unless an exit code is already set."""
         if not self.ended.done():
             self.ended.set_result(int(code))
 
     async def close(self) -> None:
-        """Give up everything; what the core still asks for is not done."""
+        """Cancel timers and tasks and close all components. Later effects are ignored."""
         self._closing = True
         self.timers.cancel_all()
         await self.tasks.cancel()
@@ -219,8 +219,8 @@ class Daemon(Generic[Core]):
         lost: Callable[[], None],
         on_diff: Callable[[etree._Element | None], None] | None = None,
     ) -> None:
-        """Stay connected to the CIB manager, which may be restarted under us; `name` is what we are called there."""
-        from hashell.stack.wire.cib.client import CibClient, CibError  # nor a CIB manager
+        """Stay connected to the CIB manager as client `name`, reconnecting when it restarts."""
+        from hashell.stack.wire.cib.client import CibClient, CibError  # a remote node has no CIB manager
 
         while True:
             gone = asyncio.Event()
@@ -246,7 +246,7 @@ class Daemon(Generic[Core]):
         return self._made
 
     def perform(self, effects: Iterable[Effect]) -> None:
-        """Carry out effects in their order."""
+        """Execute effects in order."""
         if self._closing:
             return
         for effect in effects:
@@ -259,15 +259,15 @@ class Daemon(Generic[Core]):
     # -- peers -----------------------------------------------------------------------------------------------
 
     def message(self, sender: Peer, element: etree._Element) -> None:
-        """A message of the group, our own ones included."""
+        """Pass a group message, which may be this daemon's own, to the core."""
         core: Any = self.core
         self.perform(core.peer_message(sender.name, element, self.now()))
 
     def peers(self, members: list[Peer], joined: list[Peer], left: list[Peer]) -> None:
-        """The group has changed, or the name of a member has become known."""
+        """Handle a change in the group's members, or a newly learned member name."""
 
     def link_lost(self) -> None:
-        """The membership daemon has gone, or the group has us no more."""
+        """Exit because the membership daemon has gone or this daemon was dropped from its group."""
         if not self.stop.is_set():
             self.log.error("lost the connection to the membership daemon: ending")
         self.end(ExitCode.OK if self.stop.is_set() else ExitCode.DISCONNECT)
@@ -275,22 +275,22 @@ class Daemon(Generic[Core]):
     # -- clients ---------------------------------------------------------------------------------------------
 
     def opened(self, client: Client) -> None:
-        """A client has come."""
+        """Handle a new client connection."""
 
     def closed(self, client: Client) -> None:
-        """A client has gone."""
+        """Notify the core that a client has disconnected."""
         core: Any = self.core
         self.perform(core.client_closed(client.id, self.now()))
 
     def request(self, client: Client, request: Request) -> Awaitable[None] | None:
-        """A client's request that may be carried out; one whose client has gone meanwhile is dropped."""
+        """Pass an authorized request to the core, unless its client has already disconnected."""
         core: Any = self.core
         if client.id in self.clients:
             self.perform(core.client_request(client.id, request.id, request.element, self.now()))
         return None
 
     def refused(self, client: Client, request: Request, verdict: Verdict) -> None:
-        """A request that may not, to be answered in the words of the service."""
+        """Answer a denied or invalid request in the service's own protocol."""
         if request.element.get("crm_task"):
             client.ack(request, ExitCode.INSUFFICIENT_PRIV if verdict is Verdict.DENIED else ExitCode.INVALID_PARAM)
 
@@ -315,7 +315,7 @@ class Daemon(Generic[Core]):
             self._waiting[client.id][request.id] = request
 
     def _answered(self, client_id: str, request_id: int) -> tuple[Client | None, Request | None]:
-        """The client, if it is there, and its request, if it waits for an answer."""
+        """Return the client and remove and return its pending request; each is None if it does not exist."""
         client = self.clients.get(client_id)
         return client, self._waiting[client_id].pop(request_id, None) if client else None
 
@@ -338,6 +338,6 @@ class Daemon(Generic[Core]):
 
 
 def cpu_time() -> tuple[int, int]:
-    """The CPU time that this process has used: whole seconds and microseconds."""
+    """Return this process's user CPU time as (seconds, microseconds)."""
     used = resource.getrusage(resource.RUSAGE_SELF).ru_utime
     return int(used), int(used % 1 * 1_000_000)

@@ -126,7 +126,7 @@ def parse_arguments(argv: list[str]) -> argparse.Namespace:
 
 
 def load_settings(arguments: argparse.Namespace) -> NodeSettings:
-    """The node's settings from the options. Raises HashellError."""
+    """Build the node settings from the command-line options. Raises HashellError."""
     settings = read_settings(arguments.settings) if arguments.settings else NodeSettings()
     if arguments.corosync_conf:
         settings = replace(settings, corosync_conf=arguments.corosync_conf.absolute())
@@ -134,7 +134,7 @@ def load_settings(arguments: argparse.Namespace) -> NodeSettings:
 
 
 def uses_corosync(settings: NodeSettings, arguments: argparse.Namespace) -> bool:
-    """Is the ring of this node a Corosync: told so, or found running. Raises HashellError when it is told and not."""
+    """Return whether to use a running Corosync. Raises HashellError if it is requested but not running."""
     if arguments.only_ring or arguments.ring == "bundled":
         return False
     found = prepare.foreign_ring(settings)
@@ -146,19 +146,19 @@ def uses_corosync(settings: NodeSettings, arguments: argparse.Namespace) -> bool
 
 
 def choose_daemons(*, with_corosync: bool, only_ring: bool = False) -> tuple[DaemonSpec, ...]:
-    """The daemons of a node, without that of a quorum device."""
+    """Return the daemons to run, not including the quorum device client."""
     left_out = with_corosync, only_ring
     return tuple(spec for spec in DAEMONS if not left_out[spec.name != MEMBERSHIP])
 
 
 def become_remote(settings: Path | None) -> NoReturn:
-    """Go on as `hashell-remoted`, which needs little of what this program has imported by now."""
+    """Replace this process with `hashell-remoted`, which needs few of the modules imported so far."""
     options = ["--settings", str(settings.absolute())] if settings else []
     os.execve(sys.executable, [*python_command("hashell.stack.remoted.main"), *options], with_our_code(os.environ))
 
 
 def release_addresses(settings: NodeSettings) -> None:
-    """Take away the filter that a node has left behind. Raises HashellError."""
+    """Remove the lease filter left by a stopped node. Raises HashellError."""
     from hashell.stack.lease.leftover import release
 
     prepare.check_not_running(settings)
@@ -172,7 +172,7 @@ def release_addresses(settings: NodeSettings) -> None:
 
 
 def forget_address(settings: NodeSettings, address: str) -> None:
-    """Take an address from under the lease, and say so. Raises HashellError."""
+    """Remove an address from the lease filter and print a confirmation. Raises HashellError."""
     from hashell.stack.lease.forgetting import Kept, forget, present_cib
 
     try:
@@ -186,7 +186,7 @@ def forget_address(settings: NodeSettings, address: str) -> None:
 
 
 def load_daemons(specs: tuple[DaemonSpec, ...]) -> None:
-    """Import what these daemons run. Raises HashellError when the installation lacks it."""
+    """Import the daemons' modules. Raises HashellError if one is missing."""
     try:
         import_daemons(name for spec in specs for name in (spec.module, *spec.first_use))
     except ImportError as error:
@@ -194,7 +194,7 @@ def load_daemons(specs: tuple[DaemonSpec, ...]) -> None:
 
 
 def check_node(settings: NodeSettings, *, with_corosync: bool, only_ring: bool = False) -> None:
-    """Everything that would keep the node from starting. Raises HashellError."""
+    """Run all startup checks and create the node's directories. Raises HashellError."""
     prepare.check_users(settings)
     if not with_corosync:
         prepare.check_configuration(settings)
@@ -208,20 +208,20 @@ def check_node(settings: NodeSettings, *, with_corosync: bool, only_ring: bool =
 
 
 def has_device(settings: NodeSettings) -> bool:
-    """Has the ring of this node a quorum device that we can ask for its vote?"""
+    """Return whether corosync.conf configures a supported quorum device (model net)."""
     return _conf_says(settings, lambda conf, _node: conf.text("quorum.device.model") == "net")
 
 
 def only_votes(settings: NodeSettings) -> bool:
-    """Does the ring's configuration make this node a voter, which runs nothing but the ring?"""
+    """Return whether corosync.conf makes this node a voter, which runs only the membership daemon."""
     with contextlib.suppress(OSError):
         if b"only_ring" not in settings.corosync_conf.read_bytes():
-            return False  # as nearly everywhere; a real look takes a process of its own
+            return False  # the common case; parsing the file needs a fork
     return _conf_says(settings, lambda _conf, node: node.only_ring)
 
 
 def _conf_says(settings: NodeSettings, question: Callable[[Conf, ConfNode], bool]) -> bool:
-    """The answer of corosync.conf to a question about it and the node of this machine; no where it cannot be used."""
+    """Evaluate `question` on corosync.conf and the local node in a child process; False if the file is unusable."""
 
     def check() -> list[Diagnostic]:
         from hashell.stack.membership.daemon import local_node, read_conf
@@ -240,7 +240,7 @@ def _conf_says(settings: NodeSettings, question: Callable[[Conf, ConfNode], bool
 
 
 def _check_files(settings: NodeSettings, *, ring: bool, cib: bool) -> list[Diagnostic]:
-    """What there is to say about the files that the daemons will read."""
+    """Return the diagnostics for corosync.conf and the saved CIB."""
     found: list[Diagnostic] = []
     if ring:
         from hashell.stack.membership.daemon import check_conf
@@ -255,12 +255,12 @@ def _check_files(settings: NodeSettings, *, ring: bool, cib: bool) -> list[Diagn
 
 
 def serve(settings: NodeSettings, specs: tuple[DaemonSpec, ...], report: Callable[[int, str], None]) -> int:
-    """Run the node in this process; `report(exit code, words)` tells once how the start went."""
+    """Run the node in this process. `report(exit code, message)` receives the outcome of the start."""
     from hashell.stack.runtime import setup_logging
     from hashell.stack.supervisor.processes import NodeProcess, call_process
 
-    os.umask(os.umask(0) | 0o022)  # whatever the shell's is, others do not write into what daemons make
-    os.chdir("/")  # the folder that we are started in belongs to others, who may want to remove it
+    os.umask(os.umask(0) | 0o022)  # daemons' files must not be group- or world-writable
+    os.chdir("/")  # do not keep the caller's directory busy
     call_process(SUPERVISOR)
     lock = NodeLock(settings)
     lock.take()
@@ -279,7 +279,7 @@ def serve(settings: NodeSettings, specs: tuple[DaemonSpec, ...], report: Callabl
 
 
 def detach(run: Callable[[Callable[[int, str], None]], int], logfile: Path) -> int:
-    """Run in the background; returns in the starter once the node is up or has failed."""
+    """Daemonize `run`, and return in the parent once the node is up or has failed."""
     read, write = os.pipe()
     if os.fork() == 0:
         os.close(read)
@@ -298,7 +298,7 @@ def _become_daemon(logfile: Path) -> None:
     null = os.open(os.devnull, os.O_RDWR)
     try:
         out = open_log(logfile)
-    except OSError:  # a full disk keeps no node from starting
+    except OSError:  # a full disk must not prevent the start
         out = os.open(os.devnull, os.O_WRONLY)
     for source, target in ((null, 0), (out, 1), (out, 2)):
         os.dup2(source, target)
@@ -344,7 +344,7 @@ def _await_start(read: int, logfile: Path) -> int:
 
 
 def main(argv: list[str] | None = None) -> int:
-    """Entry point of `hashelld`; the exit code."""
+    """Run `hashelld` and return its exit code."""
     arguments = parse_arguments(sys.argv[1:] if argv is None else argv)
     keep_to_path(os.environ)
     if arguments.remote:

@@ -1,7 +1,7 @@
-"""Starting Python programs of our own: never with anything from the folder that somebody happens to stand in.
+"""Safe invocation of hashell's Python programs, without loading code from the current directory.
 
-`python -m` looks for modules in the current folder first. Root's commands are typed in folders like /tmp, where anybody
-may have put an `argparse.py`.
+`python -m` searches the current directory first, and root may run commands in /tmp, where any user could put an
+`argparse.py`.
 """
 
 from __future__ import annotations
@@ -13,30 +13,30 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Mapping, MutableMapping
 
-#: The folder that holds this package.
+# The directory that contains the hashell package.
 HOME = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 
 def keep_to_path(environment: MutableMapping[str, str]) -> None:
-    """Take out of PATH what means the current folder: programs, too, are not looked for there."""
+    """Remove relative entries from PATH, so that programs are not found in the current directory."""
     if "PATH" in environment:
         folders = environment["PATH"].split(os.pathsep)
         environment["PATH"] = os.pathsep.join(folder for folder in folders if os.path.isabs(folder))
 
 
 def python_command(module: str) -> list[str]:
-    """The words that run a module of ours with this interpreter."""
+    """Return the command line that runs `module` with this interpreter."""
     return [sys.executable, "-P", "-m", module]
 
 
 def with_our_code(environment: Mapping[str, str]) -> dict[str, str]:
-    """The environment in which such a program finds this package, wherever it was started from."""
+    """Return `environment` with a PYTHONPATH that finds this hashell package from any directory."""
     further = [path for path in environment.get("PYTHONPATH", "").split(os.pathsep) if os.path.isabs(path)]
     return {**environment, "PYTHONPATH": os.pathsep.join(dict.fromkeys((HOME, *further)))}
 
 
 def install_command(package: str) -> str:
-    """What to type to have another package where this program runs from."""
+    """Return the shell command that installs `package` into this Python environment."""
     import shlex
     from importlib.util import find_spec
 

@@ -1,8 +1,7 @@
-"""The log of a node: one file to which daemons of several users append, none of which ever waits for it.
+"""The node's log file, to which daemons of several users append without blocking.
 
-A ring daemon that waits for a disk is one that the others take for dead, so lines are written by a thread of their
-own; what a full or frozen disk does not take is counted and said later. The file lies in a folder of the cluster's own
-user, so root opens nothing there that could be a trap.
+A membership daemon blocked on disk would be considered dead, so a separate thread writes. Lines lost to a full or
+stalled disk are counted and reported later. The cluster user owns the directory, so root must not follow links there.
 """
 
 from __future__ import annotations
@@ -22,8 +21,8 @@ from hashell.model.events import encode_line
 
 MODE = 0o640
 _WAITING_BYTES = 4 << 20
-_HALF_LINE = 8 << 10  #: characters kept of each end of a long one
-#: Of one process: at once, and in the long run. Users choose words of lines, and could fill the disk with them.
+_HALF_LINE = 8 << 10  # characters kept at each end of an overlong line
+# Per-process rate limit. Log lines contain user input, which could otherwise fill the disk.
 _BURST_BYTES = 32 << 20
 _BYTES_A_SECOND = 16 << 10
 _FLUSH_SECONDS = 3.0
@@ -31,15 +30,15 @@ _STACK_BYTES = 256 << 10
 _LOOKS = 5
 _LOOK_SECONDS = 0.02
 _FLAGS = os.O_WRONLY | os.O_APPEND | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_NOCTTY | os.O_CLOEXEC
-#: Whoever may choose a word of a line must not move the reader's cursor, nor make up lines of its own.
+# Escapes that keep user input from injecting terminal controls or forging log lines.
 _HARMLESS = {**{code: f"\\x{code:02x}" for code in (*range(32), *range(127, 160))}, 9: "\t", 10: "\n  "}
 
 
 def open_log(path: Path) -> int:
-    """A descriptor that appends to `path`, which is made when it is not there. Raises OSError.
+    """Open `path` for appending, creating it if needed, and return the descriptor. Raises OSError.
 
-    It belongs to the owner of its folder, whichever daemon makes it. Anything but a plain file of that owner with no
-    second name is moved out of the way, to `PATH.not-ours`.
+    The file belongs to the directory's owner. Anything other than a regular file with that owner and a single link is
+    renamed to `PATH.not-ours`.
     """
     folder = os.stat(path.parent)
     as_root = os.geteuid() == 0
@@ -50,7 +49,7 @@ def open_log(path: Path) -> int:
             if fd >= 0:
                 return fd
             if look < _LOOKS - 1:
-                time.sleep(_LOOK_SECONDS)  # another daemon may have made it this moment, and give it away the next
+                time.sleep(_LOOK_SECONDS)  # another daemon may have just created it and be about to chown it
                 continue
             os.rename(path, path.with_name(path.name + ".not-ours"))
         with contextlib.suppress(FileExistsError):
@@ -59,7 +58,7 @@ def open_log(path: Path) -> int:
 
 
 def _open_there(path: Path, wanted: int) -> int:
-    """The file that is there, or -1 when it is not to be written to. Raises FileNotFoundError."""
+    """Open an existing log file, or return -1 if it is unsafe or unwritable. Raises FileNotFoundError."""
     try:
         fd = os.open(path, _FLAGS)
     except FileNotFoundError:
@@ -86,14 +85,14 @@ def _make(path: Path, owner: tuple[int, int] | None) -> int:
 
 
 class LineFormatter(logging.Formatter):
-    """One record, one line that begins with its time; further lines of a text are set in."""
+    """Formats a record with control characters escaped and continuation lines indented."""
 
     def formatMessage(self, record: logging.LogRecord) -> str:
         return encode_line(super().formatMessage(record), getattr(record, "event", None)).translate(_HARMLESS)
 
 
 class LogFile(logging.Handler):
-    """Appends to a log that may be rotated, removed or unwritable at any time. `emit` neither waits nor raises."""
+    """Appends to a log that may be rotated, removed or unwritable at any time. `emit` never blocks or raises."""
 
     def __init__(self, path: Path, mirror: Callable[[logging.LogRecord], None] | None = None) -> None:
         """`mirror` also receives each record that passes the filters."""
@@ -104,9 +103,9 @@ class LogFile(logging.Handler):
         self._begin()
 
     def _begin(self) -> None:
-        """The state of one process: a fork has neither the writer nor, perhaps, a lock that is free."""
+        """Reset the per-process state. After a fork, the writer thread is gone and the lock may be held."""
         self._process = os.getpid()
-        # Reentrant: what is thrown away while a line is put may have something to say itself.
+        # Reentrant, because a finalizer may log while a line is being queued.
         self._change = threading.Condition(threading.RLock())
         self._lines: deque[bytes] = deque()
         self._waiting = 0
@@ -127,7 +126,7 @@ class LogFile(logging.Handler):
         self._put(line.encode("utf-8", "backslashreplace") + b"\n")
 
     def reopen(self) -> None:
-        """Look for the file at once, as a log rotation asks for; it is looked for before each line anyway."""
+        """Reopen the file now if it was rotated. Every write checks this too."""
         self._put(b"")
 
     def _put(self, line: bytes) -> None:
@@ -157,17 +156,17 @@ class LogFile(logging.Handler):
 
     def _start_writer(self) -> None:
         writer = threading.Thread(target=self._write_all, name="log", daemon=True)
-        before = threading.stack_size(_STACK_BYTES)  # a ring daemon locks all its memory
+        before = threading.stack_size(_STACK_BYTES)  # the membership daemon locks all its memory
         try:
             writer.start()
         except RuntimeError:
-            return  # no thread can be had now: the next line asks again
+            return  # cannot start a thread now; the next line retries
         finally:
             threading.stack_size(before)
         self._writer = writer
 
     def flush(self) -> None:
-        """Wait until all is written, but not for a disk that stands still."""
+        """Wait for queued lines to be written, with a timeout in case the disk is stalled."""
         if self._process != os.getpid():
             return
         with self._change:
@@ -190,7 +189,7 @@ class LogFile(logging.Handler):
             text += b"".join(lines) + _gap(dropped, "the disk was too slow")
             try:
                 self._write(text)
-            except Exception as error:  # whatever it is, the next line may fare better
+            except Exception as error:  # the next write may succeed
                 reason = getattr(error, "strerror", None) or repr(error)
                 missing += len(lines) + dropped + left_out
             else:
@@ -215,5 +214,5 @@ class LogFile(logging.Handler):
 
 
 def _gap(missing: int, reason: str) -> bytes:
-    """What stands in the log in the place of lines that could not be written."""
+    """Return the log line that marks lost lines, or b"" if none were lost."""
     return f"({missing} lines are missing here: {reason})\n".encode() if missing else b""

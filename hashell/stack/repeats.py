@@ -1,8 +1,7 @@
-"""One cause, one line: a log filter that holds back a complaint which is repeated word for word.
+"""A log filter that suppresses identical repeated warnings and errors.
 
-Whoever sends garbage a thousand times must not be able to push everything else out of the log. What goes wrong again
-after it was well again is no repetition, though the words are the same: a disk that is full for the second time within
-a minute, a link that is down once more.
+A flood of bad input must not push everything else out of the log. A problem that recurs after a recovery, such as a
+link going down again, is logged again.
 """
 
 from __future__ import annotations
@@ -16,17 +15,15 @@ _REMEMBERED = 500
 
 
 class RepeatFilter(logging.Filter):
-    """Lets a warning or worse through once a minute; the next one that passes says how often it came meanwhile.
+    """Passes each distinct warning or error once a minute, adding the number of suppressed repeats.
 
-    A notice of the same logger is news of the state: complaints after it are told again. Events always pass.
-
-    `clock` gives seconds of any origin.
+    A notice signals a state change and resets suppression for its logger. Events always pass. `clock` returns seconds.
     """
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         super().__init__()
         self._clock = clock
-        self._seen: dict[tuple[str, int, str], list[float]] = {}  #: cause to when it was told and how often since
+        self._seen: dict[tuple[str, int, str], list[float]] = {}  # message -> [last logged, repeats since]
 
     def filter(self, record: logging.LogRecord) -> bool:
         if logging.INFO < record.levelno < logging.WARNING:

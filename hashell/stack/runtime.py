@@ -1,4 +1,4 @@
-"""What every daemon process needs around its core: a loop, timers, a log and an orderly end."""
+"""Process setup for every daemon: event loop, worker threads, logging and signal handling."""
 
 from __future__ import annotations
 
@@ -29,8 +29,8 @@ NOTICE = 25
 _FILES = 65536
 _THREADS = 4
 _THREADS_AGAIN_SECONDS = 1.0
-#: asyncio's words for a failure that nobody asked for: of a connection that was given up, for instance. A core's own is
-#: told by whoever guards the core. And for too many open files when somebody connects: it tries again by itself.
+# asyncio messages that are not fatal. Unretrieved exceptions come from abandoned connections, for instance; a core's
+# errors are reported by its guard. asyncio retries an accept that ran out of descriptors.
 _HARMLESS = "never retrieved", "out of system resource"
 _LEVELS = {
     "debug": logging.DEBUG,
@@ -43,14 +43,14 @@ _LEVELS = {
 
 
 def log_level(name: str) -> int:
-    """The logging level for a LogLine level word."""
+    """Return the logging level for a LogLine level name."""
     return _LEVELS.get(name, logging.INFO)
 
 
 def setup_logging(settings: NodeSettings, daemon: str) -> logging.Logger:
-    """A logger for this daemon that writes to LOG_DIR/hashell.log (one file a node, safe to rotate)."""
+    """Configure logging to LOG_DIR/hashell.log (one per node, safe to rotate) and return the daemon's logger."""
     logging.addLevelName(NOTICE, "NOTICE")
-    if not settings.user:  # else the supervisor makes it, and gives it to the cluster's user
+    if not settings.user:  # otherwise the supervisor creates it for the cluster user
         settings.log_dir.mkdir(parents=True, exist_ok=True)
     is_service = "JOURNAL_STREAM" in os.environ and not settings.embedded
     mirror = partial(journal.send_record, journal.SOCKET, daemon) if is_service else None
@@ -61,7 +61,7 @@ def setup_logging(settings: NodeSettings, daemon: str) -> logging.Logger:
     root = logging.getLogger()
     root.handlers[:] = [handler]
     root.setLevel(logging.DEBUG if settings.env.get("HASHELL_DEBUG") else logging.INFO)
-    # What Python would tell a terminal, which may stand still, and we with it.
+    # Keep warnings off stderr, where a stalled terminal would block the daemon.
     logging.captureWarnings(True)
     sys.unraisablehook = _log_unraisable
     return logging.getLogger(daemon)
@@ -72,9 +72,9 @@ def _log_unraisable(failure: sys.UnraisableHookArgs) -> None:
 
 
 def allow_many_files() -> None:
-    """Let this process have as many files open as the system permits it, up to 65536: each client takes four to seven.
+    """Raise the open file limit as far as allowed, up to 65536, because each client needs four to seven.
 
-    The usual limit of 1024 is there for programs that use select(); children inherit what is set here.
+    The default of 1024 exists for programs that use select(). Child processes inherit the new limit.
     """
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     wanted = _FILES if hard == resource.RLIM_INFINITY else min(hard, _FILES)
@@ -84,14 +84,14 @@ def allow_many_files() -> None:
 
 
 def started_threads(count: int = _THREADS) -> ThreadPoolExecutor:
-    """Threads for work that would hold up a loop, all of them begun: later the system may have none to spare.
+    """Return a thread pool with all threads already started, because starting them later might fail.
 
-    Waits for as long as that is so now.
+    Retries until the threads can be started.
     """
     while True:
         pool, together = ThreadPoolExecutor(count, "worker"), threading.Barrier(count)
         try:
-            for _ in range(count):  # each waits for the others, so that none does two of these
+            for _ in range(count):  # the barrier forces one thread per task
                 pool.submit(together.wait)
             return pool
         except RuntimeError as error:
@@ -107,10 +107,10 @@ def run_daemon(
     main: Callable[[NodeSettings, asyncio.Event], Awaitable[int]],
     on_blame: Callable[[str], None] = lambda _fingerprint: None,
 ) -> int:
-    """Run `main(settings, stop)` until it returns its exit code; SIGTERM and SIGINT set `stop`.
+    """Run `main(settings, stop)` and return its exit code. SIGTERM and SIGINT set `stop`.
 
-    An internal error ends the process at once (`faults.py`); `on_blame` gets each name of the input that led to it, if
-    that is known.
+    An internal error terminates the process immediately (`faults.py`). `on_blame` receives each blocklist key of the
+    offending input, if it is known.
     """
     log = setup_logging(settings, name)
 

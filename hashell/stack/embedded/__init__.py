@@ -1,4 +1,4 @@
-"""Several nodes on this machine, without root: for trial, demonstration and tests."""
+"""The embedded cluster: several unprivileged nodes on one host, for evaluation, demonstrations and tests."""
 
 from hashell.stack.embedded.cluster import EmbeddedCluster, NodeStatus
 

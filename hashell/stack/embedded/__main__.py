@@ -1,6 +1,7 @@
-"""`python -m hashell.stack.embedded`: the nodes of an embedded cluster as a fence agent and scripts see them.
+"""`python -m hashell.stack.embedded`: power control of embedded nodes, for the fence agent and scripts.
 
-Exit codes: 0 done (`status`: some process of the node lives), 2 `status`: none does, else the code of the error.
+The exit code is 0 on success, or the code of the error. `status NODE` exits with 0 if any process of the node is alive
+and 2 if none is.
 """
 
 from __future__ import annotations
@@ -88,7 +89,7 @@ def _status(cluster: EmbeddedCluster, node: str) -> int:
 
 
 def main(argv: list[str] | None = None) -> int:
-    """Exit code of one verb."""
+    """Run one subcommand and return its exit code."""
     try:
         return asyncio.run(_run(_parse(sys.argv[1:] if argv is None else argv)))
     except HashellError as error:

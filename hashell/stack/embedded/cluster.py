@@ -1,4 +1,4 @@
-"""An embedded cluster: making, starting, stopping and killing its nodes, which are real hashelld processes."""
+"""Creating, starting, stopping and killing the nodes of an embedded cluster, which are real hashelld processes."""
 
 from __future__ import annotations
 
@@ -133,15 +133,15 @@ class NodeStatus:
     nodeid: int
     address: str
     running: bool
-    pid: int  #: of its supervisor, 0 when it does not run
-    processes: int  #: all processes of the node, also services that agents have started
+    pid: int  # supervisor PID, or 0 if stopped
+    processes: int  # number of processes, including services started by agents
 
 
 class EmbeddedCluster:
-    """The cluster in `base_dir` (default: that of this user, see settings.embedded_dir).
+    """The embedded cluster in `base_dir` (by default this user's; see settings.embedded_dir).
 
-    `nodes` and `remotes` None take the numbers from a cluster that is there; `command` runs one node in place of
-    hashelld. Raises HashellError when there is no cluster or the number cannot be.
+    `nodes` and `remotes` default to those of the existing cluster. `command` replaces hashelld. Raises HashellError if
+    there is no cluster or a count is invalid.
     """
 
     def __init__(
@@ -177,7 +177,7 @@ class EmbeddedCluster:
 
     @property
     def is_new(self) -> bool:
-        """Whether it has never been started."""
+        """Whether the cluster has never been started."""
         return not (self.base / "cluster.json").exists()
 
     # -- files --------------------------------------------------------------------------------------------
@@ -199,9 +199,9 @@ class EmbeddedCluster:
         return Plan(nodes, 0, layout.make_prefix(self.base, os.getuid()))
 
     def _write(self, claims: contextlib.ExitStack | None = None) -> None:
-        """Write the plan and each node's files; with nobody running the port is chosen anew when it is taken.
+        """Write cluster.json and each node's files, choosing a free port if no node is running.
 
-        Until `claims` is closed no other cluster chooses the same: it takes a second until the nodes have bound it.
+        The port stays reserved until `claims` is closed, because the nodes take a second to bind it.
         """
         if not any(self.node_running(name) for name in self.names):
             self.plan = replace(self.plan, port=self._free_port(claims))
@@ -215,7 +215,7 @@ class EmbeddedCluster:
             _write_file(settings.corosync_conf, layout.corosync_conf(self.plan, settings.log_dir / "ring.log"))
             _write_file(self._settings_file(name), settings.to_json() + "\n")
         _write_file(path, self.plan.to_json())
-        with contextlib.suppress(OSError):  # whoever has agents of his own makes it himself then
+        with contextlib.suppress(OSError):  # optional; the user can create it
             layout.own_agents(self.base).mkdir(exist_ok=True)
 
     def _copy_secrets(self) -> None:
@@ -232,7 +232,7 @@ class EmbeddedCluster:
                 raise HashellError(StateUnwritable(path=str(settings.state_dir), reason=str(error))) from None
 
     def _forget_nodes(self) -> None:
-        """Take nodes of a time when the cluster had more out of its configuration. Raises HashellError."""
+        """Delete the surplus nodes of a shrunken cluster from its CIB. Raises HashellError."""
         larger = replace(self.plan, nodes=layout.NODES_MAX)
         others = [name for name in larger.names if name not in self.names]
         gone = [layout.node_settings(larger, self.base, n) for n in others if self._settings_file(n).exists()]
@@ -243,14 +243,14 @@ class EmbeddedCluster:
         unwritten = forget_nodes(gone, [self.node_settings(name) for name in self.names])
         if unwritten:
             raise HashellError(StateUnwritable(path=unwritten[0].file, reason=unwritten[0].reason))
-        for settings in gone:  # last: whoever finds one repeats all of this
+        for settings in gone:  # last, so that an interrupted run is repeated
             self._settings_file(settings.name).unlink(missing_ok=True)
 
     def _settings_file(self, name: str) -> Path:
         return self.base / name / "settings.json"
 
     def _write_first_cib(self) -> None:
-        """Give a new cluster its beginning; a configuration that lies there from before is kept."""
+        """Write the initial CIB, unless a node already has a CIB directory."""
         folders = [self.node_settings(name).cib_dir for name in self.names]
         if not any(folder.exists() for folder in folders):
             for folder in folders:
@@ -260,7 +260,7 @@ class EmbeddedCluster:
     def _free_port(self, claims: contextlib.ExitStack | None = None) -> int:
         tries = [self.plan.port] if self.plan.port else []
         ports = list(range(_FIRST_PORT, _FIRST_PORT + _PORT_TRIES * _PORT_STEP, _PORT_STEP))
-        # Clusters in other folders begin elsewhere, so that two that start at once do not choose the same.
+        # The search starts at a port derived from the directory, so that concurrent clusters pick different ones.
         usual = embedded_dir({name: value for name, value in os.environ.items() if name != "HASHELL_EMBEDDED_DIR"})
         first = 0 if self.base == usual else zlib.crc32(str(self.base).encode()) % _PORT_TRIES
         tries += ports[first:] + ports[:first]
@@ -272,7 +272,7 @@ class EmbeddedCluster:
         raise HashellError(NoFreePort(reason=fault))
 
     def _port_fault(self, port: int) -> str:
-        """Why the nodes cannot use this port, or ''."""
+        """Return why the nodes cannot bind this port, or ''."""
         for name in self.names:
             with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
                 try:
@@ -282,7 +282,7 @@ class EmbeddedCluster:
         return ""
 
     def node_settings(self, name: str) -> NodeSettings:
-        """Raises HashellError when there is no such node."""
+        """Return a node's settings. Raises HashellError if there is no such node."""
         self._check(name)
         return layout.node_settings(self.plan, self.base, name)
 
@@ -293,7 +293,7 @@ class EmbeddedCluster:
     # -- the cluster --------------------------------------------------------------------------------------
 
     async def start(self) -> None:
-        """Start all nodes that do not run; returns when every ring daemon answers. Raises HashellError."""
+        """Start all stopped nodes and wait for their membership daemons to respond. Raises HashellError."""
         with contextlib.ExitStack() as claims:
             self._write(claims)
             await self._start_remotes(self.remotes.names)  # first, so that the cluster finds them
@@ -304,12 +304,12 @@ class EmbeddedCluster:
                 raise result
 
     async def stop(self) -> None:
-        """Stop all nodes in order; one that does not end in its time is killed."""
+        """Stop all nodes gracefully, killing any that time out."""
         await asyncio.gather(*(self.stop_node(name) for name in self.names))
         await asyncio.gather(*(self.remotes.stop(name, _STOP_SECONDS) for name in self.remotes.names))
 
     async def _start_remotes(self, names: Sequence[str]) -> None:
-        """Raises HashellError when one does not come."""
+        """Start the named remote nodes. Raises HashellError if one does not come up."""
         silent = await self.remotes.start(names)
         if silent:
             log = layout.remote_settings(self.plan, self.base, silent[0]).log_dir / "hashell.log"
@@ -329,7 +329,7 @@ class EmbeddedCluster:
         return bool(running_pid(self.node_settings(name)))
 
     async def start_node(self, name: str) -> None:
-        """Start one node; returns when its ring daemon answers, at once when it runs. Raises HashellError."""
+        """Start a node unless it is running, and wait for its membership daemon to respond. Raises HashellError."""
         if name in self.remotes.names:
             await self._start_remotes([name])
             return
@@ -341,7 +341,7 @@ class EmbeddedCluster:
         await self._launch(name)
 
     async def _launch(self, name: str) -> None:
-        """Start a node, at most three times: the others may have it fenced meanwhile, which starts it as well."""
+        """Start a node in up to three attempts, because its peers may fence, and so restart, it during startup."""
         for tries_left in (2, 1, 0):
             async with _alone(self.base / name):
                 if self.node_running(name):
@@ -356,11 +356,11 @@ class EmbeddedCluster:
                 raise HashellError(NodeStartFailed(name=name, output=output, log=log))
 
     async def _begin(self, name: str) -> tuple[int, str]:
-        """One start: its exit code and what it said; 0 when the node's ring daemon answers."""
+        """Run hashelld once and return its exit code and error output; 0 means that membership responds."""
         marker = self.plan.marker(name)
-        # Services of a killed node would be found running by agents that believe themselves to be on a fresh node.
+        # Kill leftover services, which agents would not expect on a freshly booted node.
         await asyncio.to_thread(kill_marked, marker)
-        # So would their state files: a machine that boots has an empty /run.
+        # Remove their state files too, as a boot empties /run.
         shutil.rmtree(self.node_settings(name).agent_dir, ignore_errors=True)
         environment = {**with_our_code(os.environ), NODE_VARIABLE: marker}
         process = await asyncio.create_subprocess_exec(
@@ -378,7 +378,7 @@ class EmbeddedCluster:
         return process.returncode or 0, output
 
     async def stop_node(self, name: str, seconds: float = _STOP_SECONDS) -> None:
-        """Stop one node in order, moving its resources away; killed when it does not end in `seconds`."""
+        """Stop a node gracefully, moving its resources away. Kill it after `seconds`."""
         if name in self.remotes.names:
             await self.remotes.stop(name, seconds)
             return
@@ -404,7 +404,7 @@ class EmbeddedCluster:
         marker = self.plan.marker(name)
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(_KILL_SECONDS):
-                # A process that ends has lost its mark before its sockets and locks.
+                # An exiting process loses its marker before it releases its sockets and locks.
                 while not await asyncio.to_thread(kill_marked, marker) or self.node_running(name):
                     await asyncio.sleep(_POLL_SECONDS)
         left = marked_processes(marker)
@@ -419,9 +419,9 @@ class EmbeddedCluster:
             raise HashellError(ClusterRuns(folder=str(self.base), nodes=self.plan.nodes))
         path = self.base / "cluster.json"
         if not path.exists():
-            return  # whatever else lies there is not ours
+            return  # other files there are not hashell's
         for name in layout.node_names(layout.NODES_MAX):
-            # Also nodes of a time when it had more: their old configuration would come back with them.
+            # Include former nodes, whose old CIB would return if the cluster grew again.
             shutil.rmtree(self.base / name, ignore_errors=True)
         shutil.rmtree(self.base / "remotes", ignore_errors=True)
         layout.remote_key(self.base).unlink(missing_ok=True)
@@ -432,7 +432,7 @@ class EmbeddedCluster:
 
 @contextlib.asynccontextmanager
 async def _alone(folder: Path) -> AsyncIterator[None]:
-    """Nobody else starts the node of that folder: a start begins by ending what another one has begun."""
+    """Lock a node's directory against concurrent starts, since each start first kills the node's processes."""
     handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
         while True:
@@ -447,7 +447,7 @@ async def _alone(folder: Path) -> AsyncIterator[None]:
 
 
 def _claim(port: int, claims: contextlib.ExitStack) -> bool:
-    """False when somebody else is about to use it."""
+    """Reserve a port until `claims` is closed; return False if another cluster has reserved it."""
     try:
         claims.enter_context(socket.socket(socket.AF_UNIX)).bind(f"\0hashell-embedded-port-{port}")
     except OSError:
@@ -456,7 +456,7 @@ def _claim(port: int, claims: contextlib.ExitStack) -> bool:
 
 
 def _write_file(path: Path, text: str, mode: int = 0o644) -> None:
-    """Replace a file as a whole. Raises HashellError."""
+    """Write a file atomically. Raises HashellError."""
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
         write_atomically(path, text, mode=mode)

@@ -1,8 +1,8 @@
-"""The CIB that a new embedded cluster begins with (pure): fencing, and a little stickiness.
+"""The initial CIB of an embedded cluster: a fence device and minimal stickiness. No I/O.
 
-Without a fencing device nothing would be started, and the first resource of one's own would be refused. One device is
-enough for all nodes, also for those that are added later: it asks the cluster which there are. The ids are those that
-the configure language gives, so that statements that say the same change nothing.
+Without a fence device, no resource would start and the user's first one would be rejected. One device covers all nodes,
+including later ones, because it queries the node list. The IDs match those that `configure` generates, so equivalent
+statements change nothing.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ _DEFAULTS = """\
 
 
 def first_cib() -> str:
-    """The text of cib.xml for every node, newer than the CIB of a node that has none."""
+    """Return the initial cib.xml, whose epoch is newer than that of an empty CIB."""
     cib = empty_cib()
     cib.set("epoch", "1")
     configuration, resources = cib.find("configuration"), cib.find("configuration/resources")

@@ -1,8 +1,7 @@
-"""`python -m hashell.stack.embedded.fleet FILE…`: the daemons of embedded remote nodes, one for each settings file.
+"""`python -m hashell.stack.embedded.fleet FILE…`: start one embedded remote daemon per settings file.
 
-All are forked from one interpreter that has imported what they run, so that they share most of their memory. The
-processes of a node are known by a mark in their environment. A fork keeps that of its parent, so each writes its own in
-its place, which has the same length.
+All are forked from one preloaded interpreter, so that they share most of their memory. A node's processes are
+identified by an environment marker. Each child overwrites the inherited marker with its own, which has the same length.
 """
 
 from __future__ import annotations
@@ -16,12 +15,12 @@ from hashell.stack.supervisor.marked import NODE_VARIABLE
 from hashell.stack.supervisor.preload import import_daemons, settle
 from hashell.stack.supervisor.settingsfile import read_settings
 
-#: Where /proc/PID/stat has the beginning of the environment, counted from the state of the process.
+# Index of env_start in /proc/PID/stat, counted from the state field.
 _ENVIRONMENT = 47
 
 
 def main(argv: list[str]) -> int:
-    """Returns when all are forked; whoever wants to talk to one waits for its port."""
+    """Fork the daemons and return without waiting for them to listen."""
     import_daemons(["hashell.stack.remoted.start"])
     settle()
     for file in argv:
@@ -32,7 +31,7 @@ def main(argv: list[str]) -> int:
 
 
 def _serve(file: str) -> None:
-    """Be the daemon of one node until it ends."""
+    """Run one node's daemon in this process, then exit."""
     from hashell.stack.remoted.start import serve
 
     code = 1
@@ -47,12 +46,12 @@ def _serve(file: str) -> None:
 
 
 def daemon_file(run_dir: Path) -> Path:
-    """The file with the id of the daemon's process."""
+    """Return the path of the daemon's PID file."""
     return run_dir / "hashell-remoted.pid"
 
 
 def _mark(marker: str) -> None:
-    """Put the node's own mark where others look for it. Raises ValueError for one of another length."""
+    """Overwrite the node marker visible in /proc/self/environ. Raises ValueError if the length differs."""
     environment = Path("/proc/self/environ").read_bytes()
     before, _, rest = environment.partition(f"{NODE_VARIABLE}=".encode())
     old = rest.partition(b"\0")[0]

@@ -23,7 +23,7 @@ _START_SECONDS = 30.0
 
 
 class Remotes:
-    """Those of a plan, whose files are below `base`. What cannot be written raises OSError."""
+    """Controls the remote nodes of the embedded cluster in `base`. Write failures raise OSError."""
 
     def __init__(self, plan: Plan, base: Path) -> None:
         self._plan = plan
@@ -34,11 +34,11 @@ class Remotes:
         return self._plan.remote_names
 
     def running(self, name: str) -> bool:
-        """Whether some process of that node lives, if only a service."""
+        """Return whether any process of the node is alive, even just a service."""
         return bool(marked_processes(self._plan.marker(name)))
 
     async def start(self, names: Iterable[str]) -> list[str]:
-        """Start those that do not run; returns when the ports answer, with the names of those that do not."""
+        """Start the stopped nodes in `names`, wait for their ports, and return those that did not come up."""
         waiting = [name for name in names if not self.running(name)]
         if not waiting:
             return []
@@ -67,7 +67,7 @@ class Remotes:
         return path
 
     async def _serves(self, name: str) -> bool:
-        """Wait for the port of a node; False when its daemon has ended, or takes too long."""
+        """Wait for a node's port to open; return False if its daemon exits or times out."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(_START_SECONDS):
                 while self.running(name):
@@ -79,7 +79,7 @@ class Remotes:
         return False
 
     async def stop(self, name: str, seconds: float) -> None:
-        """Have the cluster take everything away first; what is left after `seconds` is killed."""
+        """Stop a remote node gracefully, and kill whatever remains after `seconds`."""
         run_dir = layout.remote_settings(self._plan, self._base, name).run_dir
         marker = self._plan.marker(name)
         with contextlib.suppress(OSError, ValueError, TimeoutError):
@@ -92,5 +92,5 @@ class Remotes:
         await self.kill(name)
 
     async def kill(self, name: str) -> None:
-        """End all processes of a node at once, as a power loss would."""
+        """Kill all processes of a node, as a power loss would."""
         await asyncio.to_thread(kill_marked, self._plan.marker(name))

@@ -1,7 +1,6 @@
-"""Making a stopped embedded cluster smaller: nodes that it no longer has leave its configuration.
+"""Shrinking a stopped embedded cluster by deleting nodes from its saved CIB.
 
-A node that is configured and does not come has to be fenced before anything is started, and nobody could fence one
-that is no longer there.
+Otherwise startup fencing would wait for nodes that no longer exist and cannot be fenced.
 """
 
 from __future__ import annotations
@@ -16,9 +15,9 @@ from hashell.stack.cib.storage import CibNotWritten, CibStorage, Folder, Untouch
 
 
 def forget_nodes(gone: Iterable[NodeSettings], left: Iterable[NodeSettings]) -> list[CibNotWritten]:
-    """Give the nodes that are `left` the newest configuration of all, without those that are `gone`.
+    """Write the newest CIB, without the nodes `gone`, to the nodes `left`. Return the write failures.
 
-    The newest may be that of a node that goes, when it was the last to run. Returns what could not be written.
+    The newest CIB may be that of a removed node, if it ran last.
     """
     gone, left = list(gone), list(left)
     found = [cib for settings in (*left, *gone) if (cib := _read(settings)) is not None]
@@ -29,13 +28,13 @@ def forget_nodes(gone: Iterable[NodeSettings], left: Iterable[NodeSettings]) -> 
     for node in newest.findall("configuration/nodes/node"):
         if node.get("uname") in names:
             node.getparent().remove(node)  # type: ignore[union-attr]
-    # Newer than every copy there is, so that a node that comes back later brings nothing old with it.
+    # Supersede every existing copy, so that a node added back later cannot restore old configuration.
     newest.set("epoch", str(CibVersion.of(newest).epoch + 1))
     return [note for settings in left for note in _storage(settings).save(newest) if isinstance(note, CibNotWritten)]
 
 
 def _read(settings: NodeSettings) -> etree._Element | None:
-    """What the node would start with; None when it has no configuration yet."""
+    """Return the CIB that the node would start with, or None."""
     if not settings.cib_dir.is_dir():
         return None
     where = str(settings.cib_dir)

@@ -1,1 +1,1 @@
-"""The lease: the kernel lets a node speak for the cluster's floating addresses only while its ring is sound."""
+"""The fencing lease: a kernel filter lets a node send from its virtual IPs only while its membership is confirmed."""

@@ -1,6 +1,6 @@
-"""An assembler for BPF, the kernel's own small machine: instructions in, the bytes that the kernel loads out (pure).
+"""A minimal eBPF assembler. No I/O.
 
-A user's machine has no compiler for BPF, and the lease's filter is short. Little-endian machines only.
+Users' hosts have no BPF compiler, and the lease filter is short. Little-endian only.
 """
 
 from __future__ import annotations
@@ -9,14 +9,14 @@ import struct
 
 R0, R1, R2, R3, R4, R5, R6, R7, R8, R9, FP = range(11)  #: FP, the frame pointer, has 512 bytes of stack below it
 
-_LOAD = {1: 0x71, 2: 0x69, 4: 0x61, 8: 0x79}  #: register from memory, by the number of bytes
-_PUT = {4: 0x62, 8: 0x7A}  #: a constant to memory
-_JUMPS = {"==": 0x15, "!=": 0x55, ">=": 0x35}  #: with a constant; 8 more: with a register
+_LOAD = {1: 0x71, 2: 0x69, 4: 0x61, 8: 0x79}  # load opcodes by size in bytes
+_PUT = {4: 0x62, 8: 0x7A}  # store-immediate opcodes by size
+_JUMPS = {"==": 0x15, "!=": 0x55, ">=": 0x35}  # compare with an immediate; add 8 for a register
 _MAP, _MAP_VALUE = 1, 2
 
 
 class Assembler:
-    """Each method adds one instruction; labels may be used before they are set."""
+    """Builds an eBPF program, one instruction per method call. Labels may be used before they are defined."""
 
     def __init__(self) -> None:
         self._code: list[bytes] = []
@@ -36,11 +36,11 @@ class Assembler:
         self._add(0x07, dst, constant=constant)
 
     def load(self, dst: int, base: int, offset: int, size: int) -> None:
-        """dst = the `size` bytes at base + offset."""
+        """Load `size` bytes at base + offset into `dst`."""
         self._add(_LOAD[size], dst, base, offset)
 
     def put(self, base: int, offset: int, size: int, constant: int) -> None:
-        """The `size` bytes at base + offset = constant."""
+        """Store `constant` in the `size` bytes at base + offset."""
         self._add(_PUT[size], base, offset=offset, constant=constant)
 
     def _wide(self, dst: int, kind: int, descriptor: int) -> None:
@@ -51,11 +51,11 @@ class Assembler:
         self._wide(dst, _MAP, descriptor)
 
     def map_value(self, dst: int, descriptor: int) -> None:
-        """dst = where the only value of an array lies."""
+        """Load the address of a one-element array map's value into `dst`."""
         self._wide(dst, _MAP_VALUE, descriptor)
 
     def call(self, function: int) -> None:
-        """R0 = one of the kernel's functions with R1 to R5, which are lost."""
+        """Call a kernel helper. R1 to R5 are its arguments and are clobbered; R0 is the result."""
         self._add(0x85, constant=function)
 
     def label(self, name: str) -> None:
@@ -78,7 +78,7 @@ class Assembler:
         self._add(0x95)
 
     def program(self) -> bytes:
-        """The whole, with every jump pointing to its label."""
+        """Return the bytecode with all jumps resolved."""
         code = list(self._code)
         for place, name in self._jumps.items():
             instruction = code[place]

@@ -1,6 +1,6 @@
-"""The network cards of this machine as ways out, news of them, and the filters that kernels before 6.6 put on them.
+"""Network interfaces for the lease: listing, change events, and tc filters for kernels before 6.6.
 
-All but the news waits for the kernel's lock, which some hold for seconds: not for an event loop.
+Everything except the events takes the RTNL lock, which can be held for seconds, so do not call it from an event loop.
 """
 
 from __future__ import annotations
@@ -32,24 +32,24 @@ _CLSACT, _CLSACT_HANDLE, _INGRESS, _EGRESS = 0xFFFFFFF1, 0xFFFF0000, 0xFFFFFFF2,
 _KIND, _OPTIONS = 1, 2
 _BPF_DESCRIPTOR, _BPF_NAME, _BPF_FLAGS = 6, 7, 8
 _DIRECT = 1
-_OURS = 0x6861  #: the handle of our filter among those of a card
+_OURS = 0x6861  # tc handle of the lease filter
 _FIRST = 1 << 16 | socket.htons(3)  #: priority 1, every protocol
 
-_CARDS, _IPV4, _IPV6 = 0x1, 0x10, 0x100  #: netlink's groups that are told of cards and of their addresses
-_NETLINK, _JOIN, _QUEUES = 270, 1, 4  #: and the number of the one that is told of queues and of their filters
+_CARDS, _IPV4, _IPV6 = 0x1, 0x10, 0x100  # netlink groups for link and address events
+_NETLINK, _JOIN, _QUEUES = 270, 1, 4  # SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, RTNLGRP_TC
 
 
 @dataclass(frozen=True, slots=True)
 class Card:
     index: int
     name: str
-    ethernet: bool  #: packets have an Ethernet header there
-    bridged: bool = False  #: it is a part of a bridge, and passes on what others say, who may have a floating address
-    speaks: bool = True  #: this machine sends packets of its own by it that have passed no other card
+    ethernet: bool  # packets have an Ethernet header
+    bridged: bool = False  # a bridge port; it forwards for other hosts, which may hold a virtual IP
+    speaks: bool = True  # local packets can leave here without passing another interface first
 
 
 def list_cards() -> list[Card]:
-    """Every card of this network namespace. Raises OSError."""
+    """Return all interfaces of this network namespace. Raises OSError."""
     with Netlink() as kernel:
         own = {one.card for version in (4, 6) for one in kernel.addresses(version) if not one.address.is_link_local}
         return [
@@ -58,7 +58,7 @@ def list_cards() -> list[Card]:
                 card.name,
                 card.kind == ETHERNET,
                 card.bridged,
-                # What this machine sends by a bridge passes that first, but a part of it may have addresses, too.
+                # Local traffic passes the bridge device first, unless the port has its own addresses.
                 card.kind != LOOPBACK and (not card.bridged or card.index in own),
             )
             for card in kernel.cards()
@@ -66,14 +66,16 @@ def list_cards() -> list[Card]:
 
 
 def list_addresses() -> set[str]:
-    """Every address on a card of this network namespace. Raises OSError."""
+    """Return all addresses assigned in this network namespace. Raises OSError."""
     with Netlink() as kernel:
         return {str(one.address) for version in (4, 6) for one in kernel.addresses(version)}
 
 
 def list_answering() -> set[str]:
-    """Those that neighbours get an answer for. The real servers of a load balancer have its address on other cards,
-    such as lo and dummy0."""
+    """Return the addresses on interfaces that answer ARP and neighbour solicitations.
+
+    This excludes lo and dummy0, where the real servers of a load balancer hold its address.
+    """
     with Netlink() as kernel:
         answering = {card.index for card in kernel.cards() if card.answers}
         found = [one for version in (4, 6) for one in kernel.addresses(version)]
@@ -81,7 +83,7 @@ def list_answering() -> set[str]:
 
 
 def watch_cards() -> socket.socket:
-    """A socket that can be read when a card or an address has come, gone or changed. Waits for nobody."""
+    """Return a non-blocking netlink socket subscribed to interface and address changes."""
     kind = socket.SOCK_RAW | socket.SOCK_CLOEXEC | socket.SOCK_NONBLOCK
     sock = socket.socket(socket.AF_NETLINK, kind, socket.NETLINK_ROUTE)
     sock.bind((0, _CARDS | _IPV4 | _IPV6))
@@ -89,13 +91,12 @@ def watch_cards() -> socket.socket:
 
 
 def watch_queues(watching: socket.socket) -> None:
-    """Have the socket read when somebody changes a card's queues, too."""
+    """Also subscribe the socket to qdisc and tc filter changes."""
     watching.setsockopt(_NETLINK, _JOIN, _QUEUES)
 
 
 def read_news(sock: socket.socket) -> list[tuple[str, bool]]:
-    """Which addresses came (True) or went, in their order; none when only cards have changed. Raises OSError when news
-    got lost."""
+    """Drain the socket and return the address events as (address, added). Raises OSError if events were lost."""
     addresses: list[tuple[str, bool]] = []
     while True:
         try:
@@ -116,7 +117,7 @@ def _ours(card: int, direction: int = _EGRESS) -> bytes:
 
 
 def put_filter(card: int, program: int) -> None:
-    """Have packets on the way out of a card pass the program, in place of ours that was there. Raises OSError."""
+    """Attach `program` as the interface's egress tc filter, replacing an earlier one. Raises OSError."""
     options = (
         attribute(_BPF_DESCRIPTOR, struct.pack("<I", program))
         + attribute(_BPF_NAME, b"hashell_lease\0")
@@ -171,6 +172,6 @@ def _is_attached(kernel: Netlink, card: int, direction: int) -> bool:
 
 
 def drop_filter(card: int) -> None:
-    """Take our filter off a card. Raises OSError."""
+    """Detach the lease's tc filter from an interface. Raises OSError."""
     with Netlink() as kernel:
         kernel.change(_DELETE_FILTER, 0, _ours(card))

@@ -1,8 +1,8 @@
-"""The clocks of a lease, in seconds.
+"""Clocks for the fencing lease, in seconds.
 
-A lease is measured by a clock that nobody slews and that goes on while the machine sleeps. The kernel has none that is
-both, so it is put together from three. They are read one after the other, and this process may be stopped between: so
-there is one reading that never lies after the present and one that never lies before it.
+A lease needs a clock that is never slewed and keeps running during suspend. Linux has none, so three clocks are
+combined. The process may be preempted between the reads, so there are two readings: a lower and an upper bound on the
+current time.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from hashell.model.timing import compute_kernel_deadline
 
 
 def steady_time() -> float:
-    """By the clock that nobody slews. It stands still while the machine sleeps."""
+    """Return the unslewed monotonic time, which stops during suspend."""
     return clock_gettime(CLOCK_MONOTONIC_RAW)
 
 
@@ -30,6 +30,6 @@ def not_before_now() -> float:
 
 
 def deadline_for(end: float) -> float:
-    """By CLOCK_BOOTTIME, which the kernel's filter goes by."""
+    """Convert a lease's end to a CLOCK_BOOTTIME deadline, which the kernel filter uses."""
     kernel_now = clock_gettime(CLOCK_BOOTTIME)
     return compute_kernel_deadline(end, not_before_now(), kernel_now)

@@ -1,38 +1,39 @@
-"""Who may speak for the cluster's floating addresses, and who is known to be silent (pure).
+"""The fencing lease protocol: which node may send from the virtual IPs, and which are known to be blocked. No I/O.
 
-The words: a *lease* lets a node speak until a deadline, which the kernel keeps. H is a node that is lost, S one that
-goes on. A *majority* is more than half of the configured nodes, counted, whatever votes they have.
+A *lease* lets a node transmit until a deadline that the kernel enforces. H is a lost node and S a survivor. A
+*majority* is more than half of the configured nodes, regardless of votes. No two nodes send from one address, because:
 
-Why no two nodes speak for one address:
+1. A token arriving at H proves that all other nodes have had one since H's previous token. The deadline is therefore
+the arrival of the *previous* token plus the lease (`token`). S has had a token of that ring after H's lease began.
 
-1. A token that comes to H proves that all others have had one since H's token before. So when a token comes, the
-   deadline is the arrival of the one *before*, plus the lease (`token`). S has had a token of that ring after the point
-   from which H's lease counts.
-2. S calls H silent only when that lease has passed since S's own last token of the ring that they shared (`silent`).
-   H has told how long it is. Each measures with its own clock that nobody slews, and only rates matter; `CLOCK_RATE`
-   has room for the errors of the crystals. A delay of H changes nothing, since the deadline is absolute; a delay of S
-   makes it later. The kernel keeps the deadline by a clock that may be slewed by 10 % at any moment. So what H writes
-   leaves out a tenth of the time that remains (`compute_kernel_deadline`), and H rewrites it every 10 ms, up to the
-   end and never beyond. If its ring daemon does not run, it is silent a little earlier.
-3. S calls nobody silent unless a majority came with it, directly, from the ring with H into that without (`installed`).
-   H gets a lease in rings with a majority only. Two majorities share a node, so H cannot have been in such a ring
-   meanwhile. And S must have a lease itself: if the others have gone on without it, to a ring with H, it is silent
-   before that ring begins, since the ring keeps the loss of S to itself for that long.
-4. Afterwards H may come back and get a lease again, while its addresses are elsewhere. So whoever comes into a ring
-   without a majority from its last one is in *doubt* and silent. The others say since which ring H has been in all
-   their rings with a majority (`company`). If that is not later than H's last one without doubt, they are its
-   witnesses: since then, they were in no such ring without H. If H and its witnesses are a majority, there was none at
-   all, since one of them would have been in it, and H speaks on. Else H was left out, and what was started on it
-   before is silent for good, until it is started anew (`decide`). Only the order of rings that H was in itself counts,
-   and who has lost its memory names a later one. It does not matter which ring was the last: when one breaks while it
-   forms, some have been in it and others have not.
-5. Who comes into a ring of S after the loss of H, as one that was frozen for a moment, takes S's word for it. S tells
-   for how long H may speak at most, and the other one counts that from the moment in which it hears it.
-6. What H has told counts until all have heard something else. Until then H keeps to the shorter lease, needs a majority
-   of both the old and the new list of nodes, and does not open its filter (`settled`).
-7. Nodes that know of no lease, as those with Corosync or such as have just started, hear of a loss at once when they
-   are a majority by themselves. But none of them calls H silent, so its power is cut before anything of it starts
-   elsewhere. And none is a witness, so whoever comes to them from another ring stays in doubt.
+2. S considers H blocked only once H's announced lease has elapsed since S's last token of their shared ring (`silent`).
+Each node uses its own unslewed clock, so only rates matter; `CLOCK_RATE` allows for oscillator error. A delay of H
+changes nothing, since the deadline is absolute; a delay of S only makes S wait longer. The kernel's clock may be slewed
+by 10 % at any time, so H subtracts a tenth of the remaining time (`compute_kernel_deadline`) and rewrites the deadline
+every 10 ms, never beyond the true end. If its membership daemon stalls, H is blocked slightly early.
+
+3. S considers H blocked only if a majority moved with S directly from the ring with H to the ring without it
+(`installed`). H gets a lease only in rings with a majority. Any two majorities share a node, so H cannot have been in
+such a ring meanwhile. S must also have a lease itself: if the others formed a ring with H but without S, then S is
+blocked before that ring begins, because the ring delays reporting the loss of S for that long.
+
+4. H may later return and get a lease while its addresses run elsewhere. So a node that enters a ring without a majority
+from its previous one is in *doubt* and stays blocked. Each peer reports since which ring H has been in all of that
+peer's majority rings (`company`). If that is no later than H's last ring without doubt, the peer is a *witness*: it has
+since been in no majority ring without H. If H and its witnesses form a majority, no such ring existed, as it would have
+included one of them, and H resumes. Otherwise H was excluded, and its addresses stay blocked until they are restarted
+(`decide`). Only the order of rings that included H matters, and a node that has lost its state reports a later one.
+Which ring was last is irrelevant: one that fails while forming is seen by some nodes and not by others.
+
+5. A node that joins S's ring after H was lost, for example after a brief freeze, relies on S. S reports H's maximum
+lease, and the newcomer counts it from the moment of receipt.
+
+6. H's announced terms bind it until all members have received new ones. Until then, H uses the shorter lease, needs a
+majority of both the old and the new node list, and does not open its filter (`settled`).
+
+7. Nodes unaware of leases, such as Corosync nodes or ones that have just started, learn of a loss immediately if they
+form a majority by themselves. But they never consider H blocked, so H is fenced before its resources start elsewhere.
+Nor are they witnesses, so a node that joins them from another ring stays in doubt.
 """
 
 from __future__ import annotations
@@ -44,65 +45,68 @@ from hashell.model.timing import CLOCK_RATE, LEASE_SHARE
 
 Ring = tuple[int, int]
 NO_RING: Ring = (0, 0)
-#: Nodes, the teller too, each with the number of the first ring since which it was in all the teller's rings with a
-#: majority; nothing when there was none since the teller's start.
+# For each node, including the sender: the ring since which it has been in all of the sender's majority rings. Empty if
+# the sender has been in no majority ring since it started.
 Company = tuple[tuple[int, int], ...]
 
-_NUMBERS = 1 << 64  #: of rings; behind the last comes the first
+_NUMBERS = 1 << 64  # ring numbers wrap around
 
 
 @dataclass(frozen=True, slots=True)
 class Terms:
-    """What a node tells the others; times in seconds."""
+    """The lease terms that a node announces to its peers. Times are in seconds."""
 
-    number: int = 0  #: counts what it has told
-    ring: Ring = NO_RING  #: in which it was told; what comes in a later one is void, since it speaks of another past
-    lease: float = 0.0  #: how long it may speak after its last token; 0 = nothing silences it
-    silence: float = 0.0  #: how long it keeps a loss to itself, counted from its last token
-    late: float = 0.0  #: how late its ring daemon got to run at worst
-    nodes: tuple[int, ...] = ()  #: those that are configured there
-    company: Company = ()  #: before the present ring
-    addresses: tuple[str, ...] = ()  #: those that were started there
-    lost: tuple[tuple[int, float], ...] = ()  #: before the present ring, each with the length of its lease
-    doubles: tuple[str, ...] = ()  #: addresses of other nodes that somebody has put on a card there
+    number: int = 0  # sequence number of the announcement
+    ring: Ring = NO_RING  # when announced; void if delivered in a later ring, whose history differs
+    lease: float = 0.0  # how long it may transmit after its last token; 0 = it is never blocked
+    silence: float = 0.0  # how long after its last token it delays reporting a lost node
+    late: float = 0.0  # worst scheduling latency of its membership daemon
+    nodes: tuple[int, ...] = ()  # its configured node IDs
+    company: Company = ()  # as of before the current ring
+    addresses: tuple[str, ...] = ()  # virtual IPs started on it
+    lost: tuple[tuple[int, float], ...] = ()  # nodes lost before the current ring, with their lease lengths
+    doubles: tuple[str, ...] = ()  # other nodes' virtual IPs that were also assigned on it manually
 
 
 class Lease:
-    """One node's end of the rules. `closed` says that the filter is in force: only then can it silence anything."""
+    """One node's state in the lease protocol. `closed` means that the filter is enforcing the deadline."""
 
     def __init__(self, me: int, nodes: Sequence[int], silence: float, *, closed: bool = False) -> None:
         self.me = me
         self.nodes = tuple(sorted(nodes))
         self.silence = silence
         self.closed = closed
-        self.obstacle = "the ring has not formed yet"  #: why this node is to have no lease; "" = it is to have one
+        self.obstacle = "the ring has not formed yet"  # why this node must have no lease, or ""
         self.ring = NO_RING
         self.members: tuple[int, ...] = ()
         self.doubt = True
         self.others: dict[int, Terms] = {}
-        self.told: list[Terms] = []  #: what the others may believe: the last that all have heard, and all since
+        self.told: list[Terms] = []  # terms that peers may rely on: the last received by all, and later ones
         self._repeat = False
-        self._lost: dict[int, tuple[float, float]] = {}  #: a lost node's lease, and our last token of the common ring
-        self._before: float | None = None  #: when the last token of this ring came
-        self._since: float | None = None  #: when the token came from which the lease counts
+        self._lost: dict[int, tuple[float, float]] = {}  # per lost node: its lease, our last shared token time
+        self._before: float | None = None  # arrival of this ring's previous token
+        self._since: float | None = None  # arrival of the token from which the lease counts
         self._recent = 0  #: number of the last ring with a majority
-        self._anchor = 0  #: and of the last that this node was in without doubt
+        self._anchor = 0  # number of the last majority ring that this node was in without doubt
         self._company: dict[int, int] = {}
-        self._known: Company = ()  #: the company before the present ring, as the others are told
-        self._missed: tuple[tuple[int, float], ...] = ()  #: and who was lost before it
+        self._known: Company = ()  # the company before the current ring, as announced
+        self._missed: tuple[tuple[int, float], ...] = ()  # nodes lost before the current ring
 
     # ------------------------------------------------------------------ ring
 
     def majority(self, nodes: Sequence[int]) -> bool:
-        """Of every list of nodes that somebody may go by."""
+        """Return whether `nodes` are a majority of every node list that a peer may rely on."""
         return all(2 * len(set(known).intersection(nodes)) > len(known) for known in self._lists())
 
     def _lists(self) -> list[tuple[int, ...]]:
         return [self.nodes, *(terms.nodes for terms in self.told)]
 
     def installed(self, ring: Ring, members: Sequence[int], together: Sequence[int], parted: float) -> None:
-        """A new ring. `together`: who came directly from the same last one, this node included; `parted`: when that
-        ring's last token came, by the clock that nobody slews."""
+        """Handle a new ring.
+
+        `together` are the nodes, including this one, that came directly from the same previous ring. `parted` is the
+        unslewed arrival time of that ring's last token.
+        """
         steady = self.majority(together)
         for node in sorted(set(self.others).difference(together)):
             terms = self.others.pop(node)
@@ -119,7 +123,7 @@ class Lease:
         self._missed = tuple((node, lease) for node, (lease, _) in sorted(self._lost.items())) if self.closed else ()
 
     def begun(self) -> None:
-        """This node helps to make the services of this ring ready: from now on a member may act on who is missing."""
+        """Record that this node takes part in the ring's synchronization, after which members may act on losses."""
         if self.majority(self.members):
             self._company = {node: self._company.get(node, self.ring[1]) for node in self.members}
             self._recent = self.ring[1]
@@ -127,15 +131,17 @@ class Lease:
                 self._anchor = self._recent
 
     def decide(self) -> bool:
-        """End the doubt if what the others said is enough. True: this node was left out, and the others may have
-        counted on its silence."""
+        """Resolve the doubt if the peers' terms suffice.
+
+        Return True if this node was excluded, so that peers may have relied on its addresses being blocked.
+        """
         if not self.doubt or not self.majority(self.members):
             return False
         told = {node: terms for node, terms in self.others.items() if terms.ring == self.ring}
         whole = len(told) == len(self.members) - 1
         if self._known:
             witnesses = [self.me, *(node for node, terms in told.items() if self._is_witness(terms))]
-        else:  # without a memory it counts only that nobody has one: the cluster starts
+        else:  # with no history, peers are witnesses only if none has any: the cluster is starting
             starts = whole and not any(terms.company for terms in told.values())
             witnesses = [self.me, *told] if starts else [self.me]
         if not self.majority(witnesses) and not whole:
@@ -145,12 +151,12 @@ class Lease:
         return self.closed and not self.majority(witnesses)
 
     def _is_witness(self, terms: Terms) -> bool:
-        """Was the teller in no ring with a majority without this node since our last one without doubt?"""
+        """Return whether this node was in all of the sender's majority rings since its last ring without doubt."""
         first = dict(terms.company).get(self.me)
         return first is not None and (self._anchor - first) % _NUMBERS < _NUMBERS // 2
 
     def give_up_doubt(self) -> bool:
-        """Some members will say nothing: count as left out. The answer is that of `decide`."""
+        """Treat this node as excluded because some members will send no terms. Returns as `decide` does."""
         if not self.doubt or not self.majority(self.members):
             return False
         self.doubt = False
@@ -158,7 +164,7 @@ class Lease:
         return self.closed
 
     def token(self, arrival: float, *, ready: bool) -> None:
-        """A token came. `ready`: the ring is synchronised and has quorum. The second one puts the filter in force."""
+        """Extend the lease on a token; the second in a row activates the filter. `ready`: synchronized and quorate."""
         before, self._before = self._before, arrival
         if not ready or self.doubt or not self.majority(self.members):
             self._before = None
@@ -167,23 +173,25 @@ class Lease:
             self.closed = True
 
     def until(self) -> float | None:
-        """The end of the lease, by the clock of the tokens; None when the filter is to let everything pass."""
+        """Return the lease's end on the token clock, or None if the filter should pass everything."""
         if not self.closed:
             return None
         return 0.0 if self._since is None else self._since + self.length()
 
     def overrules(self, *, quorate: bool) -> bool:
-        """Does the present ring have quorum without a majority? Some nodes have more votes, or the user has said that
-        the others are dead, or that quorum does not matter. Then the cluster goes on here, and has to be heard."""
+        """Return whether the ring has quorum without a majority of nodes, so that it must be allowed to transmit.
+
+        This happens with weighted votes, or when the user has declared the other nodes dead or ignores quorum.
+        """
         return quorate and 2 * len(set(self.nodes).intersection(self.members)) <= len(self.nodes)
 
     def overrule(self) -> None:
-        """Open the filter, whoever counts on it."""
+        """Open the filter, even if peers rely on it."""
         self.told.clear()
         self.closed = False
 
     def end(self) -> None:
-        """Silence at once and for good: the others are about to hear a goodbye."""
+        """Expire the lease immediately and permanently, before the leave message is sent."""
         self.obstacle = "the ring daemon ends"
         self.told.clear()
         self._since = self._before = None
@@ -191,24 +199,24 @@ class Lease:
     # ----------------------------------------------------------------- terms
 
     def missing(self) -> tuple[int, ...]:
-        """The members that have told nothing of leases."""
+        """Return the members that have not announced lease terms."""
         return tuple(node for node in self.members if node != self.me and node not in self.others)
 
     def wish(self) -> float:
-        """The lease that suits all members; 0 when this node is to have none."""
+        """Return the lease length that suits all members, or 0 if this node must have none."""
         if self.obstacle or (not self.closed and self.missing()):
             return 0.0
         waits = [terms.silence for node, terms in self.others.items() if node in self.members]
         return LEASE_SHARE * min([self.silence, *waits])
 
     def length(self) -> float:
-        """The shortest lease that anybody believes in."""
+        """Return the shortest lease that any peer may rely on."""
         believed = [terms.lease for terms in self.told if terms.lease]
         wish = self.wish()
         return min([*believed, wish] if wish else believed, default=0.0)
 
     def heard(self, node: int, terms: Terms, now: float) -> None:
-        """Another member told its terms; `now` by the clock that nobody slews."""
+        """Record another member's terms. `now` is unslewed time."""
         if node == self.me or node not in self.members:
             return
         self.others[node] = terms
@@ -218,7 +226,7 @@ class Lease:
                     self._lost.setdefault(lost, (lease, now))
 
     def speak(self, late: float, addresses: Sequence[str], doubles: Sequence[str] = ()) -> Terms | None:
-        """What is to be told now, None when it was told already. A lease is told only once the filter is in force."""
+        """Return the terms to announce, or None if unchanged. A lease is announced only once the filter is active."""
         last = self.told[-1] if self.told else Terms()
         lease = self.wish() if self.closed else 0.0
         new = Terms(
@@ -241,12 +249,14 @@ class Lease:
         return new
 
     def repeat(self) -> None:
-        """Somebody listens who did not hear what was told in this ring."""
+        """Force the next announcement, for a member that missed the earlier ones in this ring."""
         self._repeat = True
 
     def settled(self, number: int) -> None:
-        """Every member of this ring has heard our terms of that number. Nodes elsewhere rely on earlier ones only if
-        they are a majority, so it must be here. The filter is open once nobody counts on it."""
+        """Retire older terms now that all members have received `number`, and open the filter if none relies on it.
+
+        This requires a majority here; otherwise a majority elsewhere could still rely on the older terms.
+        """
         if self.doubt or not self.majority(self.members):
             return
         self.told = [terms for terms in self.told if terms.number >= number]
@@ -256,13 +266,13 @@ class Lease:
     # ---------------------------------------------------------------- others
 
     def silent(self, now: float) -> tuple[int, ...]:
-        """The lost nodes whose addresses are silent; `now` by the clock that nobody slews."""
+        """Return the lost nodes whose leases have certainly expired. `now` is unslewed time."""
         if not self.closed or self.doubt:
             return ()
         return tuple(n for n, (lease, parted) in sorted(self._lost.items()) if (now - parted) * CLOCK_RATE >= lease)
 
     def check_invariants(self) -> None:
-        """Raise AssertionError where the parts contradict each other."""
+        """Raise AssertionError if the state is inconsistent."""
         assert self.me not in self.others and self.me not in self._lost
         assert not set(self._lost).intersection(self.members), "a member cannot be lost"
         assert not self.doubt or self._before is None, "no lease can begin in doubt"

@@ -1,7 +1,7 @@
-"""Floating addresses that somebody has put on a card here by hand, while another node has them.
+"""Handling of virtual IPs that were assigned manually on this host while another node runs them.
 
-Two machines would answer who asks for the address. So this one tells its neighbours nothing of it. Whatever else is
-done with it here goes on: a load balancer may send its packets to several machines that have one address.
+This host stops answering ARP and neighbour solicitations for them. Other traffic passes, because a load balancer may
+send to several hosts that share one address.
 """
 
 from __future__ import annotations
@@ -13,14 +13,14 @@ from hashell.stack.lease.filter import Filter, key_of
 
 
 class Doubles:
-    """`addresses` are those that were found last."""
+    """Detects and hides duplicate virtual IPs. `addresses` is the result of the last check."""
 
     def __init__(self, found: Filter) -> None:
         self.addresses: tuple[str, ...] = ()
         self._filter = found
 
     def look(self, elsewhere: Collection[str]) -> None:
-        """Other nodes have these addresses. Raises OSError."""
+        """Hide the local addresses that are in `elsewhere` (active on other nodes); unhide the rest. Raises OSError."""
         here = {key_of(address) for address in list_answering()} if elsewhere else set()
         both = [address for address in elsewhere if key_of(address) in here]
         for address in self._filter.hidden():

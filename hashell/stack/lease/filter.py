@@ -1,8 +1,8 @@
-"""The filter as it stands in the kernel: its numbers, the floating addresses, and the cards that it is on.
+"""The lease filter's kernel state: deadline and epoch, virtual IPs, and interface attachments.
 
-All of it has names below /sys/fs/bpf/hashell, in a folder for each network namespace, and so for each node. The filter
-outlives the ring daemon, and the executor, which is another process, puts addresses under it. Names can be lost, when
-somebody unmounts that file system. So who has the filter also keeps all parts of it open, and they go on working.
+All objects are pinned below /sys/fs/bpf/hashell, in one directory per network namespace and thus per node. So the
+filter outlives the membership daemon, and the executor can add addresses. Unmounting that file system removes the pins,
+so the owner also keeps every object open.
 """
 
 from __future__ import annotations
@@ -31,17 +31,17 @@ _OLD_KERNEL = (errno.EINVAL, errno.EOPNOTSUPP)
 
 
 def own_folder() -> Path:
-    """Where the filter of this process's network namespace has its names."""
+    """Return the pin directory for this process's network namespace."""
     return HOME / "hashell" / str(os.stat("/proc/self/ns/net").st_ino)
 
 
 def is_there(folder: Path) -> bool:
-    """Has a filter its names there?"""
-    return os.path.exists(f"{folder}/words")  # ten times a second: a Path takes five times as long
+    """Return whether a filter is pinned in `folder`."""
+    return os.path.exists(f"{folder}/words")  # called ten times a second; Path is five times slower
 
 
 def check_clock() -> None:
-    """Raises OSError where this process has another CLOCK_BOOTTIME than the kernel: a deadline would be wrong."""
+    """Raise OSError if a time namespace shifts CLOCK_BOOTTIME, which would make deadlines wrong."""
     try:
         offsets = Path("/proc/self/timens_offsets").read_text()
     except FileNotFoundError:
@@ -51,7 +51,7 @@ def check_clock() -> None:
 
 
 def key_of(address: str) -> bytes:
-    """An address as the filter looks for it. Raises ValueError for what is none."""
+    """Convert an address to its 16-byte map key. Raises ValueError if it is invalid."""
     parsed = ipaddress.ip_address(address.partition("%")[0].partition("/")[0])
     return parsed.packed if parsed.version == 6 else bytes(10) + b"\xff\xff" + parsed.packed
 
@@ -68,23 +68,23 @@ def _make_folder(folder: Path) -> None:
 
 
 class Filter:
-    """Raises OSError where the kernel refuses. Only the ring daemon sets the deadline and the epoch."""
+    """A handle on the eBPF lease filter. Methods raise OSError. Only the membership daemon sets deadline and epoch."""
 
     def __init__(self, folder: Path, words: int, addresses: int) -> None:
         self.folder = folder
         self._addresses = addresses
         self._page = words
         self._memory = mmap.mmap(words, mmap.PAGESIZE)
-        #: 8 bytes are written at once, so the kernel never sees half a number
+        # 64-bit stores, so that the kernel never sees a torn value
         self._words = memoryview(self._memory).cast("Q")
         self._programs: dict[tuple[bool, bool], int] = {}
-        self._renewed: dict[int, int] = {}  #: the program of each card that is known to have one of this release
-        self._links: dict[int, int] = {}  #: a descriptor of each card's link
-        self.needs_queues = False  #: this kernel has the filter in a queue of each card, which others may delete
+        self._renewed: dict[int, int] = {}  # by interface, the program that this process attached
+        self._links: dict[int, int] = {}  # BPF link descriptor by interface
+        self.needs_queues = False  # the filter is attached through qdiscs, which other programs may delete
 
     @classmethod
     def find(cls, folder: Path) -> Filter | None:
-        """The filter that is there already, if there is one."""
+        """Open the filter pinned in `folder`, or return None."""
         try:
             words = kernel.pinned(folder / "words")
         except FileNotFoundError:
@@ -101,7 +101,7 @@ class Filter:
 
     @classmethod
     def make(cls, folder: Path) -> Filter:
-        """A new filter that lets everything pass."""
+        """Create and pin a filter that passes everything."""
         _make_folder(folder)
         made = cls(
             folder,
@@ -111,25 +111,25 @@ class Filter:
         made._words[_LAYOUT_PLACE] = _LAYOUT
         made.deadline = OPEN
         for link in folder.glob("link-*"):
-            link.unlink()  # what a removal that was broken off has left; any other filter is replaced in its place
+            link.unlink()  # left by an interrupted removal; tc filters are replaced in place
         made._name_maps()
         return made
 
     def is_named(self) -> bool:
-        """Can another process find it?"""
+        """Return whether the filter is still pinned, so that other processes can find it."""
         return is_there(self.folder)
 
     def name_again(self) -> None:
-        """Give it the names that somebody has taken from it; `cover_cards` does the same for its cards."""
+        """Pin the maps again after their pins were removed. `cover_cards` does the same for the links."""
         _make_folder(self.folder)
         self._name_maps()
 
     def _name_maps(self) -> None:
         self._name(self._addresses, "addresses")
-        self._name(self._page, "words")  # the last: who finds it finds everything
+        self._name(self._page, "words")  # last, so that its presence implies the rest
 
     def close(self) -> None:
-        """Let go of the filter, which goes on working."""
+        """Close this handle. The filter keeps working."""
         self._words.release()
         self._memory.close()
         for descriptor in (self._page, self._addresses, *self._programs.values(), *self._links.values()):
@@ -138,12 +138,12 @@ class Filter:
         self._links.clear()
 
     def remove(self) -> None:
-        """Take the filter off every card and out of the kernel, and let go of it."""
+        """Detach the filter from all interfaces, unpin it and close it."""
         for index in self._covered():
             self._uncover_card(index)
         for name in ("words", "addresses"):
             (self.folder / name).unlink(missing_ok=True)
-        with suppress(FileNotFoundError):  # its names are gone already
+        with suppress(FileNotFoundError):  # already unpinned
             self.folder.rmdir()
         self.close()
 
@@ -151,7 +151,7 @@ class Filter:
 
     @property
     def deadline(self) -> int:
-        """Nanoseconds of CLOCK_BOOTTIME until which the addresses may speak."""
+        """The time until which the addresses may transmit, in nanoseconds of CLOCK_BOOTTIME."""
         return int(self._words[_DEADLINE])
 
     @deadline.setter
@@ -160,8 +160,10 @@ class Filter:
 
     @property
     def epoch(self) -> int:
-        """When this node was left out last, in nanoseconds of CLOCK_BOOTTIME: addresses that were started before are
-        silent for good. Earlier releases counted how often it was."""
+        """When this node was last excluded, in nanoseconds of CLOCK_BOOTTIME (a counter in earlier releases).
+
+        Addresses started before then stay blocked until they are restarted.
+        """
         return int(self._words[_EPOCH])
 
     def next_epoch(self) -> None:
@@ -169,26 +171,31 @@ class Filter:
 
     @property
     def changes(self) -> int:
-        """Counts the changes of the addresses."""
+        """A counter of changes to the address map."""
         return int(self._words[_CHANGES])
 
     # -------------------------------------------------------------- addresses
 
     def put_address(self, address: str, ordered_at: int = 0) -> None:
-        """It is started here now, as somebody has ordered then; 0: just now. If this node is left out at the same
-        moment, it counts as started before."""
+        """Mark an address as started by a request made at `ordered_at` (0: now).
+
+        If the node is excluded concurrently, the start counts as earlier, and the address is blocked.
+        """
         epoch = self.epoch
         kernel.put_entry(self._addresses, key_of(address), struct.pack("<Q", min(ordered_at or epoch, epoch)))
         self._words[_CHANGES] += 1
 
     def block_address(self, address: str) -> None:
-        """It is silent until it is started. What it was used for goes on here: packets wait for a neighbour to answer,
-        and IPv6 sockets speak from an address that has gone for as long as they are open."""
+        """Block an address until its next start.
+
+        A removed address can still transmit: packets may await neighbour resolution, and open IPv6 sockets keep using
+        it.
+        """
         kernel.put_entry(self._addresses, key_of(address), struct.pack("<q", STOPPED))
         self._words[_CHANGES] += 1
 
     def hide_address(self, address: str) -> bool:
-        """Tell the neighbours nothing of it; False when the filter knows it as one that was started or stopped here."""
+        """Suppress ARP and neighbour advertisements for an address. Return False if it was started or stopped here."""
         try:
             kernel.put_entry(self._addresses, key_of(address), struct.pack("<q", HIDDEN), new=True)
         except FileExistsError:
@@ -196,7 +203,7 @@ class Filter:
         return True
 
     def hidden(self) -> list[str]:
-        """The addresses of which the neighbours are told nothing."""
+        """Return the addresses for which ARP and neighbour advertisements are suppressed."""
         return [address for address in self.addresses() if self._started(address) == HIDDEN]
 
     def drop_address(self, address: str) -> None:
@@ -204,7 +211,7 @@ class Filter:
         self._words[_CHANGES] += 1
 
     def _started(self, address: str) -> int | None:
-        """The epoch in which it was started; None for an address that the filter does not know."""
+        """Return the address's start epoch, STOPPED or HIDDEN, or None if it is not in the map."""
         value = kernel.get_entry(self._addresses, key_of(address), 8)
         return None if value is None else int.from_bytes(value, "little", signed=True)
 
@@ -215,21 +222,21 @@ class Filter:
         return self._started(address) == STOPPED
 
     def started(self) -> list[str]:
-        """The addresses that were started, and not stopped since."""
+        """Return the addresses that were started and not stopped since."""
         return [address for address in self.addresses() if self._started(address) not in (None, STOPPED, HIDDEN)]
 
     def is_stale(self, address: str) -> bool:
-        """Is this a floating address that was started, and is silent until it is started anew?"""
+        """Return whether the address was started before the node's last exclusion, and so is blocked."""
         return self._started(address) not in (None, STOPPED, HIDDEN, self.epoch)
 
     def stale(self) -> list[str]:
-        """The addresses that were started, and are silent until they are started anew."""
+        """Return the started addresses that are blocked until they are restarted."""
         return [address for address in self.addresses() if self.is_stale(address)]
 
     def addresses(self) -> list[str]:
         return sorted(address_of(key) for key in kernel.keys_of(self._addresses, 16))
 
-    # ------------------------------------------------------------------ cards
+    # ------------------------------------------------------------- interfaces
 
     def _program(self, card: Card) -> int:
         kind = card.ethernet, card.bridged
@@ -243,11 +250,11 @@ class Filter:
         return sorted(named.union(self._links))
 
     def covers(self, index: int) -> bool:
-        """Is the filter on this card?"""
+        """Return whether the filter is attached to this interface."""
         return self._link(index) is not None or ((self.folder / f"tc-{index}").exists() and cards.has_filter(index))
 
     def _link(self, index: int) -> int | None:
-        """The link to a card, which stays open."""
+        """Return the cached descriptor of the interface's BPF link, or None."""
         if index not in self._links:
             try:
                 self._links[index] = kernel.pinned(self.folder / f"link-{index}")
@@ -259,8 +266,7 @@ class Filter:
         return None
 
     def cover_card(self, card: Card) -> None:
-        """Put the filter on the way out of a card, in the place of one that an earlier ring daemon has left: it may be
-        that of another release."""
+        """Attach the filter to an interface's egress, replacing any earlier program, which may be another release's."""
         program, index = self._program(card), card.index
         known = self._renewed.get(index) == program
         link = self._link(index)
@@ -277,7 +283,7 @@ class Filter:
         self._renewed[index] = program
 
     def _new_link(self, index: int, program: int) -> int | None:
-        """None for a kernel before 6.6, which has no links."""
+        """Create a tcx link, or return None on kernels before 6.6, which lack them."""
         try:
             self._links[index] = kernel.link_to_card(program, index)
         except OSError as error:
@@ -302,12 +308,14 @@ class Filter:
             try:
                 cards.drop_filter(index)
             except OSError:
-                pass  # the card is gone, and its filter with it
+                pass  # the interface is gone, and its filter with it
             (self.folder / f"tc-{index}").unlink()
 
     def cover_cards(self, present: Iterable[Card]) -> None:
-        """Have the filter on every card by which this machine speaks. Where it was put, it stays: the executor may be
-        about to start an address there."""
+        """Attach the filter to every interface that sends local traffic.
+
+        Existing attachments stay, because the executor may be about to start an address there.
+        """
         there = {card.index: card for card in present}
         covered = self._covered()
         for index in covered:
@@ -320,7 +328,7 @@ class Filter:
             try:
                 self.cover_card(card)
             except OSError as error:
-                if error.errno != errno.ENODEV:  # it is gone meanwhile
+                if error.errno != errno.ENODEV:  # the interface was just removed
                     failures.append(error)
         if failures:
             raise failures[0]

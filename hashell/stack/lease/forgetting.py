@@ -1,4 +1,4 @@
-"""An address that has left the cluster while it ran: no stop takes it from under the filter, so a person does."""
+"""`hashelld --forget`: remove an address from the lease filter when its resource was deleted without a stop."""
 
 from __future__ import annotations
 
@@ -21,16 +21,16 @@ from hashell.stack.lease.register import read_note
 from hashell.stack.wire.cib.client import CibClient, CibError
 from hashell.stack.wire.ipc.client import IpcError
 
-_INSTANCES = 1024  #: of a clone whose instances have one address after the other, at most
-_PATIENCE = 20.0  #: seconds for the CIB manager
+_INSTANCES = 1024  # maximum consecutive addresses assumed for a unique_clone_address clone
+_PATIENCE = 20.0  # seconds to wait for the CIB manager
 
 
 class Kept(Exception):
-    """The address stays under the filter; the text says why, and what helps."""
+    """The address must stay in the lease filter; the message gives the reason and the remedy."""
 
 
 def present_cib(settings: NodeSettings) -> etree._Element:
-    """With the histories, which no file has. Raises Kept."""
+    """Query the live CIB, which unlike the saved one has the operation history. Raises Kept."""
 
     async def ask() -> etree._Element:
         client = CibClient(settings, "hashelld")
@@ -48,7 +48,7 @@ def present_cib(settings: NodeSettings) -> etree._Element:
 
 
 def forget(address: str, cib: etree._Element, notes: Path) -> None:
-    """From now on it speaks like any other, unless the cluster may have it elsewhere. Raises Kept and OSError."""
+    """Remove an address from the lease filter, unless the cluster may run it elsewhere. Raises Kept and OSError."""
     if _is_configured(address, cib):
         raise Kept("a resource has it, and another machine may answer for it; delete that resource first")
     note = notes / address
@@ -69,7 +69,7 @@ def forget(address: str, cib: etree._Element, notes: Path) -> None:
 
 
 def _is_configured(address: str, cib: etree._Element) -> bool:
-    """Whether a parameter names it, however that is written; a resource may refer to any set."""
+    """Return whether any address parameter in the configuration matches, since a resource may refer to any set."""
     query = CibQuery(cib)
     cloned = (given for given in map(query.parameters, query.primitives()) if "unique_clone_address" in given)
     bases = {each.source for given in cloned for name in ADDRESSES.values() for each in given.settings(name)}
@@ -83,8 +83,10 @@ def _is_configured(address: str, cib: etree._Element) -> bool:
 
 
 def _is_remembered(resource: str, cib: etree._Element, noted: float) -> bool:
-    """Whether a history may still mean the address: its resource was deleted, or runs with parameters that it no longer
-    has. If the change were taken back, nobody would look for the address. `noted`: when it was started, epoch seconds.
+    """Return whether operation history may still refer to the address, because its resource was deleted or changed.
+
+    If that change were reverted, the cluster would not probe for the address. `noted` is its start time in epoch
+    seconds.
     """
     histories = [each for each in cib.iterfind("status//lrm_resource") if each.get("id") == resource]
     configured = (each for each in cib.iterfind("configuration//primitive") if each.get("id") == base_name(resource))
@@ -93,6 +95,6 @@ def _is_remembered(resource: str, cib: etree._Element, noted: float) -> bool:
     parameters = CibQuery(cib).parameters(primitive)
     present = operation_digest(dict(parameters), recurring=False)
     last = (op for each in histories if was_active(each) for op in each if op.get("id") == f"{resource}_last_0")
-    if parameters.conditional_names():  # only the scheduler knows which parameters it has
+    if parameters.conditional_names():  # only the scheduler can evaluate rules
         return any(integer_of(op, "last-rc-change") <= noted for op in last)
     return any(op.get("op-digest") != present for op in last)

@@ -1,7 +1,7 @@
-"""Keeps the filter on the cards of a machine whose cards come and go, and follows the addresses of other managers.
+"""Keeps the lease filter attached as interfaces change, and tracks the virtual IPs of lease-unaware managers.
 
-The kernel has one lock for all that concerns cards, and some hold it for a second. So all of this is done in a thread:
-the ring daemon must not miss a token for it.
+The work runs in a thread, because the RTNL lock can be held for a second and the membership daemon must not miss a
+token.
 """
 
 from __future__ import annotations
@@ -19,17 +19,20 @@ from hashell.stack.lease.filter import HOME, Filter
 from hashell.stack.lease.listed import ListedAddresses
 from hashell.stack.lease.register import adopt
 
-#: Seconds after which that is tried again which did not work. Meanwhile the node has no lease.
+# Seconds until a failed attachment is retried. Meanwhile the node has no lease.
 AGAIN = 1.0
 
 log = logging.getLogger(__name__)
 
 
 class CardKeeper:
-    """`failure` says why not every card has the filter; "" when they have. `notes`: of `register`."""
+    """Keeps the lease filter on all interfaces. `failure` is the reason if that is not so, or "".
+
+    `notes` is the directory of the executor's address records.
+    """
 
     def __init__(self, found: Filter, notes: Path) -> None:
-        self._notes: Path | None = notes  #: until they were read
+        self._notes: Path | None = notes  # None once read
         self.failure = "its cards have no filter yet"
         self._filter = found
         self._news: socket.socket | None = None
@@ -37,8 +40,8 @@ class CardKeeper:
         self._wanted: tuple[str, ...] = ()
         self._elsewhere: tuple[str, ...] = ()
         self.doubles = Doubles(found)
-        self._moves: list[tuple[str, bool]] = []  #: addresses that came or went, not dealt with yet
-        self._lost = False  #: there were more
+        self._moves: list[tuple[str, bool]] = []  # unprocessed address events
+        self._lost = False  # some events were lost
         self._watches_queues = False
         self._again = False
         self._tasks = BackgroundTasks(vital=True)
@@ -48,28 +51,28 @@ class CardKeeper:
         self._begin()
 
     def follow(self, addresses: tuple[str, ...]) -> None:
-        """The floating addresses of a manager that does not say when it starts them."""
+        """Set the virtual IPs of a resource manager that does not report its starts."""
         if addresses != self._wanted:
             self._wanted = addresses
             self._begin()
 
     def compare(self, elsewhere: tuple[str, ...]) -> None:
-        """Other nodes have these floating addresses."""
+        """Set the virtual IPs that are active on other nodes, to check for local duplicates."""
         if elsewhere != self._elsewhere:
             self._elsewhere = elsewhere
             self._begin()
 
     def has(self, address: str) -> bool:
-        """Is it known to be on a card of this machine?"""
+        """Return whether the address is known to be assigned on this host."""
         return self._listed is not None and self._listed.has(address)
 
     def check(self) -> None:
-        """See to the filter if it has lost its names: the executor would take this for a node without a lease."""
+        """Restore the filter's pins if they are missing; otherwise the executor would assume that there is no lease."""
         if self._retry is None and not self._filter.is_named():
             self._begin()
 
     async def close(self) -> None:
-        """Returns when nothing uses the filter any more."""
+        """Stop watching, and wait until the worker no longer uses the filter."""
         self._again = False
         if self._news is not None:
             self._loop.remove_reader(self._news.fileno())
@@ -125,7 +128,7 @@ class CardKeeper:
                 if self._filter.needs_queues and not self._watches_queues:
                     self._watches_queues = True
                     watch_queues(news)
-                    self._again = True  # for what has happened before
+                    self._again = True  # catch changes made before the subscription
                 self.failure = ""
             except OSError as error:
                 self._lost = True

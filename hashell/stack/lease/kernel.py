@@ -1,4 +1,4 @@
-"""The kernel's BPF calls that the lease needs: maps, programs, their names in the BPF file system, and links."""
+"""Wrappers for the bpf() system call: maps, programs, pins and links."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ import struct
 import sys
 from pathlib import Path
 
-#: the number of the system call `bpf`; machines that are not listed cannot hold a lease
+# bpf() system call numbers; other architectures cannot hold a lease
 _NUMBERS = {"x86_64": 321, "aarch64": 280, "riscv64": 280, "loongarch64": 280, "ppc64le": 361}
-_SIZE = 144  #: of the arguments: later kernels take shorter ones, too, and earlier ones need zeros behind theirs
+_SIZE = 144  # of bpf_attr; newer kernels accept a shorter one, older ones need the excess zeroed
 
 _MAP_CREATE, _MAP_LOOKUP, _MAP_UPDATE, _MAP_DELETE, _MAP_NEXT, _LOAD, _PIN, _GET = range(8)
 _INFO, _LINK_CREATE, _LINK_UPDATE = 15, 28, 29
@@ -23,7 +23,7 @@ _libc = ctypes.CDLL(None, use_errno=True)
 
 
 def _call(command: int, arguments: bytes) -> int:
-    """Raises OSError."""
+    """Invoke bpf() and return its result. Raises OSError."""
     number = _NUMBERS.get(platform.machine())
     if number is None or sys.byteorder != "little":
         raise OSError(errno.ENOSYS, f"no lease on {platform.machine()} machines")
@@ -39,17 +39,17 @@ def _name(text: str) -> bytes:
 
 
 def make_table(name: str, key: int, value: int, entries: int) -> int:
-    """A map from keys to values of so many bytes; its descriptor."""
+    """Create a hash map with the given key and value sizes in bytes, and return its descriptor."""
     return _call(_MAP_CREATE, struct.pack("<7I16s", _HASH, key, value, entries, 0, 0, 0, _name(name)))
 
 
 def make_page(name: str, size: int) -> int:
-    """A map with one value, which processes can have in their memory."""
+    """Create a one-element array map that can be mmapped, and return its descriptor."""
     return _call(_MAP_CREATE, struct.pack("<7I16s", _ARRAY, 4, size, 1, _MAPPABLE, 0, 0, _name(name)))
 
 
 def put_entry(table: int, key: bytes, value: bytes, *, new: bool = False) -> None:
-    """Raises FileExistsError for an entry that is to be `new` and is not."""
+    """Set a map entry. With `new`, raises FileExistsError if it exists."""
     place, content = ctypes.create_string_buffer(key, len(key)), ctypes.create_string_buffer(value, len(value))
     where = ctypes.addressof(place), ctypes.addressof(content)
     _call(_MAP_UPDATE, struct.pack("<IIQQQ", table, 0, *where, int(new)))
@@ -73,7 +73,7 @@ def drop_entry(table: int, key: bytes) -> None:
 
 
 def keys_of(table: int, size: int) -> list[bytes]:
-    """Every key; one that is changed meanwhile may be missing."""
+    """Return all keys of a map. Concurrent changes may cause some to be missed."""
     found: list[bytes] = []
     after = 0
     while True:
@@ -82,7 +82,7 @@ def keys_of(table: int, size: int) -> list[bytes]:
             _call(_MAP_NEXT, struct.pack("<IIQQQ", table, 0, after, ctypes.addressof(key), 0))
         except FileNotFoundError:
             return found
-        if key.raw in found:  # the kernel began anew, because the last one is gone
+        if key.raw in found:  # iteration restarted because the previous key was deleted
             return found
         found.append(key.raw)
         before = key
@@ -90,7 +90,7 @@ def keys_of(table: int, size: int) -> list[bytes]:
 
 
 def load_program(name: str, code: bytes) -> int:
-    """A program for packets; raises OSError with what the kernel says about its code."""
+    """Load a tc classifier program. Raises OSError with the end of the verifier log."""
     text, licence = ctypes.create_string_buffer(code, len(code)), ctypes.create_string_buffer(b"GPL")
     where = ctypes.addressof(text), ctypes.addressof(licence)
     plain = struct.pack("<IIQQIIQII16s", _CLASSIFIER, len(code) // 8, *where, 0, 0, 0, 0, 0, _name(name))
@@ -111,35 +111,35 @@ def load_program(name: str, code: bytes) -> int:
 
 
 def pin(descriptor: int, path: Path) -> None:
-    """Give it a name, with which it outlives this process."""
+    """Pin a BPF object at `path`, so that it outlives this process."""
     text = ctypes.create_string_buffer(os.fsencode(path))
     _call(_PIN, struct.pack("<QII", ctypes.addressof(text), descriptor, 0))
 
 
 def pinned(path: Path) -> int:
-    """A new descriptor of what has this name; raises FileNotFoundError."""
+    """Open a pinned BPF object. Raises FileNotFoundError."""
     text = ctypes.create_string_buffer(os.fsencode(path))
     return _call(_GET, struct.pack("<QII", ctypes.addressof(text), 0, 0))
 
 
 def link_to_card(program: int, card: int) -> int:
-    """Have packets on the way out of a card pass the program before any other (Linux 6.6); the link's descriptor."""
+    """Attach a program first on an interface's egress (tcx, Linux 6.6), and return the link descriptor."""
     return _call(_LINK_CREATE, struct.pack("<IIII", program, card, _EGRESS, _FIRST))
 
 
 def relink(link: int, program: int) -> None:
-    """Put another program in the place of a link's, at once: each packet passes one of them."""
+    """Atomically replace a link's program."""
     _call(_LINK_UPDATE, struct.pack("<IIII", link, program, 0, 0))
 
 
 def linked_card(link: int) -> int:
-    """The number of the card that a link is on; 0 when that card is gone."""
+    """Return the index of a link's interface, or 0 if the interface is gone."""
     info = ctypes.create_string_buffer(64)
     _call(_INFO, struct.pack("<IIQ", link, len(info), ctypes.addressof(info)))
     return int.from_bytes(info.raw[16:20], "little")
 
 
 def mount_bpf(folder: Path) -> None:
-    """Mount a BPF file system there."""
+    """Mount a BPF file system on `folder`."""
     if _libc.mount(b"bpf", os.fsencode(folder), b"bpf", 0, b"mode=0700") < 0:
         raise OSError(ctypes.get_errno(), f"no BPF file system on {folder}: {os.strerror(ctypes.get_errno())}")

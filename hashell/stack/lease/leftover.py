@@ -1,7 +1,7 @@
-"""The filter that a node has left behind: it goes when nobody speaks for the addresses that it holds back.
+"""Removal of a stopped node's lease filter once none of its addresses is assigned.
 
-While one of them is on a card here, another node may have it as well, and only the filter keeps them apart. Time
-changes nothing about that, so a filter never opens by itself.
+An address that is still assigned may also be active on another node, and only the filter prevents a conflict. So the
+filter never opens on a timer.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from hashell.stack.lease.filter import Filter, own_folder
 
 
 def put_away(found: Filter) -> list[str]:
-    """Take the filter out of the kernel, unless some of its addresses are on a card: those. Raises OSError."""
+    """Remove the filter unless some of its addresses are still assigned, and return those. Raises OSError."""
     try:
         here = sorted(list_addresses().intersection(found.addresses()))
     except OSError:
@@ -25,6 +25,6 @@ def put_away(found: Filter) -> list[str]:
 
 
 def release() -> list[str]:
-    """The same for the filter of this network namespace, if there is one. Raises OSError."""
+    """Remove this network namespace's filter if possible; return the addresses that prevent it. Raises OSError."""
     found = Filter.find(own_folder())
     return [] if found is None else put_away(found)

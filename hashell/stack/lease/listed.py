@@ -1,10 +1,9 @@
-"""Addresses that come to a card without a word of the executor.
+"""Tracking of virtual IPs that are assigned without hashell's executor.
 
-A manager that knows nothing of leases, such as a real Pacemaker on our ring, does not say when it starts an address, so
-the kernel does: an address that comes to a card was started then. Until the ring daemon has heard of it, the address is
-silent, so nothing has to be quick for the lease to hold.
+A lease-unaware manager, such as Pacemaker on hashell's membership, does not report starts, so the kernel's address
+event counts as the start. The address is blocked until that event is processed, so safety does not depend on timing.
 
-Another address that was stopped here is silent until the cluster starts it, or until a person puts it on a card.
+Any other stopped address stays blocked until the cluster starts it or an administrator assigns it.
 """
 
 from __future__ import annotations
@@ -16,28 +15,30 @@ from hashell.stack.lease.filter import Filter, address_of, key_of
 
 
 class ListedAddresses:
-    """Everything but `has` raises OSError where the kernel refuses. `present` was on a card when the last of the `news`
-    came, all of which has to be `heard` still."""
+    """Updates the lease filter from address events. All methods except `has` may raise OSError.
+
+    `present` are the addresses assigned as of the last event in `news`. Those events must still be passed to `heard`.
+    """
 
     def __init__(self, found: Filter, present: Iterable[str], news: Sequence[tuple[str, bool]] = ()) -> None:
         self._filter = found
         self._listed: dict[bytes, str] = {}
         first = {key_of(address): came for address, came in reversed(news)}
         here = {key_of(address) for address in present} | first.keys()
-        #: What came before the news may have been taken over elsewhere since: nothing here makes it speak.
+        # Addresses that predate the events may have been taken over elsewhere, so they are never unblocked here.
         self._here = {key for key in here if not first.get(key, False)}
 
     def has(self, address: str) -> bool:
-        """Is it on a card?"""
+        """Return whether the address is assigned to an interface."""
         return key_of(address) in self._here
 
     def look(self) -> None:
-        """News got lost: find out what they were."""
+        """Resynchronize with the kernel after events were lost."""
         present = {key_of(address) for address in list_addresses()}
         self.heard([(address_of(key), key in present) for key in present ^ self._here])
 
     def follow(self, addresses: Collection[str]) -> None:
-        """These are the floating ones, from now on. What is no address is left out."""
+        """Set the virtual IPs to track, ignoring invalid entries."""
         listed = {}
         for address in addresses:
             try:
@@ -56,7 +57,7 @@ class ListedAddresses:
         self._listed = listed
 
     def heard(self, news: Iterable[tuple[str, bool]]) -> None:
-        """Addresses have come to a card or left it."""
+        """Apply (address, added) events to the filter."""
         for address, came in news:
             key = key_of(address)
             if came == (key in self._here):

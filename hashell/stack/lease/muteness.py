@@ -1,28 +1,28 @@
-"""For which addresses a node calls itself mute, so that its controller puts down what stands behind them (pure)."""
+"""Selection of the addresses that a node reports as blocked, so that its controller stops their services. No I/O."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-#: Seconds among the others in which a controller hears that its node is mute; one that hangs is replaced meanwhile.
+# Seconds after rejoining within which the controller gets the report, even if it hangs and must be restarted.
 HEARD_WITHIN = 60.0
 
 
 class Muteness:
-    """An address that was started before its node was left out counts as long as it is on a card.
+    """Decides which addresses started before the node's exclusion are still reported as blocked.
 
-    One that has left its card counts for the first minute after the return: the services behind it still run, and may
-    have been started elsewhere. It does not count for ever, as its resource may be gone and nobody would stop it.
+    An assigned address always is. An unassigned one is reported for a minute after rejoining, because its services
+    still run here and may also run elsewhere. It then expires, since its resource may be deleted and never be stopped.
     """
 
     def __init__(self) -> None:
         self._epoch = -1
-        self._back: float | None = None  #: since when the node has had a lease without a break, in this epoch
+        self._back: float | None = None  # start of the uninterrupted lease in this epoch
 
     def addresses(
         self, old: Sequence[str], on_card: Callable[[str], bool], *, epoch: int, leased: bool, now: float
     ) -> list[str]:
-        """Those of the `old` ones that count. `epoch` changes when the node is left out; `now` is in seconds."""
+        """Return the `old` addresses to report. `epoch` changes when the node is excluded; `now` is in seconds."""
         over = self._back is not None and now - self._back >= HEARD_WITHIN
         if epoch != self._epoch or not (leased or over):
             self._epoch, self._back, over = epoch, None, False

@@ -1,11 +1,11 @@
-"""The filter on the way out of a card, as a BPF program (pure).
+"""Generation of the lease's eBPF egress filter. No I/O.
 
-A packet passes unless it speaks for one of the cluster's floating addresses: as its source (IPv4, IPv6), as the sender
-of an ARP message, or as what an IPv6 neighbour message announces or claims, with another source at times. Such a packet
-passes only before the deadline, and only when the address was started since this node was left out last. An address
-that was stopped here has other speakers: their packets may be routed through this machine, which sends none of its own.
+The filter applies to packets that have a virtual IP as their IPv4 or IPv6 source, ARP sender, or the target that a
+neighbour message announces or claims. They pass only before the deadline, and only if the address was started after the
+node's last exclusion. For an address stopped here, local packets are dropped but forwarded ones pass, since another
+node now holds it.
 
-A packet that may pass goes to the next program of the card, if there is one: other people's filters go on working.
+Accepted packets continue to the interface's next program, so other filters keep working.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ NEXT, DROP = -1, 2
 
 _LOOKUP, _LOAD_BYTES, _LOAD_RELATIVE, _BOOT_TIME = 1, 26, 68, 125
 _NETWORK_HEADER = 1
-_PROTOCOL, _CAME_BY = 16, 36  #: places of the protocol and of the card it came by in what the kernel tells of a packet
+_PROTOCOL, _CAME_BY = 16, 36  # offsets of protocol and ingress_ifindex in __sk_buff
 
-#: In place of the epoch in which an address was started: it was stopped here; or another node has it, and only its
-#: neighbours are told nothing of it by this one.
+# Special start epochs. STOPPED: stopped here. HIDDEN: active on another node, so only ARP and neighbour messages for it
+# are dropped.
 STOPPED, HIDDEN = -1, -2
 
-_KEY = -16  #: on the stack: the address looked for, always 16 bytes
-_WORD = -24  #: on the stack: anything short
+_KEY = -16  # stack offset of the 16-byte lookup key
+_WORD = -24  # stack offset of a scratch word
 
 _IPV4, _ARP, _IPV6, _VLAN, _QINQ = (socket.htons(number) for number in (0x0800, 0x0806, 0x86DD, 0x8100, 0x88A8))
 _ICMPV6 = 58
@@ -33,9 +33,11 @@ _SOLICITATION, _ADVERTISEMENT = 135, 136
 
 
 def lease_program(words: int, addresses: int, *, ethernet: bool, bridged: bool = False) -> bytes:
-    """The program over two maps, given by their descriptors: `words` begins with the deadline and the epoch, and
-    `addresses` has the epoch in which each address was started. Cards that are no Ethernet cards have no such header
-    before the packet. What comes by a bridge is not this machine's, and one that is `bridged` lets it pass."""
+    """Return the filter's bytecode for two map descriptors.
+
+    `words` begins with the deadline and the epoch; `addresses` has each address's start epoch. `ethernet`: packets have
+    an Ethernet header. `bridged`: forwarded packets are other hosts' and always pass.
+    """
     a = Assembler()
     a.copy(R6, R1)
     _find_protocol(a, ethernet)
@@ -61,7 +63,7 @@ def lease_program(words: int, addresses: int, *, ethernet: bool, bridged: bool =
     a.load(R1, FP, _WORD, 1)
     a.jump_if(R1, "==", _ADVERTISEMENT, "target")
     a.jump_if(R1, "!=", _SOLICITATION, "pass")
-    for half in (0, 8):  # only who has no address yet claims the target; others look for it
+    for half in (0, 8):  # only a solicitation from :: (duplicate address detection) claims its target
         a.load(R1, FP, _KEY + half, 8)
         a.jump_if(R1, "!=", 0, "pass")
     a.label("target")
@@ -79,7 +81,7 @@ def lease_program(words: int, addresses: int, *, ethernet: bool, bridged: bool =
 
 
 def _find_protocol(a: Assembler, ethernet: bool) -> None:
-    """R7 = where the packet begins behind its card's header, R8 = its protocol."""
+    """Emit code that sets R7 to the network header's offset and R8 to the protocol."""
     if not ethernet:
         a.set(R7, 0)
         a.load(R8, R6, _PROTOCOL, 4)
@@ -99,7 +101,7 @@ def _find_protocol(a: Assembler, ethernet: bool) -> None:
 
 
 def _read(a: Assembler, place: int, to: int, size: int, ethernet: bool) -> None:
-    """Copy from the packet, `place` bytes behind R7, to the stack. A packet that is too short for it passes."""
+    """Emit code that copies packet bytes at R7 + `place` to the stack. A packet that is too short passes."""
     a.copy(R1, R6)
     a.copy(R2, R7)
     a.add(R2, place)
@@ -113,8 +115,7 @@ def _read(a: Assembler, place: int, to: int, size: int, ethernet: bool) -> None:
 
 
 def _judge(a: Assembler, words: int, addresses: int, other: str, hidden: str) -> None:
-    """End with the verdict on the address on the stack; go on at `other` when it is no floating one, and at `hidden`
-    when only the neighbours are to be told nothing."""
+    """Emit the verdict for the address on the stack; jump to `other` if it is unknown, `hidden` if HIDDEN."""
     a.map(R1, addresses)
     a.copy(R2, FP)
     a.add(R2, _KEY)

@@ -1,9 +1,9 @@
-"""The executor's side of the lease: floating addresses come under the filter before a start, and stay there.
+"""The executor's side of the lease: virtual IPs are added to the filter before they start, and stay in it.
 
-A node gets its filter only when the cluster has a use for leases, and addresses may run long before. So each one has a
-note, a file with the names of its card and its resource, and a new filter takes them from there (`adopt`). The executor
-writes the note and then looks for the filter; the ring daemon makes the filter and then reads the notes: one of the two
-sees the other.
+The filter is created only when the cluster uses leases, possibly long after an address has started. So each address has
+a record file with its interface and resource, which a new filter reads (`adopt`). The executor writes the record and
+then looks for the filter; the membership daemon creates the filter and then reads the records. One of them always sees
+the other.
 """
 
 from __future__ import annotations
@@ -20,24 +20,24 @@ from hashell.ra.address.guard import NotCovered
 from hashell.stack.lease.cards import list_addresses, list_cards
 from hashell.stack.lease.filter import OPEN, Filter, is_there, key_of, own_folder
 
-#: Seconds that the ring daemon has to give the filter its names anew, when somebody has taken them.
+# Seconds to wait for the membership daemon to restore removed pins, and the polling interval.
 _PATIENCE, _PAUSE = 2.0, 0.05
 
 log = logging.getLogger(__name__)
 
 
 class LeaseGuard:
-    """The guard of the addresses of this network namespace. `notes` is their folder, which ends with the machine."""
+    """The AddressGuard of this network namespace. `notes` is the directory of address records, cleared at boot."""
 
     def __init__(self, notes: Path) -> None:
         self._notes = notes
         self._covered = False  #: this node had a filter when the last address was started
 
     def cover(self, address: str, card: str, ordered_at: int, resource: str = "") -> None:
-        """Put an address under the filter, and the filter on its card. Raises NotCovered.
+        """Add an address to the filter and attach the filter to its interface. Raises NotCovered.
 
-        A start that waited here while this node was left out is carried out, and nobody hears the address: another
-        node may have it by now, and the controller puts it down as soon as it knows.
+        A start requested before the node's exclusion proceeds, but the address stays blocked. Another node may have it
+        by now, and the controller will stop it here.
         """
         self._note(address, card, resource)
         end = time.monotonic() + _PATIENCE
@@ -55,7 +55,7 @@ class LeaseGuard:
                     raise NotCovered(f"{address} cannot be put under this node's lease: {error}") from None
 
     def found(self, address: str, card: str, resource: str = "") -> None:
-        """One that was started stays as it is: it may have been taken over elsewhere."""
+        """Register an active address. One that was already started keeps its epoch, as it may have been taken over."""
         self._note(address, card, resource)
         with _filter() as found, suppress(OSError, ValueError):
             if found is not None and (found.is_blocked(address) or not found.knows(address)):
@@ -63,18 +63,21 @@ class LeaseGuard:
                 _cover_card(found, card)
 
     def knows(self, address: str) -> bool:
-        """Has it a note?"""
+        """Return whether the address has a record file."""
         return os.path.exists(self._notes / address)
 
     def is_silenced(self, address: str) -> bool:
-        """Was this node left out since the address was started?"""
+        """Return whether this node has been excluded since the address was started."""
         with _filter() as found, suppress(OSError, ValueError):
             return found is not None and found.is_stale(address)
         return False
 
     def uncover(self, address: str) -> None:
-        """It was stopped. This node may still have packets from it, which nobody is to hear. But one that the agent has
-        left on the loopback card is that of a load balancer's real server, which answers for the others."""
+        """Block a stopped address, so that leftover packets from it are dropped.
+
+        If the agent left it on the loopback interface, it is released instead: a load balancer's real server replies
+        from it.
+        """
         with suppress(OSError):
             (self._notes / address).unlink()
         with _filter() as found, suppress(OSError, ValueError):
@@ -94,25 +97,25 @@ class LeaseGuard:
 
 
 def read_note(note: Path) -> tuple[str, str]:
-    """The card and the resource of an address; '' for what is not known. Raises OSError."""
+    """Return the interface and resource in an address record, each '' if unknown. Raises OSError."""
     card, _, resource = note.read_text().partition("\n")
     return card, resource
 
 
 def adopt(found: Filter, notes: Path) -> None:
-    """Put the addresses under a filter that were started before it was there. Raises OSError."""
+    """Add the addresses that were started before the filter existed. Raises OSError."""
     for note in sorted(notes.iterdir()) if notes.is_dir() else ():
-        with suppress(FileNotFoundError, ValueError):  # stopped meanwhile, or no address
+        with suppress(FileNotFoundError, ValueError):  # stopped meanwhile, or not an address
             card, _ = read_note(note)
             if not found.knows(note.name):
                 found.put_address(note.name)
-                with suppress(OSError):  # a card that has gone has no address any more
+                with suppress(OSError):  # a removed interface has no addresses
                     _cover_card(found, card)
 
 
 @contextmanager
 def _filter() -> Iterator[Filter | None]:
-    """The filter while it is needed; None where this node has none."""
+    """Open this node's filter for the duration of the block; yield None if there is none."""
     try:
         found = Filter.find(own_folder())
     except OSError:
@@ -125,7 +128,7 @@ def _filter() -> Iterator[Filter | None]:
 
 
 def _cover_card(found: Filter, name: str) -> None:
-    """The ring daemon sees to all cards; this one may have come just now."""
+    """Attach the filter to an interface that may be too new for the membership daemon to have handled."""
     if name and not found.covers(socket.if_nametoindex(name)):
         for card in list_cards():
             if card.name == name and (card.speaks or card.bridged):

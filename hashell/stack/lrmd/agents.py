@@ -1,4 +1,4 @@
-"""The agents that run now, each in a task of its own that can be ended."""
+"""The executor's running agents, each in a cancellable task."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ log = logging.getLogger(__name__)
 
 
 class AgentRuns:
-    """Runs what the core asks for; `on_end(run, result)` is called once for each run."""
+    """Runs the agents that the core requests; `on_end(run, result)` is called once per run."""
 
     def __init__(
         self, settings: NodeSettings, registry: AgentRegistry, on_end: Callable[[int, OperationResult], None]
@@ -50,7 +50,7 @@ class AgentRuns:
             task.cancel()
 
     async def close(self) -> None:
-        """Kill what runs. What agents have started goes on, as at a restart of the executor."""
+        """Kill the running agents. Services that they started keep running, as on an executor restart."""
         tasks = list(self._tasks.values())
         for task in tasks:
             task.cancel()
@@ -62,7 +62,7 @@ class AgentRuns:
         task.add_done_callback(lambda done: self._ended(run, done))
 
     def _ended(self, run: int, task: asyncio.Task[None]) -> None:
-        """A run killed before its first step never reported: do it for it."""
+        """Report the result of a task that ended without doing so, such as one cancelled before it began."""
         if self._tasks.get(run) is task:
             if task.cancelled():
                 self._finish(run, OperationResult(0, ExecStatus.CANCELLED))
@@ -108,7 +108,7 @@ class AgentRuns:
 
     async def _alert(self, asked: RunAlert) -> None:
         given = {k: v.replace("\0", "") for k, v in asked.env.items() if "=" not in k and "\0" not in k}
-        # Alert agents are not trusted with what daemons may do; where we are not root we are that user already.
+        # Alert agents run as the unprivileged cluster user. Without root, there is nothing to drop.
         user = self._settings.user if os.geteuid() == 0 else None
         try:
             process = await RunningProcess.begin(

@@ -1,9 +1,9 @@
-"""The executor without I/O: its clients, what they ask for, and who hears of results.
+"""The executor's sans-I/O core: clients, their requests, and result notifications.
 
-Every message takes a call id from one counter (docs/reference/ipc.md 3.6); an exec is answered with its own at
-once, its result is an event. What becomes of the operations is the business of `queues.py`.
+Every message gets a call ID from one counter (docs/reference/ipc.md 3.6). An exec request is answered immediately with
+its ID, and its result follows as an event. `queues.py` schedules the operations.
 
-Requests come in through `client_request`, ends of runs through `agent_ended`, timers through `timer`.
+Inputs arrive through `client_request`, `agent_ended` and `timer`.
 """
 
 from __future__ import annotations
@@ -30,8 +30,8 @@ from hashell.stack.wire.lrmd.messages import DROP_RECURRING, NOTIFY_ORIG_ONLY
 @dataclass
 class _Client:
     id: str
-    host: bool = False  #: a cluster node that we are a remote node of
-    privileged: bool = True  #: others hear of no results: these have parameters, and so passwords
+    host: bool = False  # a cluster node connected to this remote node
+    privileged: bool = True  # only these get broadcast results, whose parameters may be passwords
     name: str = ""  #: '' until it has registered
 
 
@@ -46,14 +46,14 @@ class _Request:
 
 
 class Executor:
-    """State of one executor. `started` is the monotonic time it began, for the uptime clients are told."""
+    """The state of one executor. `started` is its monotonic start time, for the uptime reported to clients."""
 
     def __init__(self, started: float = 0.0, node_start_state: str = "") -> None:
         self._started = started
         self._start_state = node_start_state
         self._call_id = 0
         self._clients: dict[str, _Client] = {}
-        self._left: list[str] = []  #: cluster nodes from which another has taken over
+        self._left: list[str] = []  # disconnected cluster nodes whose connection another node took over
         self._queues = Queues(self._tell)
         self._resources = self._queues.resources
         self._alerts: dict[int, QueuedOperation] = {}
@@ -79,14 +79,14 @@ class Executor:
     # --- clients
 
     def connected(self, client: str, *, host: bool = False, privileged: bool = True) -> list[Effect]:
-        """A client has come; `host` is a cluster node that we are a remote node of."""
+        """Add a client. `host` marks a cluster node connecting to this remote node."""
         self._clients[client] = _Client(client, host, privileged)
         return []
 
     def client_closed(self, client: str, now: float) -> list[Effect]:
-        """A client is gone: drop its recurring operations on resources registered with drop-recurring.
+        """Remove a client and cancel its recurring operations on resources registered with drop-recurring.
 
-        Those of a cluster node go on while there is another, which has taken over from it.
+        A cluster node's operations continue while another cluster node has taken over the connection.
         """
         effects: list[Effect] = []
         known = self._clients.pop(client, None)
@@ -107,7 +107,7 @@ class Executor:
         return effects
 
     def client_request(self, client: str, request_id: int, element: etree._Element, now: float) -> list[Effect]:
-        """One message of a client."""
+        """Handle one client request."""
         known = self._clients.get(client)
         if known is None:
             return [LogLine("warning", f"request of the unknown client {client} ignored")]
@@ -125,11 +125,11 @@ class Executor:
         return handler(request)
 
     def refuse(self, client: str, request_id: int, *, denied: bool) -> list[Effect]:
-        """Answer a request that is not carried out: its sender may not have it done, or nobody knows it."""
+        """Reject a request with EACCES if `denied`, otherwise with EOPNOTSUPP."""
         return self.acknowledge(client, request_id, -(messages.EACCES if denied else messages.EOPNOTSUPP))
 
     def acknowledge(self, client: str, request_id: int, rc: int = 0) -> list[Effect]:
-        """Answer a request that was not for the executor."""
+        """Reply with `rc` to a request that the core does not process itself."""
         self._call_id += 1
         return [ReplyClient(client, request_id, messages.reply("process_lrmd_message", rc, self._call_id))]
 
@@ -158,8 +158,10 @@ class Executor:
         return effects
 
     def _tell_of(self, new: _Client, *, takes_over: bool) -> list[Effect]:
-        """Tell the others of a client. To a cluster node that means that another has taken over from it: if nobody
-        ordered that, this node is fenced. So it hears of nobody else."""
+        """Notify the other clients of a new client.
+
+        Cluster nodes are notified only of a takeover, because they fence this node on an unexpected notification.
+        """
         others = [c for c in self._clients.values() if c.name and c is not new and (takes_over or not c.host)]
         return [SendEvent(c.id, messages.new_client_notify()) for c in others]
 
@@ -235,7 +237,7 @@ class Executor:
     # --- operations
 
     def _operation(self, request: _Request) -> tuple[Resource, Operation] | int:
-        """The resource and operation that a request names, or the error number for one that names none."""
+        """Return the resource and operation that a request names, or an errno."""
         rsc = messages.find(request.element, "lrmd_rsc")
         op = messages.read_operation(rsc) if rsc is not None else None
         if op is None or not op.resource:
@@ -283,7 +285,7 @@ class Executor:
         return [self._reply(request, -messages.EOPNOTSUPP)]
 
     def agent_ended(self, run: int, result: OperationResult, now: float, wall: float) -> list[Effect]:
-        """A run has ended; `wall` is the time now in seconds since the epoch."""
+        """Handle an agent's result. `wall` is the current time in epoch seconds."""
         alert = self._alerts.pop(run, None)
         if alert is not None:
             return self._alert_finished(alert, result, now, wall)
@@ -291,18 +293,18 @@ class Executor:
         return [LogLine("debug", f"end of the unknown run {run} ignored")] if effects is None else effects
 
     def _tell(self, op: QueuedOperation, kind: str = "lrmd_rsc_exec") -> list[Effect]:
-        """Tell the result of an operation to its client, or to all."""
+        """Send an operation's result to its client, or to all privileged clients."""
         event = messages.result_event(op, kind)
         if op.options & NOTIFY_ORIG_ONLY:
             return [SendEvent(op.client, event)] if op.client in self._clients else []
         return [SendEvent(c.id, event) for c in self._clients.values() if c.name and c.privileged]
 
     def timer(self, name: str, now: float) -> list[Effect]:
-        """A timer has run out."""
+        """Handle an expired timer."""
         return self._queues.timer(name, now)
 
     def fencer_lost(self, now: float) -> list[Effect]:
-        """The connection to the fencer is gone."""
+        """Handle the loss of the fencer connection."""
         return self._queues.fencer_lost(now)
 
     # --- alerts and metadata
@@ -339,7 +341,7 @@ class Executor:
         return [FetchMetadata(agent)] if len(waiting) == 1 else []
 
     def metadata(self, agent: AgentId, text: str | None, reason: str = "") -> list[Effect]:
-        """The answer to a FetchMetadata; None with the reason when there is none."""
+        """Answer the requests waiting for an agent's metadata. On failure, `text` is None and `reason` is set."""
         return [self._tell_metadata(request, agent, text, reason) for request in self._wait_for_metadata.pop(agent)]
 
     def _tell_metadata(self, request: _Request, agent: AgentId, text: str | None, reason: str) -> Effect:
@@ -353,5 +355,5 @@ class Executor:
         return ReplyClient(request.client.id, request.id, answer)
 
     def check_invariants(self) -> None:
-        """Raises AssertionError when the state contradicts the rules of the queues."""
+        """Raise AssertionError if the queues are inconsistent."""
         self._queues.check_invariants()

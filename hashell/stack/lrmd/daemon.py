@@ -1,4 +1,4 @@
-"""The executor of a cluster node: fence devices are run by its fencer, and floating addresses have a lease."""
+"""The executor daemon of a cluster node. It passes fence devices to the fencer and puts virtual IPs under the lease."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class ExecutorDaemon(ExecutorFrame):
         for klass in classes:
             if isinstance(klass, StonithClass):
                 klass.runner = fencing.run
-            elif isinstance(klass, OcfClass) and not self.settings.embedded:  # their agent knows which node has one
+            elif isinstance(klass, OcfClass) and not self.settings.embedded:  # embedded nodes only simulate IPs
                 klass.addresses = self.own(AddressKeeper(LeaseGuard(self.settings.address_dir)))
         return classes
 

@@ -1,4 +1,4 @@
-"""Effects of the executor's core beside those every core has."""
+"""Effects specific to the executor's core."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from hashell.stack.effects import Effect
 
 @dataclass(frozen=True, slots=True)
 class RunAlert(Effect):
-    """Start an alert agent; its end comes back as `agent_ended(run, result, …)`. The timeout is in seconds."""
+    """Run an alert agent; its result arrives through `agent_ended(run, result, …)`. The timeout is in seconds."""
 
     run: int
     path: str

@@ -18,17 +18,16 @@ from hashell.stack.wire.stonithd.client import FenceOutcome, FencerClient
 
 log = logging.getLogger(__name__)
 
-#: Seconds beside its timeout for which an action may wait: a device does one thing after the other, and one that fences
-#: is not to count as failed meanwhile. The fencer ends what itself takes too long. The DC waits a minute longer.
+# Seconds that an action may wait beyond its timeout, because a device runs actions serially and must not fail for being
+# busy fencing. The fencer enforces the timeout itself. The DC allows an extra minute.
 _BUSY = 50.0
 
 
 class FenceResources:
-    """Runs jobs of the class stonith. A device counts as running from a successful start until stop or until the
-    connection to the fencer is lost."""
+    """Runs stonith-class jobs. A device counts as running from a successful start until a stop or fencer loss."""
 
     def __init__(self, settings: NodeSettings, on_lost: Callable[[], None]) -> None:
-        """`on_lost()` is called when devices that ran run no more, because the fencer is gone."""
+        """`on_lost()` is called when the fencer disconnects while devices are running."""
         self._settings = settings
         self._on_lost = on_lost
         self._client: FencerClient | None = None
@@ -54,7 +53,7 @@ class FenceResources:
             return self._client
 
     async def run(self, job: AgentJob) -> OperationResult:
-        """Carry out one action of a fence device. Never raises but CancelledError."""
+        """Execute one action of a fence device. Raises only CancelledError."""
         if job.action in ("monitor", "status") and job.interval == 0:
             if job.resource in self._running:
                 return OperationResult(OcfCode.OK, ExecStatus.DONE)
@@ -98,7 +97,7 @@ class FenceResources:
 
 
 def _result(outcome: FenceOutcome) -> OperationResult:
-    """A fencer's answer as the result of a resource action."""
+    """Convert the fencer's reply into an operation result."""
     if outcome.ok:
         return OperationResult(OcfCode.OK, ExecStatus.DONE)
     try:

@@ -1,4 +1,4 @@
-"""What stands around the executor's core, on a cluster node and on a remote one: clients, agents, timers."""
+"""The I/O layer of the executor, shared by cluster nodes and remote nodes: clients, agents and timers."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ from hashell.stack.wire.pacemaker.server import Client, Request
 
 log = logging.getLogger(__name__)
 
-#: What the administrator wants the node to be at start, online or standby (docs/reference/daemons.md 7).
+# The node's configured initial state, online or standby (docs/reference/daemons.md 7).
 _START_STATE = "PCMK_node_start_state"
 
 
 class ExecutorFrame(Daemon[Executor]):
-    """An executor that runs the agents of `choose_classes`."""
+    """Base class of the executor daemons. It runs the agent classes that `choose_classes` selects."""
 
     def __init__(self, settings: NodeSettings, stop: asyncio.Event, name: str) -> None:
         super().__init__(settings, stop, name, clock=time.monotonic)
@@ -50,7 +50,7 @@ class ExecutorFrame(Daemon[Executor]):
         }
 
     def choose_classes(self, classes: list[AgentClass]) -> list[AgentClass]:
-        """Which of the classes of agents are of use here, and with what they work together."""
+        """Return the agent classes to use. Subclasses filter and configure them."""
         return classes
 
     def make_core(self) -> Executor:
@@ -83,7 +83,7 @@ class ExecutorFrame(Daemon[Executor]):
             text = await self._registry.metadata_text(agent)
         except HashellError as error:
             reason = error.diagnostics[0].text()
-        except Exception as error:  # an agent, or what a client calls one, must not end the executor
+        except Exception as error:  # a broken agent or invalid name must not crash the executor
             log.exception("no metadata of %s", agent)
             reason = f"Internal error of the executor: {error}"
         self.perform(self.core.metadata(agent, text, reason))

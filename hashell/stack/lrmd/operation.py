@@ -1,4 +1,4 @@
-"""One resource of the executor and the operations on it: queue, the active one, the recurring ones. Pure."""
+"""The executor's record of a resource and its queued, active and recurring operations. No I/O."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from hashell.ra.agent import AgentId
 
 
 class Phase(StrEnum):
-    """Where an operation is. QUEUED -> (DELAYED ->) ACTIVE -> WAITING (recurring) -> QUEUED … -> GONE."""
+    """An operation's state: QUEUED -> (DELAYED ->) ACTIVE -> WAITING (recurring) -> QUEUED … -> GONE."""
 
     QUEUED = "queued"
     DELAYED = "delayed"  #: at the head of the queue, its start delay running
@@ -22,9 +22,9 @@ class Phase(StrEnum):
 
 @dataclass(kw_only=True, slots=True)
 class QueuedOperation(Operation):
-    """An operation that a client has asked for. Times of `*_at` are seconds of the monotonic clock.
+    """An operation requested by a client. The `*_at` fields are monotonic seconds.
 
-    `serial` never changes; `call_id` does when a recurring one is asked for again.
+    `serial` never changes; `call_id` does when a recurring operation is requested again.
     """
 
     client: str
@@ -45,11 +45,11 @@ class QueuedOperation(Operation):
         return self.action == action and self.interval_ms == interval_ms
 
     def ended(self, result: OperationResult, now: float, wall: float) -> None:
-        """Keep the result of the run that is over, with its times; `wall` is the time now in epoch seconds."""
+        """Store a run's result with its timings. `wall` is the current time in epoch seconds."""
         changed, before = 0, self.result
         if self.recurring:
             same = self.cancelled or (result.rc, result.status) == (before.rc, before.status)
-            # The policy engine goes by the newest change, also when the time of day was set back.
+            # The scheduler uses the newest change, so this must increase even if the clock was set back.
             changed = before.change_time if same else max(int(wall), before.change_time + 1)
         self.result = replace(
             result,
@@ -76,7 +76,7 @@ class Resource:
     waiting: list[QueuedOperation] = field(default_factory=list)  #: recurring operations between two runs
 
     def operations(self) -> list[QueuedOperation]:
-        """All of them: active, queued, waiting."""
+        """Return all operations: active, queued and waiting."""
         return ([self.active] if self.active else []) + list(self.queue) + list(self.waiting)
 
     def recurring(self) -> list[QueuedOperation]:

@@ -27,22 +27,22 @@ from hashell.stack.wire.lrmd.messages import NOTIFY_CHANGES_ONLY
 
 
 class Queues:
-    """The registered resources and their operations. `tell(op)` gives the effects by which clients hear of a result."""
+    """The registered resources and their operations. `tell(op)` returns the effects that report a result."""
 
     def __init__(self, tell: Callable[[QueuedOperation], list[Effect]]) -> None:
         self.resources: dict[str, Resource] = {}
         self._tell = tell
         self._serial = 0
         self._runs: dict[int, tuple[Resource, QueuedOperation]] = {}
-        self._timed: dict[str, tuple[Resource, QueuedOperation]] = {}  #: what each running timer is for, by its name
+        self._timed: dict[str, tuple[Resource, QueuedOperation]] = {}  # resource and operation by timer name
 
     def next_serial(self) -> int:
-        """A run number that no operation has."""
+        """Return a new run number."""
         self._serial += 1
         return self._serial
 
     def add(self, resource: Resource, op: QueuedOperation, now: float) -> list[Effect]:
-        """Take an operation that was asked for."""
+        """Queue a requested operation, or merge it with the matching recurring one."""
         twin = resource.find_recurring(op.action, op.interval_ms) if op.recurring else None
         if twin is not None:
             return self._merge(resource, twin, op, now)
@@ -54,13 +54,13 @@ class Queues:
         return effects + self._enqueue(resource, op, now)
 
     def _merge(self, resource: Resource, op: QueuedOperation, new: QueuedOperation, now: float) -> list[Effect]:
-        """Give the existing recurring operation what the new request says, and run it at once."""
+        """Update a recurring operation from a new request and run it immediately."""
         op.call_id, op.client, op.options, op.reported = new.call_id, new.client, new.options, None
         op.transition_key, op.parameters, op.timeout_ms = new.transition_key, new.parameters, new.timeout_ms
         return self._run_now(resource, op, now) if op.phase == Phase.WAITING else []
 
     def _run_now(self, resource: Resource, op: QueuedOperation, now: float) -> list[Effect]:
-        """Do not wait for the end of the interval."""
+        """Queue a recurring operation without waiting for its interval to end."""
         resource.waiting.remove(op)
         return [self._disarm("again", op), *self._enqueue(resource, op, now)]
 
@@ -94,7 +94,7 @@ class Queues:
         return [RunAgent(op.serial, job)]
 
     def finished(self, run: int, result: OperationResult, now: float, wall: float) -> list[Effect] | None:
-        """A run has ended; None when there is none of that number. `wall` is the time now in epoch seconds."""
+        """Record a run's result and start the next operation; None for an unknown run. `wall` is in epoch seconds."""
         resource, op = self._runs.pop(run, (None, None))
         if resource is None or op is None:
             return None
@@ -130,7 +130,7 @@ class Queues:
         return CancelTimer(name)
 
     def timer(self, name: str, now: float) -> list[Effect]:
-        """A start delay or an interval is over; nothing for a timer that was cancelled while it ran out."""
+        """Handle the end of a start delay or interval. A timer that was cancelled meanwhile is ignored."""
         resource, op = self._timed.pop(name, (None, None))
         if resource is None or op is None:
             return []
@@ -141,7 +141,7 @@ class Queues:
         return self._enqueue(resource, op, now)
 
     def fencer_lost(self, now: float) -> list[Effect]:
-        """No fence device can be used any more: their monitors run now and say so, not when it is their time."""
+        """Run all fence device monitors now, so that they report the lost fencer immediately."""
         effects: list[Effect] = []
         for resource in self.resources.values():
             if resource.agent.klass == "stonith":
@@ -164,7 +164,7 @@ class Queues:
             resource.queue.remove(op)
             if op.phase == Phase.DELAYED:
                 effects.append(self._disarm("delay", op))
-        # The return code of the last run is told once more, and since when it was; there was no run to tell times of.
+        # Repeat the last return code and change time. Nothing ran, so there are no timings.
         last = 0 if op.result is PENDING else op.result.rc
         op.phase, op.result = (
             Phase.GONE,
@@ -173,7 +173,7 @@ class Queues:
         return effects + self._report(resource, op)
 
     def cancel_all(self, resource: Resource) -> list[Effect]:
-        """Cancel what can be cancelled of a resource that is no longer registered; the active one runs out."""
+        """Cancel an unregistered resource's operations. An active non-recurring one runs to completion."""
         effects: list[Effect] = []
         for op in resource.operations():
             if op.phase != Phase.ACTIVE or op.recurring:
@@ -181,7 +181,7 @@ class Queues:
         return effects
 
     def check_invariants(self) -> None:
-        """Raises AssertionError when the state contradicts the rules above."""
+        """Raise AssertionError if the state violates the module's rules."""
         for name, resource in self.resources.items():
             assert name == resource.id
             keys = [(op.action, op.interval_ms) for op in resource.recurring()]

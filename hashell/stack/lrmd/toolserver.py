@@ -1,7 +1,7 @@
-"""Serving the tools that agents call: a socket, and behind it a process that is started at the first call.
+"""Socket activation of the server for tools that agents call, such as crm_attribute.
 
-That process (`hashell.agenttools.server`) ends when nobody calls for some minutes. Without it the tools work as well,
-but each call takes ten times the processor time.
+The server (`hashell.agenttools.server`) starts on the first call and exits after some idle minutes. The tools also work
+without it, at ten times the CPU cost.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ log = logging.getLogger(__name__)
 
 
 async def serve_tools(settings: NodeSettings) -> None:
-    """Until cancelled. After a failure nobody listens for a while, so that callers do not wait in vain."""
+    """Start the tool server on demand until cancelled. After a failure, stop listening so that callers fall back."""
     path = tools_socket(settings)
     try:
         while True:
@@ -47,7 +47,7 @@ def _listener(path: Path) -> socket.socket:
     listener = socket.socket(socket.AF_UNIX)
     try:
         listener.bind(str(path))
-        path.chmod(0o600)  # before anybody can connect: a call is carried out with our rights
+        path.chmod(0o600)  # before listening, because calls run with this process's privileges
         listener.listen(_WAITING_CALLS)
         listener.setblocking(False)
     except OSError:
@@ -66,7 +66,7 @@ async def _called(listener: socket.socket) -> None:
 
 
 async def _run_server(listener: socket.socket) -> str:
-    """Its last words if it has failed."""
+    """Run the tool server until it exits; return its error message, or "" on success."""
     environment = with_our_code(os.environ)
     try:
         process = await RunningProcess.begin(

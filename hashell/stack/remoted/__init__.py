@@ -1,1 +1,1 @@
-"""The daemon of a remote node: an executor that cluster nodes use over the network, and a relay for programs here."""
+"""The remote node daemon: an executor that cluster nodes use over the network, and an IPC proxy for local programs."""

@@ -1,7 +1,7 @@
-"""The process of a remote node: an executor that cluster nodes reach over the network.
+"""The remote node daemon: an executor that cluster nodes reach over the network.
 
-Resources, running operations and the count of calls belong to the executor, not to a connection: another cluster node
-takes over, or the same one comes back, and nothing here is started anew.
+Resources, operations and call IDs belong to the executor, not to a connection, so nothing restarts when a cluster node
+reconnects or another takes over.
 """
 
 from __future__ import annotations
@@ -61,19 +61,19 @@ class BadPort(Diagnostic):
 
 @dataclass
 class _Host:
-    """A cluster node that is connected."""
+    """A connected cluster node."""
 
     id: str
     stream: RemoteStream
 
 
 class RemoteNodeDaemon(ExecutorFrame):
-    """`environment` has the settings that Pacemaker's daemons know, `PCMK_*`."""
+    """The executor and IPC proxy of a remote node. `environment` holds Pacemaker's `PCMK_*` settings."""
 
     def __init__(self, settings: NodeSettings, stop: asyncio.Event, environment: Mapping[str, str]) -> None:
-        self._service = ServiceManager(os.environ, os.getpid())  # first: its variables are not for agents
+        self._service = ServiceManager(os.environ, os.getpid())  # first, so that agents do not inherit its variables
         super().__init__(settings, stop, "remoted")
-        self.port = 0  #: where we listen, once we do
+        self.port = 0  # the bound port, once listening
         self._environment = environment
         self._hosts: dict[str, _Host] = {}
         self._relay = Relay(self._notify)
@@ -84,10 +84,10 @@ class RemoteNodeDaemon(ExecutorFrame):
             self.actions[effect] = self._for_hosts_too(effect)
 
     def choose_classes(self, classes: list[AgentClass]) -> list[AgentClass]:
-        """All but fence devices: those belong to cluster nodes, which have a fencer."""
+        """Exclude fence devices, which need a cluster node's fencer."""
         return [found for found in classes if not is_fence_agent(found.name)]
 
-    # -- life ------------------------------------------------------------------------------------------------
+    # -- lifecycle -------------------------------------------------------------------------------------------
 
     async def start(self) -> None:
         tls = Tls(read_credentials(self._environment), server=True)
@@ -111,7 +111,7 @@ class RemoteNodeDaemon(ExecutorFrame):
         self.port = self._listening.sockets[0].getsockname()[1]
 
     def shutdown(self) -> None:
-        """Ask the cluster to stop everything here; it leaves when that is done."""
+        """Ask the cluster to stop all resources here. The daemon exits when the cluster disconnects."""
         self._stop_listening()
         host = self._relay.host
         if not host:
@@ -188,14 +188,14 @@ class RemoteNodeDaemon(ExecutorFrame):
         folder = Path(self._environment.get("PCMK_remote_schema_directory") or schemas.RECEIVED)
         self.tasks.start(_store(files, folder))
 
-    # -- what goes out ---------------------------------------------------------------------------------------
+    # -- output ----------------------------------------------------------------------------------------------
 
     def _notify(self, host: str, element: etree._Element) -> None:
         if host in self._hosts:
             self._hosts[host].stream.send(marked(element, NOTIFY))
 
     def _for_hosts_too(self, kind: type[Effect]) -> Any:
-        """Carry out an effect for a cluster node; clients on this machine get it as from any executor."""
+        """Return an action for effects of this kind that reaches cluster nodes as well as local clients."""
         local = self.actions[kind]
 
         def act(effect: Any) -> None:
@@ -218,7 +218,7 @@ async def _store(files: dict[str, str], folder: Path) -> None:
 
 
 async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
-    """Run a remote node until it is told to end, or the cluster has left; the exit code."""
+    """Run a remote node until it has shut down, and return the exit code."""
     environment = {**os.environ, **settings.env}
     log_as_told(environment, logging.getLogger())
     try:

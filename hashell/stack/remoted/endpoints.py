@@ -1,4 +1,4 @@
-"""The IPC services of a cluster node on a remote one: whatever is asked there is relayed."""
+"""The local IPC services of a remote node, which relay all requests to a cluster node."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from hashell.stack.wire.access.verdicts import Verdict
 from hashell.stack.wire.pacemaker.server import Client, PacemakerServer, Request
 from hashell.stack.wire.pacemaker.users import cluster_guests
 
-#: The services, and the names under which the cluster is asked for them.
+# Maps each local service to the service requested on the cluster node.
 _RELAYED = {
     "cib_ro": "cib_ro",
     "cib_rw": "cib_rw",
@@ -23,14 +23,16 @@ _RELAYED = {
     "stonith-ng": "stonith-ng",
     "crmd": "crmd",
 }
-#: Refuses everybody with EREMOTEIO: by that programs know that this is a remote node.
+# Always refuses with EREMOTEIO, which is how Pacemaker's tools detect a remote node.
 _NOT_HERE = "pacemakerd"
 
 
 class RelayGate(Gate):
-    """Root's programs may ask the cluster for anything, even what only its newer release knows. Others may ask for what
-    a member of haclient may on a cluster node. Access rules are the cluster's business: there the name of this node is
-    the user."""
+    """Authorizes requests for relaying.
+
+    Root may send anything, including requests that only a newer cluster knows. Other users have the rights of a
+    haclient member. The cluster applies ACLs, with this node's name as the user.
+    """
 
     def judge(self, element: etree._Element, *, privileged: bool) -> Verdict:
         if privileged:
@@ -40,7 +42,7 @@ class RelayGate(Gate):
 
 
 class Endpoints:
-    """The services. They refuse programs while no cluster node is connected."""
+    """The relaying IPC servers. They refuse clients while no cluster node is connected."""
 
     def __init__(self, settings: NodeSettings, relay: Relay) -> None:
         self._relay = relay
@@ -61,7 +63,7 @@ class Endpoints:
         self.follow()
 
     async def start(self) -> None:
-        """Listen. Raises HashellError when a name is taken."""
+        """Start listening. Raises HashellError if an IPC name is in use."""
         for server in self._servers:
             await server.start()
 
@@ -70,7 +72,7 @@ class Endpoints:
             await server.close()
 
     def follow(self) -> None:
-        """Let programs come if there is a cluster node to relay them."""
+        """Accept or refuse clients, depending on whether a cluster node is connected."""
         for server in self._servers:
             relayed = self._relay.host and server.service != _NOT_HERE
             server.refusal = 0 if relayed else errno.EREMOTEIO

@@ -1,6 +1,6 @@
-"""The first process of a container: it starts the daemon, buries orphans, and passes signals on.
+"""PID 1 of a container: starts the daemon, reaps orphans and forwards signals.
 
-It is there as long as the container, so it imports next to nothing.
+It lives as long as the container, so it imports very little.
 """
 
 from __future__ import annotations
@@ -13,14 +13,14 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable, MutableMapping
 
-#: Settings for containers, one NAME=value a line: what is in the environment already wins.
+# Container settings, one NAME=value per line. Existing environment variables take precedence.
 SETTINGS = "/etc/pacemaker/pcmk-init.env"
 _PASSED_ON = (signal.SIGTERM, signal.SIGINT, signal.SIGQUIT)
 _HEARD = (signal.SIGCHLD, *_PASSED_ON)
 
 
 def prepare(environment: MutableMapping[str, str], pid: int, path: str = SETTINGS) -> bool:
-    """Read the settings if we are in a container; True when we have to be its first process."""
+    """Load the container settings if applicable, and return whether to act as init."""
     wish = environment.get("PCMK_remote_pid1", "default")
     first = wish == "full" or (wish == "default" and pid == 1)
     if first or wish == "vars":
@@ -45,7 +45,7 @@ def _read_settings(path: str) -> list[tuple[str, str]]:
 
 
 def stay(run: Callable[[], int]) -> int:
-    """Do `run()` in a process of its own until it ends; its exit code, or 128 and the signal that ended it."""
+    """Run `run()` in a child while acting as init. Return its exit code, or 128 plus the fatal signal."""
     signal.pthread_sigmask(signal.SIG_BLOCK, _HEARD)
     child = os.fork()
     if child == 0:

@@ -1,4 +1,4 @@
-"""Where a remote node logs to, in the words of Pacemaker's settings: a file, the standard error, and how much."""
+"""Log destinations and verbosity of a remote node, from Pacemaker's PCMK_* settings."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from pathlib import Path
 from hashell.model.values import is_true
 from hashell.stack.logfile import LogFile
 
-#: What PCMK_debug may call us.
+# Names that select this daemon in PCMK_debug.
 _NAMES = {"hashell-remoted", "pacemaker-remoted", "pacemaker_remote"}
 
 
 def log_as_told(environment: Mapping[str, str], root: logging.Logger) -> None:
-    """Put handlers in the place of the usual one of `root`, as PCMK_logfile, PCMK_stderr and PCMK_debug say."""
+    """Reconfigure the `root` logger according to PCMK_logfile, PCMK_stderr and PCMK_debug."""
     (usual,) = root.handlers
     file, debug = environment.get("PCMK_logfile", ""), environment.get("PCMK_debug", "")
     handlers: list[logging.Handler] = [usual]

@@ -1,4 +1,4 @@
-"""The program `hashell-remoted`. What it does not need before it knows what to do is imported later."""
+"""Entry point of `hashell-remoted`. Most imports are deferred until the arguments are parsed."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _OPTIONS = {"-p": "port", "--port": "port", "--settings": "settings"}
 
 
 def main(argv: list[str] | None = None) -> int:
-    """Entry point; the exit code."""
+    """Run `hashell-remoted` and return its exit code."""
     words = list(sys.argv[1:] if argv is None else argv)
     if "-h" in words or "--help" in words:
         print(HELP, end="")

@@ -1,8 +1,7 @@
-"""Connections of programs on this machine to daemons of the cluster, which are relayed through a cluster node. No I/O.
+"""Proxy sessions between local programs and the cluster's daemons, through a cluster node. No I/O.
 
-Each connection is a session of the cluster node that was the newest when it began, and ends with it: answers of two
-nodes are never mixed. A cluster node keeps one request of a session in mind, so the next one is held back until the
-answer has come.
+A session uses the most recently connected cluster node and ends with it, so replies of two nodes never mix. A cluster
+node tracks only one request per session, so later ones are queued until the reply arrives.
 """
 
 from __future__ import annotations
@@ -19,12 +18,12 @@ from hashell.stack.wire.pacemaker.frame import COMPRESSED, PROXIED
 from hashell.stack.wire.pacemaker.server import Request
 from hashell.stack.wire.remote.messages import content_of, from_remote
 
-#: Requests of one program that may wait for the answer to another.
+# Maximum number of queued requests per session.
 _HELD = 500
 
 
 class Program(Protocol):
-    """Our end of a session: a client of one of our IPC services, as a rule."""
+    """The local end of a session, usually an IPC client."""
 
     def respond(self, request: Request, element: etree._Element) -> None: ...
 
@@ -45,7 +44,7 @@ class _Session:
 
 
 class Relay:
-    """`send(host, element)` gives a notification to one of the cluster nodes that are connected."""
+    """Manages the proxy sessions. `send(host, element)` sends a notification to a connected cluster node."""
 
     def __init__(self, send: Callable[[str, etree._Element], None]) -> None:
         self._send = send
@@ -58,12 +57,12 @@ class Relay:
         return self._hosts[-1] if self._hosts else ""
 
     def host_came(self, host: str) -> None:
-        """A cluster node that relays has connected."""
+        """Add a cluster node that can proxy IPC."""
         if host not in self._hosts:
             self._hosts.append(host)
 
     def host_left(self, host: str) -> None:
-        """A cluster node is gone, and with it everybody whom it served."""
+        """Remove a cluster node and close its sessions."""
         if host not in self._hosts:
             return
         self._hosts.remove(host)
@@ -74,7 +73,7 @@ class Relay:
     # -- programs --------------------------------------------------------------------------------------------
 
     def open(self, service: str, program: Program, pid: int, user: str) -> str:
-        """Begin a session with that service of the cluster; its id. There must be a `host`."""
+        """Open a session with a cluster service and return its ID. Requires a connected `host`."""
         ident = str(uuid.uuid4())
         name = f"proxy-{service}-{pid}-{ident[:8]}"
         self._sessions[ident] = _Session(ident, self.host, name, user, program)
@@ -82,7 +81,7 @@ class Relay:
         return ident
 
     def ask(self, ident: str, request: Request) -> None:
-        """Pass a request on, when its turn has come."""
+        """Queue a request for forwarding. The session is closed if too many are waiting."""
         session = self._sessions.get(ident)
         if session is None:
             return
@@ -94,7 +93,7 @@ class Relay:
             self._go_on(session)
 
     def close(self, ident: str) -> None:
-        """The program has left."""
+        """Close a session whose local program has disconnected."""
         session = self._sessions.pop(ident, None)
         if session is not None:
             self._send(session.host, from_remote("destroy", ident))
@@ -111,7 +110,7 @@ class Relay:
     # -- the cluster -----------------------------------------------------------------------------------------
 
     def heard(self, host: str, element: etree._Element) -> None:
-        """A cluster node says something about a session. What we have forgotten is over at both ends."""
+        """Handle a cluster node's proxy message. Unknown sessions are already closed at both ends and are ignored."""
         session = self._sessions.get(element.get("lrmd_ipc_session") or "")
         if session is None or session.host != host:
             return

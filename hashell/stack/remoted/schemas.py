@@ -1,6 +1,6 @@
-"""The cluster's schemas for Pacemaker's programs on a remote node, which may be older than the cluster.
+"""Download of the cluster's CIB schemas for Pacemaker tools on a remote node, which may be older than the cluster.
 
-Nothing newer than what the programs brought along: then the folder is empty.
+Only schemas newer than the installed ones are stored, so the directory may be empty.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from hashell.stack.remoted.relay import Relay
 from hashell.stack.wire.pacemaker.frame import CLIENT_RESPONSE
 from hashell.stack.wire.pacemaker.server import Request
 
-#: Where Pacemaker's programs have their own, and look for those of the cluster.
+# Where Pacemaker's tools find their own schemas and the cluster's.
 INSTALLED, RECEIVED = Path("/usr/share/pacemaker"), Path("/var/lib/pacemaker/schemas")
 _SCHEMA = re.compile(r"pacemaker-(\d+)\.(\d+)\.rng")
 _FILE = re.compile(r"[A-Za-z0-9][\w.-]*\.(?:rng|xsl)")
@@ -27,19 +27,19 @@ log = logging.getLogger(__name__)
 
 
 def newest(names: Iterable[str]) -> str:
-    """The newest schema of which there is a file, as `pacemaker-4.0`; '' without any."""
+    """Return the newest schema among the file names, such as `pacemaker-4.0`, or ''."""
     found = [(int(match[1]), int(match[2])) for match in map(_SCHEMA.fullmatch, names) if match]
     return "pacemaker-{}.{}".format(*max(found)) if found else ""
 
 
 def read_files(answer: etree._Element) -> dict[str, str]:
-    """The files in an answer. A name that is no plain one is left out: it might be anywhere."""
+    """Return the schema files in a reply, skipping names that could escape the directory."""
     files = {found.get("path") or "": found.text or "" for found in answer.iter("file")}
     return {name: text for name, text in files.items() if _FILE.fullmatch(name)}
 
 
 def store(files: dict[str, str], folder: Path) -> None:
-    """Have these files in the folder, and no others. Raises OSError."""
+    """Replace the schema files in `folder` with `files`. Raises OSError."""
     folder.mkdir(parents=True, exist_ok=True)
     for old in folder.iterdir():
         if old.name not in files and _FILE.fullmatch(old.name):
@@ -49,7 +49,7 @@ def store(files: dict[str, str], folder: Path) -> None:
 
 
 class SchemaRequest:
-    """Asks the cluster once; `on_files(files)` gets what is newer than `known`."""
+    """A one-time request for the schemas newer than `known`, which are passed to `on_files`."""
 
     def __init__(self, relay: Relay, known: str, pid: int, on_files: Callable[[dict[str, str]], None]) -> None:
         self._relay = relay
@@ -70,7 +70,7 @@ class SchemaRequest:
                 self._on_files(read_files(element))
 
     def event(self, element: etree._Element) -> None:
-        """Nobody asked for any."""
+        """Ignore events; none were requested."""
 
     def close(self) -> None:
-        """The cluster node has left; the next one is asked again."""
+        """Do nothing; the request is repeated when the next cluster node connects."""

@@ -1,4 +1,4 @@
-"""From the settings of a remote node to its running daemon."""
+"""Startup of the remote node daemon: settings, directories and process setup."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from hashell.stack.wire.ipc.places import remove_stale_folders
 
 
 def serve(file: str) -> int:
-    """Run the daemon with the settings in `file`, or those of a machine for itself; the exit code."""
+    """Run the daemon with the settings in `file`, or the system defaults, and return its exit code."""
     keep_to_path(os.environ)
     try:
         settings = read_settings(Path(file)) if file else NodeSettings()

@@ -1,4 +1,4 @@
-"""Does this node fence itself in time? The cluster tells where it relies on watchdogs (docs/reference/sbd.md 3.1)."""
+"""The check that a remote node self-fences within the cluster's watchdog timeout (docs/reference/sbd.md 3.1)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from hashell.stack.watchdog.sbdoptions import parse_options
 
 
 def guards(request: etree._Element, environment: Mapping[str, str], pid_file: Path = PID_FILE) -> bool:
-    """False when the cluster will take this node for dead after a time, and no watchdog makes that true by then."""
+    """Return False if the cluster relies on watchdog fencing and sbd would not reset this node in time."""
     told = next((found.get("lrmd_watchdog") for found in request.iter("lrmd_op")), None)
     limit = milliseconds(told) or 0
     if not limit:

@@ -1,1 +1,1 @@
-"""The supervisor of one node: which daemons run, in what order they start and stop, and what their deaths mean."""
+"""The node supervisor: starts the daemons, restarts those that fail, and stops them in order."""

@@ -1,23 +1,21 @@
-"""The supervisor of one node as a state machine (pure; docs/reference/daemons.md 3.11).
+"""The supervisor's state machine. No I/O; see docs/reference/daemons.md 3.11.
 
-Rules:
-- Daemons start in the order of DAEMONS, all at once: each waits for what it needs. They stop in reverse order, one
-  at a time, by SIGTERM; one that does not end in its time is killed. What dies before the controller has moved
-  everything away is started again, as long as there is the ring that it lives on.
-- A daemon that dies is started again at once; one that keeps dying soon after its start waits longer each time, and
-  after RESPAWN_LIMIT such deaths in a row the node is given up.
-- A daemon that hangs is killed, and started again as any that dies.
-- A daemon that cannot be forked now is tried again until it can be, as often as that takes.
-- Membership that ends with exit code 0 was told to: the node stops.
-- Exit code 100, or an error that no restart can mend (the daemon says so in words), brings the node down with that
-  code; 101 asks for a panic. A node that has served keeps trying to bring membership back, because whoever broke
-  its file or took its port may yet mend that.
-- The node has stopped in order once its controller has, which moves everything away first. Otherwise the watchdog stays
-  armed behind it: the others count on that.
-- A controller that has died has left its resources behind. So one is started for the stop, too, and has the time to
-  connect before it is told to end.
-- When membership dies, the daemons that live on the ring end by themselves or are killed; then membership and they
-  start again in order. The executor stays, so resources go on being served.
+- Daemons are spawned together, in the order of DAEMONS, and each waits for its dependencies. They stop one at a time in
+  reverse order, by SIGTERM and after a timeout SIGKILL. A daemon that dies while the controller is still moving
+  resources away is restarted, unless it needs membership and that is gone.
+- A daemon that dies is restarted immediately. Repeated early deaths increase the delay, and after RESPAWN_LIMIT in a
+  row the node stops.
+- A hung daemon is killed and restarted.
+- A failed fork is retried indefinitely.
+- If membership exits with code 0, it was asked to, and the node stops.
+- Exit code 100, or a fatal error that the daemon reports, stops the node with that code; 101 requests a panic. Once the
+  node has been up, membership is restarted despite reported errors, because its file or port may yet be fixed.
+- A stop is clean only if the controller exits cleanly, having moved all resources away. Otherwise the watchdog stays
+  armed, which the other nodes rely on.
+- A dead controller leaves its resources running, so a new one is started even for a stop, and gets time to connect
+  before SIGTERM.
+- When membership dies, its dependent daemons exit or are killed, and all restart in order. The executor stays, so
+  resources keep running.
 """
 
 from __future__ import annotations
@@ -37,7 +35,7 @@ _FREE_RESPAWNS = 2
 _LONGEST_DELAY_SECONDS = 10.0
 _FORK_AGAIN_SECONDS = 1.0
 CONNECT_SECONDS = 3.0
-#: With this a controller ends that was told to before it had connected: it has moved nothing away.
+# Exit code of a controller that was stopped before it had connected, and so moved no resources.
 STOPPED_EARLY = ExitCode.NOT_RUNNING
 
 
@@ -46,18 +44,18 @@ class DaemonSpec:
     name: str
     module: str
     privileged: bool = False  #: stays root in production
-    on_ring: bool = False  #: cannot live without membership
+    on_ring: bool = False  # depends on membership
     priority: int = 0  #: its nice value
-    stop_seconds: float = 60.0  #: time to end after SIGTERM
+    stop_seconds: float = 60.0  # time to exit after SIGTERM
     services: tuple[str, ...] = ()  #: the IPC services that it offers
-    first_use: tuple[str, ...] = ()  #: modules that it would import only when it is asked the first time
+    first_use: tuple[str, ...] = ()  # lazily imported modules to preload
 
 
 MEMBERSHIP = "membership"
 EXECUTOR = "lrmd"
 CONTROLLER = "crmd"
 PACEMAKERD = "pacemakerd"
-#: States that clients are told: in the second nothing of the cluster runs here any more.
+# Shutdown states reported to clients. In the second, no resources run here any more.
 STOPPING, COMPLETE = "shutting_down", "shutdown_complete"
 
 DAEMONS: tuple[DaemonSpec, ...] = (
@@ -78,7 +76,7 @@ DAEMONS: tuple[DaemonSpec, ...] = (
         on_ring=True,
         priority=-5,
         services=("cib_rw", "cib_ro", "cib_shm"),
-        first_use=("hashell.stack.wire.peers.link",),  # as in all that are on the ring
+        first_use=("hashell.stack.wire.peers.link",),  # used by every daemon with peers
     ),
     DaemonSpec(
         "stonithd",
@@ -86,7 +84,7 @@ DAEMONS: tuple[DaemonSpec, ...] = (
         privileged=True,
         on_ring=True,
         services=("stonith-ng",),
-        first_use=("hashell.ra.process",),  # the disk may be what has failed when it has to fence
+        first_use=("hashell.ra.process",),  # the disk may have failed by the time it must fence
     ),
     DaemonSpec(
         EXECUTOR,
@@ -101,16 +99,15 @@ DAEMONS: tuple[DaemonSpec, ...] = (
         "schedulerd",
         "hashell.stack.schedulerd.daemon",
         services=("pengine",),
-        first_use=("hashell.stack.pengine.decide",),  # a new DC asks first, and a lost node's resources wait for it
+        first_use=("hashell.stack.pengine.decide",),  # otherwise a new DC would import it during a failover
     ),
-    # When a node is lost, it has to hear the ring and the CIB manager before it may act, and then the executor acts.
-    # Everybody else has much to do at that moment, too.
+    # After a node loss, recovery depends on membership, CIB manager, controller and executor, so they have priority.
     DaemonSpec(
         CONTROLLER, "hashell.stack.crmd.daemon", on_ring=True, priority=-10, stop_seconds=1260.0, services=("crmd",)
     ),
 )
 
-#: beside the others where corosync.conf has a quorum device
+# added if corosync.conf has a quorum device
 QDEVICE = DaemonSpec("qdevice", "hashell.stack.qdevice.daemon", privileged=True, on_ring=True, stop_seconds=10.0)
 
 
@@ -140,14 +137,14 @@ class Kill(Effect):
 
 @dataclass(frozen=True, slots=True)
 class TellState(Effect):
-    """Tell the pacemakerd service the state of the node, in its words."""
+    """Report the node's state, by its Pacemaker name, to the pacemakerd service."""
 
     state: str
 
 
 @dataclass(frozen=True, slots=True)
 class Panic(Effect):
-    """Take the whole node down at once."""
+    """Bring the whole node down immediately."""
 
     reason: str
 
@@ -160,9 +157,9 @@ class _Child:
     quick_deaths: int = 0
     waiting: bool = False  #: for its respawn timer
     terminating: bool = False
-    again: bool = False  #: it has ended while the node stayed in the ring
-    ended: bool = False  #: ever
-    connecting: bool = False  #: it is not told to end yet
+    again: bool = False  # exited while the node remained a member
+    ended: bool = False  # has exited at least once
+    connecting: bool = False  # still connecting, so SIGTERM is deferred
 
 
 @dataclass
@@ -171,7 +168,7 @@ class Supervisor:
     phase: Phase = Phase.INIT
     exit_code: int = ExitCode.OK
     ring_lost: bool = False
-    served: bool = False  #: the ring has answered once
+    served: bool = False  # membership has responded at least once
     abandoned: bool = False  #: a controller has died, and resources may have outlived it
     stop_respawns: int = _FREE_RESPAWNS  #: how many controllers may still be started for the stop
     children: dict[str, _Child] = field(init=False)
@@ -189,14 +186,14 @@ class Supervisor:
         return [*spawns, TellState("running")]
 
     def spawned(self, name: str, pid: int, now: float) -> list[Effect]:
-        """The fork that Spawn asked for has been made."""
+        """Record the process created for a Spawn effect."""
         child = self.children[name]
         child.pid, child.started, child.waiting, child.terminating = pid, now, False, False
         child.connecting = name == CONTROLLER and self.abandoned
         return [SetTimer(f"connected {name}", CONNECT_SECONDS)] if child.connecting else []
 
     def not_spawned(self, name: str, reason: str) -> list[Effect]:
-        """The system has no process, memory or descriptor to spare for the daemon that Spawn asked for."""
+        """Handle a Spawn that failed for lack of processes, memory or descriptors."""
         if self.phase is Phase.STOPPING:
             self.children[name].connecting = False
             return [LogLine("error", f"{name} cannot be started for the stop: {reason}"), *self._stop_next()]
@@ -207,9 +204,9 @@ class Supervisor:
         ]
 
     def mend(self, running: Mapping[str, int]) -> list[Effect]:
-        """After a turn that was not carried out as a whole: whoever was left out is started, or a stop goes on.
+        """Recover after effects were only partly executed: start missing daemons, or continue the stop.
 
-        `running` are the processes there are, by daemon.
+        `running` has the PID of each existing daemon.
         """
         for name, child in self.children.items():
             child.pid = running.get(name, 0)
@@ -231,12 +228,12 @@ class Supervisor:
         return effects
 
     def ready(self) -> list[Effect]:
-        """The ring answers."""
+        """Record that the membership daemon has responded."""
         self.served = True
         return []
 
     def exited(self, name: str, code: int, words: str, now: float) -> list[Effect]:
-        """A daemon ended with `code` (negative: signal number); `words` is the error it gave up with, or ''."""
+        """Handle a daemon's exit with `code` (negative: a signal). `words` is its fatal error message, or ''."""
         child = self.children[name]
         child.pid, child.connecting, child.ended = 0, False, True
         if name == CONTROLLER and code == STOPPED_EARLY and not self.abandoned:
@@ -250,10 +247,10 @@ class Supervisor:
         if code == ExitCode.PANIC:
             return effects
         if name == MEMBERSHIP and code == ExitCode.OK:
-            # Somebody shut the ring down in order (corosync-cfgtool -H); a failure would have another code.
+            # A requested shutdown (corosync-cfgtool -H); a failure would have another code.
             return [*effects, LogLine("notice", "membership was shut down: the node stops")] + self.stop()
         if name == QDEVICE.name and code == ExitCode.OK and not self.ring_lost:
-            # A device that is not configured any more; one that comes is put into force by the next start.
+            # The device was removed from the configuration. A new one takes effect at the next start.
             return effects
         hopeless = bool(words) and code > 0 and not (name == MEMBERSHIP and self.served)
         if code == ExitCode.FATAL or hopeless:
@@ -274,7 +271,7 @@ class Supervisor:
         return effects + self._respawn(child)
 
     def timer(self, name: str, now: float) -> list[Effect]:
-        """A timer of an earlier effect has fired."""
+        """Handle an expired timer."""
         verb, _, rest = name.partition(" ")
         if name == "ring grace":
             if not self.ring_lost or self.phase is not Phase.RUNNING:
@@ -293,7 +290,7 @@ class Supervisor:
         return []
 
     def stop(self, exit_code: int = ExitCode.OK) -> list[Effect]:
-        """Stop the node in order; the first exit code given is the one to leave with."""
+        """Stop the node gracefully. The exit code of the first call is used."""
         if self.phase in (Phase.STOPPING, Phase.STOPPED):
             return []
         self.phase, self.exit_code, self.ring_lost = Phase.STOPPING, exit_code, False
@@ -312,7 +309,7 @@ class Supervisor:
         return [SetTimer(f"kill {name}", child.spec.stop_seconds)] if child.pid and child.terminating else []
 
     def stop_now(self) -> list[Effect]:
-        """Kill what runs; the orderly stop takes too long for whoever asked."""
+        """Kill all daemons instead of waiting for a graceful stop."""
         self.stop_respawns = 0
         effects = self.stop()
         running = [child for child in self.children.values() if child.pid]
@@ -321,14 +318,14 @@ class Supervisor:
         return effects + [Kill(child.spec.name) for child in running]
 
     def unresponsive(self, name: str) -> list[Effect]:
-        """This daemon hangs (`silence.py`)."""
+        """Kill a hung daemon, so that it is restarted."""
         child = self.children.get(name)
         if child is None or not child.pid or self.phase is not Phase.RUNNING:
             return []
         return [LogLine("error", f"{name} hangs: it does not answer, and is ended and started anew"), Kill(name)]
 
     def resumes(self, name: str) -> bool:
-        """Whether a daemon that is started now finds a node that has gone on without it."""
+        """Return whether a daemon started now joins a node that kept running without it."""
         return self.children[name].again or self._runs(CONTROLLER)
 
     # -- rules --------------------------------------------------------------------------------------------
@@ -351,7 +348,7 @@ class Supervisor:
         return [*effects, warning, *self._stop_next()]
 
     def _controller_for_stop(self) -> list[Effect]:
-        """Start one that moves away what a dead one has left, if it can; nothing otherwise."""
+        """Spawn a controller to stop the resources that a dead one left running, if needed and possible."""
         controller = self.children.get(CONTROLLER)
         if controller is None or controller.pid or not self.abandoned or not self.stop_respawns:
             return []
@@ -368,8 +365,11 @@ class Supervisor:
         return self._runs(MEMBERSHIP) or MEMBERSHIP not in self.children
 
     def _helps_to_stop(self, child: _Child, now: float) -> bool:
-        """Is it needed once more? A controller that moves everything away would wait for its scheduler for ever, and
-        for the attribute manager, by which the others learn that the node wants to go."""
+        """Return whether to restart a daemon that died during the stop.
+
+        The stopping controller would wait forever for the scheduler, or for the attribute manager that announces the
+        shutdown.
+        """
         if not self._may_help(child):
             return False
         child.quick_deaths = child.quick_deaths + 1 if now - child.started < QUICK_DEATH_SECONDS else 0
@@ -381,7 +381,7 @@ class Supervisor:
         return not child.spec.on_ring or self._has_ring()
 
     def _runs(self, name: str) -> bool:
-        """A voter has no controller, and a node on Corosync no ring daemon."""
+        """Return whether a daemon is running. A voter has no controller, and a Corosync node no membership daemon."""
         return name in self.children and bool(self.children[name].pid)
 
     def _respawn(self, child: _Child) -> list[Effect]:
@@ -396,7 +396,7 @@ class Supervisor:
         return 0.0 if repeated <= 0 else float(min(_LONGEST_DELAY_SECONDS, 2.0 ** (repeated - 1)))
 
     def _restart_ring(self) -> list[Effect]:
-        """Start membership and the daemons on it once all of them are down."""
+        """Restart membership and its dependent daemons once all of them have exited."""
         membership = self.children[MEMBERSHIP]
         for child in self._on_ring():
             child.waiting = child.again = False

@@ -1,6 +1,6 @@
-"""The folders of a node: made with their owners and modes, and made anew when somebody removes them.
+"""Creation of a node's directories with the correct owners and modes, at startup and after their removal.
 
-Some lie in folders of the cluster's own user, in whose place he could put a link: root follows only links of its own.
+The cluster user could replace some of them with symlinks, so root follows only symlinks that it owns.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ class FolderUnusable(Diagnostic):
 
 
 def make_folders(settings: NodeSettings) -> None:
-    """Make what is missing of the node's folders, and give each its owner. Raises HashellError.
+    """Create the node's missing directories and set their owners. Raises HashellError.
 
-    Nobody but its owner may write into any of them: what daemons open there would be his to replace.
+    Only the owner may write to them, so that other users cannot replace files that the daemons open.
     """
     owner = (-1, -1)
     if settings.user and os.getuid() == 0:
@@ -52,7 +52,7 @@ def make_folders(settings: NodeSettings) -> None:
 
 
 def make_remote_folders(settings: NodeSettings) -> None:
-    """The same for a remote node, whose daemon is root's or the user's own, and keeps no state. Raises HashellError."""
+    """Create the directories of a remote node, which needs no cluster user or CIB. Raises HashellError."""
     for path, mode in (
         (settings.run_dir, 0o755),
         (settings.agent_dir, 0o755),
@@ -91,5 +91,5 @@ def _make(path: Path, mode: int, owner: tuple[int, int]) -> None:
 
 
 def _ours_to_follow(path: Path) -> bool:
-    """Is the path a link that root, or whoever we are, has made?"""
+    """Return whether the path itself, if a symlink, is owned by root or the current user."""
     return os.lstat(path).st_uid in (0, os.geteuid())

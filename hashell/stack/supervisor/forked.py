@@ -1,4 +1,4 @@
-"""A check in a process of its own, so that what it reads does not stay in the memory that daemons inherit."""
+"""Startup checks in a child process, so that their data does not stay in the memory that daemons inherit."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from hashell.model.diagnostics import Diagnostic, HashellError
 
 
 def run_forked(check: Callable[[], list[Diagnostic]]) -> list[Diagnostic]:
-    """The result of `check()`, called in a fork. Raises HashellError as it did, RuntimeError when it failed."""
+    """Run `check()` in a fork and return its result. HashellError is re-raised; other errors become RuntimeError."""
     read, write = os.pipe()
     sys.stdout.flush()
     sys.stderr.flush()

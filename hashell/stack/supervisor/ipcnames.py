@@ -1,7 +1,7 @@
-"""The IPC names of a node, bound once by its supervisor and kept while it runs.
+"""The node's IPC socket names, which the supervisor binds once and holds while the node runs.
 
-An abstract name belongs to whoever binds it, and is free when that process ends. Any user of the machine could take the
-name of a daemon that is being started anew, which then could not serve and would end the node.
+An abstract socket name is free as soon as its owner exits. Otherwise any local user could take the name of a restarting
+daemon and so stop the node.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from hashell.stack.wire.ipc.services import holder_of
 
 
 class HeldNames:
-    """Sockets with the names of the services of some daemons. Nobody can connect to one before its daemon listens."""
+    """Bound sockets for the daemons' services. Clients cannot connect until the daemon listens."""
 
     def __init__(self, settings: NodeSettings, specs: Iterable[DaemonSpec]) -> None:
         self._settings = settings
@@ -30,7 +30,7 @@ class HeldNames:
         self._sockets: dict[str, dict[str, socket.socket]] = {}  #: by daemon and service
 
     def take(self) -> None:
-        """Bind them all. Raises HashellError when somebody has one."""
+        """Bind all names. Raises HashellError if one is in use."""
         for daemon, wanted in self._wanted.items():
             held = self._sockets.setdefault(daemon, {})
             for service in wanted:
@@ -44,25 +44,25 @@ class HeldNames:
                     raise HashellError(name_taken(self._settings, service, who)) from None
 
     def turn_away(self, daemon: str, selector: selectors.BaseSelector) -> None:
-        """Hang up on the clients of a daemon that does not run now, who would wait for as long as that is so."""
+        """Disconnect the clients of a daemon that is down, so that they do not wait for it."""
         for held in self._sockets.get(daemon, {}).values():
             if held.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN) and held not in selector.get_map():
                 held.setblocking(False)
                 selector.register(held, selectors.EVENT_READ, functools.partial(_hang_up, held))
 
     def hand_over(self, daemon: str, selector: selectors.BaseSelector) -> None:
-        """A daemon is about to be started: clients who come from now on are for it."""
+        """Stop rejecting a daemon's clients, because it is about to start."""
         for held in self._sockets.get(daemon, {}).values():
             if held in selector.get_map():
                 selector.unregister(held)
 
     def release(self, daemon: str) -> None:
-        """Let go of the names of a daemon that is not started any more: clients who wait for it are told so."""
+        """Close the sockets of a daemon that will not restart, which disconnects waiting clients."""
         for held in self._sockets.pop(daemon, {}).values():
             held.close()
 
     def keep_only(self, daemon: str) -> dict[str, int]:
-        """In the process of a daemon: the descriptors of its own names by service, the others closed."""
+        """In a forked daemon, close the other daemons' sockets and return its own descriptors by service."""
         for other in [name for name in self._sockets if name != daemon]:
             self.release(other)
         return {service: held.fileno() for service, held in self._sockets.get(daemon, {}).items()}

@@ -1,6 +1,6 @@
-"""The processes of one node among all of this machine: each carries the node's mark in its environment.
+"""Finding and killing a node's processes by the HASHELL_NODE marker in their environment.
 
-The fence agent of embedded nodes imports this while a service waits, so it needs nothing that takes long to load.
+The embedded fence agent imports this during a failover, so it must import quickly.
 """
 
 import contextlib
@@ -15,7 +15,7 @@ NODE_VARIABLE = "HASHELL_NODE"
 
 
 def marked_processes(marker: str) -> list[int]:
-    """Ids of living processes whose environment carries HASHELL_NODE=marker, ascending; we are not among them."""
+    """Return the sorted PIDs of the other processes whose environment has HASHELL_NODE=marker."""
     wanted = f"{NODE_VARIABLE}={marker}".encode()
     found = []
     for entry in os.listdir("/proc"):
@@ -31,15 +31,15 @@ def marked_processes(marker: str) -> list[int]:
 
 
 def kill_marked(marker: str, seconds: float = 1.0) -> bool:
-    """SIGKILL every process of the node, also those forked meanwhile; True when none is left.
+    """SIGKILL all of the node's processes, including newly forked ones. Return whether none is left.
 
-    A process has lost its mark before its sockets and locks, so each one's end is waited for.
+    Each exit is awaited, because a process loses its marker before it releases its sockets and locks.
     """
     deadline = time.monotonic() + seconds
     while pids := marked_processes(marker):
         handles = [handle for pid in pids if (handle := _kill(pid)) is not None]
         for handle in handles:
-            ended = select.poll()  # select() takes no handle above 1023
+            ended = select.poll()  # select() cannot handle descriptors above 1023
             ended.register(handle, select.POLLIN)
             ended.poll(max(0.0, deadline - time.monotonic()) * 1000)
             os.close(handle)
@@ -49,10 +49,10 @@ def kill_marked(marker: str, seconds: float = 1.0) -> bool:
 
 
 def _kill(pid: int) -> int | None:
-    """Send SIGKILL; what becomes readable when the process has ended, None when there is nothing to wait for."""
+    """Send SIGKILL and return a pidfd to wait on, or None if there is none."""
     try:
         handle = open_process(pid)
-    except OSError:  # it has ended, or this kernel has no such handles
+    except OSError:  # it has exited, or the kernel has no pidfds
         with contextlib.suppress(ProcessLookupError, PermissionError):
             os.kill(pid, signal.SIGKILL)
         return None

@@ -1,6 +1,6 @@
-"""The lock that lets a node have one supervisor, whose process id is in its file.
+"""The locked PID file that limits a node to one supervisor.
 
-Whoever can open a file can lock it: others cannot open this one.
+The file is private, because any user who can open a file can lock it.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ def pid_file(settings: NodeSettings) -> Path:
 
 
 class NodeLock:
-    """Held by the supervisor from `take` to `release`; `fd` is its descriptor, not for children, or -1."""
+    """The supervisor's lock, held from `take` to `release`. `fd` is its descriptor or -1; children must close it."""
 
     def __init__(self, settings: NodeSettings) -> None:
         self._settings = settings
@@ -55,7 +55,7 @@ class NodeLock:
                 pid = lock_holder(self._settings)
                 if pid:
                     raise HashellError(AlreadyRunning(pid=pid)) from None
-                time.sleep(_PAUSE_SECONDS)  # somebody looks whether the node runs
+                time.sleep(_PAUSE_SECONDS)  # briefly held by a status check
                 continue
             if not self._is_file(fd):
                 os.close(fd)
@@ -67,9 +67,9 @@ class NodeLock:
         raise HashellError(AlreadyRunning())
 
     def keep(self) -> None:
-        """Make the node's folders and this file anew when somebody has removed them. Raises HashellError."""
+        """Recreate the node's directories and the PID file if they were removed. Raises HashellError."""
         if self._is_file(self.fd) and self._settings.log_dir.is_dir():
-            return  # nothing more is looked at: a disk that stands still must not hold the supervisor
+            return  # check no more, so that a stalled disk cannot block the supervisor
         make_folders(self._settings)
         if self._is_file(self.fd):
             return
@@ -78,7 +78,7 @@ class NodeLock:
         os.close(former)
 
     def release(self) -> None:
-        """The file stays: a starter may have it open already, and its lock would hold nobody off a new file."""
+        """Unlock but keep the file: a starting supervisor may have it open, and must not lock a deleted file."""
         os.ftruncate(self.fd, 0)
         os.close(self.fd)
         self.fd = -1
@@ -87,7 +87,7 @@ class NodeLock:
         try:
             fd = os.open(self._path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
             if os.fstat(fd).st_mode & 0o077 and not lock_holder(self._settings):
-                # Anyone could open this one, and may hold it for ever.
+                # Any user could have opened and locked this file, so replace it.
                 os.close(fd)
                 os.unlink(self._path)
                 fd = os.open(self._path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
@@ -96,7 +96,7 @@ class NodeLock:
         return fd
 
     def _is_file(self, fd: int) -> bool:
-        """Is what we have open still the file of that name?"""
+        """Return whether `fd` still refers to the file at the lock's path."""
         try:
             return os.path.samestat(os.fstat(fd), os.lstat(self._path))
         except OSError:
@@ -104,7 +104,7 @@ class NodeLock:
 
 
 def lock_holder(settings: NodeSettings) -> int:
-    """Process id of the supervisor that holds the lock, 0 when nobody does or we may not look."""
+    """Return the PID of the supervisor that holds the lock, or 0 if there is none or the file is unreadable."""
     try:
         with open(pid_file(settings), "rb") as file:
             try:
@@ -118,7 +118,7 @@ def lock_holder(settings: NodeSettings) -> int:
 
 
 def process_facts(pid: int) -> tuple[str, int]:
-    """Name and parent of a process; ('', 0) when there is none."""
+    """Return a process's name and parent PID, or ('', 0) if it does not exist."""
     try:
         name, _, rest = Path(f"/proc/{pid}/stat").read_text().partition("(")[2].rpartition(")")
     except OSError:

@@ -1,4 +1,4 @@
-"""Has all nodes know which daemons of this one do not answer."""
+"""The node attribute that reports this node's unresponsive daemons to the cluster."""
 
 from __future__ import annotations
 
@@ -17,13 +17,15 @@ _AGAIN_SECONDS = 1.0
 
 
 class SilenceNotice:
-    """`say` what is so, and `keep` the node's attribute like that. An attribute manager that is silent itself is waited
-    for: what is over by then is not told any more."""
+    """Publishes the unresponsive daemons: `say` sets them, and the `keep` task updates the node attribute.
+
+    If the attribute manager itself is unresponsive, the update is retried with the latest value.
+    """
 
     def __init__(self, settings: NodeSettings) -> None:
         self._settings = settings
         self._text: str | None = None
-        #: What the cluster knows; after a restart of ours nobody knows what that is.
+        # The last published value; unknown after a restart of this service.
         self._told: str | None = "?" if settings.resumes else None
         self._changed = asyncio.Event()
 

@@ -1,4 +1,4 @@
-"""Talking to the systemd that started us: ready, stopping, and signs of life for its watchdog (sd_notify(3))."""
+"""systemd notifications: ready, stopping and watchdog keep-alive (sd_notify(3))."""
 
 from __future__ import annotations
 
@@ -10,20 +10,22 @@ _WORDS = ("NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID")
 
 
 class ServiceManager:
-    """Silent where no systemd wants to hear. Takes its variables out of `environ`: they are not for our children."""
+    """An sd_notify client, inactive without systemd. It removes its variables from `environ` to hide them from
+    children.
+    """
 
     def __init__(self, environ: MutableMapping[str, str], pid: int) -> None:
         taken = {name: environ.pop(name, "") for name in _WORDS}
         self._address = taken["NOTIFY_SOCKET"]
         if self._address.startswith("@"):
             self._address = "\0" + self._address[1:]
-        #: Seconds between two signs of life, half of what systemd waits for; 0 = it does not wait.
+        # Seconds between keep-alives, half of WatchdogSec; 0 if disabled.
         self.pulse = 0.0
         if self._address and taken["WATCHDOG_PID"] in ("", str(pid)) and taken["WATCHDOG_USEC"].isdecimal():
             self.pulse = int(taken["WATCHDOG_USEC"]) / 2e6
 
     def ready(self, status: str) -> None:
-        """The node is up."""
+        """Report that startup is complete."""
         self._say(f"READY=1\nSTATUS={status}")
 
     def stopping(self) -> None:

@@ -1,8 +1,8 @@
-"""The `pacemakerd` service: tells clients the state of the node, and stops it for them.
+"""The `pacemakerd` IPC service: reports the node's state and accepts shutdown requests.
 
-It is a process of its own beside the supervisor, which tells it the state over a socket pair
-(docs/reference/ipc.md 3.1, docs/reference/daemons.md 3.11). It also keeps the watchdog, or sees to it that sbd does not
-take an orderly stop for a failure (docs/reference/sbd.md 4.3).
+It is a separate process that gets the state from the supervisor over a socket pair (docs/reference/ipc.md 3.1,
+docs/reference/daemons.md 3.11). It also feeds the watchdog, or keeps sbd from mistaking a clean stop for a failure
+(docs/reference/sbd.md 4.3).
 """
 
 from __future__ import annotations
@@ -38,13 +38,13 @@ from hashell.stack.wire.pacemaker import envelope
 from hashell.stack.wire.pacemaker.server import Client, Request
 
 _READY_POLL_SECONDS = 0.1
-_SBD_SECONDS = 8.0  #: less than the supervisor leaves us for our end
+_SBD_SECONDS = 8.0  # less than this daemon's stop timeout
 _SBD_POLL_SECONDS = 0.1
 _LONG_AGO = 1  #: as the time of the last good check; sbd ignores 0
 
 
 class PacemakerdService(Daemon[None]):
-    """`tell(note)` carries a note to the supervisor: ready, quit or waiting."""
+    """The `pacemakerd` daemon. `tell(note)` sends the supervisor a ready, quit or waiting message."""
 
     def __init__(self, settings: NodeSettings, stop: asyncio.Event, control: socket.socket | None = None) -> None:
         super().__init__(settings, stop, "pacemakerd")
@@ -57,7 +57,7 @@ class PacemakerdService(Daemon[None]):
         self._vote: ShutdownVote | None = None
         self._quorum: QuorumLoss | None = None  #: followed from the first ping of sbd
         self._notice = SilenceNotice(settings)
-        self._told: set[str] = set()  #: clients of sbd that have read of the orderly stop
+        self._told: set[str] = set()  # sbd connections that were sent the shutdown_complete state
         self._sbd_knows = False
         self.serve("pacemakerd", gate=Gate("pacemakerd"))
 
@@ -80,7 +80,7 @@ class PacemakerdService(Daemon[None]):
                 self.log.error("the supervisor does not listen: %s", error)
 
     def heard(self) -> None:
-        """Take what the supervisor says."""
+        """Process a state update from the supervisor."""
         assert self._control is not None
         try:
             data = self._control.recv(65536)
@@ -94,7 +94,7 @@ class PacemakerdService(Daemon[None]):
         if self.state == "running":
             self._notice.say(note["silent"])
             if note["answered"]:
-                self.checked = int(time.time())  # sbd resets a machine where this gets old
+                self.checked = int(time.time())  # sbd resets the host if this becomes stale
         if self.state == STOPPING != before and guard.look(self.settings).resets_in:
             self._vote = self.own(ShutdownVote(self.settings))
             self.tasks.start(self._vote.announce())
@@ -102,7 +102,7 @@ class PacemakerdService(Daemon[None]):
             guard.say(self.settings, guard.look(self.settings).resets_in)
             self._watchdog.stand_down()
             if MEMBERSHIP in self.pids:
-                sbd.end_without_disk()  # it would reset the machine when the ring goes
+                sbd.end_without_disk()  # it would reset the host when membership stops
 
     # -- requests -----------------------------------------------------------------------------------------
 
@@ -161,11 +161,11 @@ class PacemakerdService(Daemon[None]):
         response.set("result", "ok")
         return response
 
-    # -- the end ------------------------------------------------------------------------------------------
+    # -- shutdown -----------------------------------------------------------------------------------------
 
     def shutdown(self) -> None:
         if self._control is not None:
-            self.heard()  # what was said before the signal
+            self.heard()  # an update sent before the signal
         if self.state == COMPLETE and not self.settings.embedded:
             self.tasks.start(self._leave())
         else:
@@ -184,8 +184,7 @@ class PacemakerdService(Daemon[None]):
     # -- the ring -----------------------------------------------------------------------------------------
 
     async def await_ring(self) -> None:
-        """Report readiness once membership answers, and let the cluster's own user talk to it, each time anew: a ring
-        that was started again has forgotten that."""
+        """Report readiness once membership responds, and grant the cluster group access again after each restart."""
         lost = asyncio.Event()
         while True:
             lost.clear()
@@ -219,5 +218,5 @@ def _shutdown_reply(message: etree._Element, status: ExitCode) -> etree._Element
 
 
 async def main(settings: NodeSettings, stop: asyncio.Event, control: socket.socket | None = None) -> int:
-    """Serve until told to stop; the exit code."""
+    """Serve until stopped and return the exit code."""
     return await PacemakerdService(settings, stop, control).run()

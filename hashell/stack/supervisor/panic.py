@@ -1,4 +1,4 @@
-"""Taking a node down at once, as fencing would (docs/reference/daemons.md 7): the machine, or just its processes."""
+"""Node panic: reset the host, or kill the node's processes, as fencing would (docs/reference/daemons.md 7)."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from hashell.settings import NodeSettings
 from hashell.stack.supervisor.marked import NODE_VARIABLE, kill_marked
 from hashell.stack.watchdog import sbd
 
-#: Inode of the first process id namespace of a Linux machine; inside any other one the machine is not ours.
+# The initial PID namespace. In any other, this is a container and must not reset the host.
 _FIRST_PID_NAMESPACE = "pid:[4026531836]"
 _ACTIONS = {"reboot": "b", "crash": "c", "off": "o"}
 
@@ -20,7 +20,7 @@ log = logging.getLogger(__name__)
 
 
 def panic(settings: NodeSettings, reason: str) -> None:
-    """Stop everything of this node without asking it. Returns only if something survived."""
+    """Bring this node down immediately. Returns only if this process survives."""
     log.critical("panic: %s", reason)
     logging.shutdown()
     if not settings.embedded:
@@ -39,7 +39,7 @@ def panic(settings: NodeSettings, reason: str) -> None:
 
 
 def owns_machine() -> bool:
-    """We run on the machine itself and not in a container."""
+    """Return whether this process runs directly on the host, not in a container."""
     try:
         return os.readlink("/proc/self/ns/pid") == _FIRST_PID_NAMESPACE
     except OSError:

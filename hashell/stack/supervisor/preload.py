@@ -1,7 +1,7 @@
-"""What the supervisor imports before it forks: everything that its daemons run.
+"""Preloading of the daemons' modules before the supervisor forks.
 
-A fork shares the pages of its parent until it writes to them. Importing writes to many: a module that is imported after
-the fork costs several times its size, in each daemon that does it, and the time to start.
+Forked processes share pages until they write to them. An import after the fork dirties several times the module's size
+in each daemon, and slows its start.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""What must be so before a node starts: users, a configuration, free IPC names."""
+"""Checks before a node starts: users, configuration, sbd and unused IPC names."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ from hashell.stack.wire.ipc import services
 from hashell.stack.wire.ipc.frame import Credentials
 from hashell.stack.wire.ipc.places import IpcNameInUse
 
-_FIRST = ("pacemakerd", "cmap")  #: served by children of the supervisor; a ring alone has the second only
+_FIRST = ("pacemakerd", "cmap")  # served by the supervisor's children; a membership-only node has just cmap
 
-#: There where the node is fenced through a disk: systemd starts it only together with sbd.
+# Exists with disk-based SBD, and makes the node require sbd.
 WITH_SBD = Path("/etc/systemd/system/hashelld.service.d/sbd.conf")
-#: There after `systemctl enable sbd`: systemd starts both at once, for sbd without a disk waits for our ring.
+# Created by `systemctl enable sbd`. Both then start in parallel, because diskless sbd waits for membership.
 _BESIDE_SBD = Path("/etc/systemd/system/hashelld.service.requires/sbd.service")
 _SBD_SECONDS, _SBD_POLL_SECONDS = 30.0, 0.1
 
@@ -64,7 +64,7 @@ class NoSbd(Diagnostic):
 
 
 def check_sbd(settings: NodeSettings, needed: Path = WITH_SBD, pid_file: Path = sbd.PID_FILE) -> None:
-    """Raises HashellError where the node is fenced through a disk and nothing would hear of it.
+    """Raise HashellError if disk-based SBD is configured but sbd is not running.
 
     See docs/reference/sbd.md 3.1.
     """
@@ -78,10 +78,10 @@ def await_sbd(
     seconds: float = _SBD_SECONDS,
     start: Sequence[str] = ("systemctl", "start", "--no-block", "sbd.service"),
 ) -> None:
-    """Have sbd watch this machine before the node starts, if it is to. Raises HashellError when it does not come."""
+    """Start sbd and wait for it, if it is enabled. Raises HashellError on timeout."""
     if settings.embedded or not beside.is_symlink() or sbd.process():
         return
-    subprocess.run(start, check=False)  # at a restart systemd does not: it was running
+    subprocess.run(start, check=False)  # on a restart, systemd does not start it, because it was running
     deadline = time.monotonic() + seconds
     while not sbd.process():
         if time.monotonic() > deadline:
@@ -90,7 +90,7 @@ def await_sbd(
 
 
 def check_users(settings: NodeSettings) -> None:
-    """Raises HashellError when the node would need root or users that are not there."""
+    """Raise HashellError if a production node lacks root privileges or the cluster user or group."""
     if not settings.user:
         return
     if os.getuid() != 0:
@@ -103,14 +103,14 @@ def check_users(settings: NodeSettings) -> None:
 
 
 def check_not_running(settings: NodeSettings) -> None:
-    """Raises HashellError when a supervisor holds the node's lock; one whose lock was removed holds the names."""
+    """Raise HashellError if a supervisor holds the node lock. `check_names` detects one whose lock was removed."""
     pid = lock_holder(settings)
     if pid:
         raise HashellError(AlreadyRunning(pid=pid))
 
 
 def check_configuration(settings: NodeSettings) -> None:
-    """Raises HashellError when there is no corosync.conf to read; its contents are membership's business."""
+    """Raise HashellError if corosync.conf is unreadable. The membership daemon validates its contents."""
     try:
         settings.corosync_conf.read_bytes()
     except OSError as error:
@@ -120,7 +120,7 @@ def check_configuration(settings: NodeSettings) -> None:
 
 
 def name_taken(settings: NodeSettings, service: str, who: Credentials | None) -> Diagnostic:
-    """What to say of a service whose name somebody has: another stack, or a stranger."""
+    """Return the diagnostic for an IPC name held by another cluster stack or an untrusted user."""
     name = settings.ipc_name(service)
     if who is not None and who.uid not in services.trusted_servers(settings, service):
         return services.served_by_stranger(name, who)
@@ -128,7 +128,7 @@ def name_taken(settings: NodeSettings, service: str, who: Credentials | None) ->
 
 
 def check_names(settings: NodeSettings, *, with_membership: bool, with_manager: bool = True) -> None:
-    """Raises HashellError when somebody has one of our IPC names on this machine: another stack, or a stranger."""
+    """Raise HashellError if another process holds one of the node's IPC names."""
     for service in services.SERVICES:
         if with_membership if service in services.RING else with_manager:
             who = services.holder_of(settings.ipc_name(service))
@@ -137,17 +137,16 @@ def check_names(settings: NodeSettings, *, with_membership: bool, with_manager: 
 
 
 def foreign_server(settings: NodeSettings, service: str) -> int:
-    """Process id of another's daemon that serves our IPC name of a service; 0 when it is ours, or none."""
+    """Return the PID of a non-hashell daemon that serves `service`, or 0."""
     who = services.holder_of(settings.ipc_name(service))
     name = process_facts(who.pid)[0] if who is not None else ""
     return who.pid if who is not None and name and not name.startswith(SUPERVISOR) else 0
 
 
 def foreign_ring(settings: NodeSettings) -> int:
-    """Process id of a Corosync that runs on this machine and serves our IPC name of cmap; 0 when there is none.
+    """Return the PID of the Corosync that serves cmap on this host, or 0.
 
-    Raises HashellError when a service of the ring is in the hands of a user who may not serve it: whoever is our ring
-    gives orders to our daemons.
+    Raises HashellError if an untrusted user holds a membership service, which would give them control of the daemons.
     """
     found = 0
     for service in services.RING:
@@ -162,15 +161,15 @@ def foreign_ring(settings: NodeSettings) -> int:
 
 
 def running_pid(settings: NodeSettings) -> int:
-    """Process id of the node's supervisor, 0 when the node does not run.
+    """Return the PID of the node's supervisor, or 0 if the node is not running.
 
-    The lock's file may be removed under a node that runs; then the processes that serve the node tell whose they are.
+    If the lock file was removed, the supervisor is found through the IPC sockets.
     """
     return lock_holder(settings) or next(filter(None, (_supervisor_behind(settings, name) for name in _FIRST)), 0)
 
 
 def _supervisor_behind(settings: NodeSettings, service: str) -> int:
-    """The supervisor that has the name of an IPC service, or whose child serves it; 0 when it is somebody else's."""
+    """Return the PID of the supervisor that holds an IPC service, itself or through a child, or 0."""
     who = services.holder_of(settings.ipc_name(service))
     if who is None or who.uid not in services.trusted_servers(settings, service):
         return 0

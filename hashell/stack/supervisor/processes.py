@@ -1,7 +1,7 @@
-"""The supervisor's process: forks the daemons, reaps them, carries signals and timers to the core and back.
+"""The supervisor process: forks and reaps the daemons, and connects signals and timers to the core.
 
-It runs no asyncio loop, because a forked daemon must start with a clean one. Its end would be the end of all daemons
-of the node: a system call that fails is made again later, and an error of its own is mended and not died of.
+It runs no asyncio loop, because forked daemons need a fresh one. Its exit would kill all daemons, so it retries failed
+system calls and recovers from its own internal errors.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ from hashell.stack.wire.ipc.services import peer_of, trusted_servers
 _PR_SET_PDEATHSIG = 1
 _PR_SET_NAME = 15
 _WORDS_LIMIT = 4000
-_BLAMED = "\0"  #: before each name of the input that a daemon ended of, which is no last word
+_BLAMED = "\0"  # precedes each blocklist key on a daemon's error pipe
 _PROBE = "probe the ring"
 _PROBE_SECONDS = 0.1
 _PULSE = "sign of life"
@@ -64,7 +64,7 @@ log = logging.getLogger("hashelld")
 class NodeProcess:
     """Runs one node until it is stopped.
 
-    `on_ready()` is called once when the ring answers; `lock` is the node's lock, kept from the daemons.
+    `on_ready()` is called once, when membership responds. `lock` is the node lock, which the daemons do not inherit.
     """
 
     def __init__(
@@ -93,10 +93,10 @@ class NodeProcess:
         self._selector = selectors.DefaultSelector()
         self._questions = Questions(settings, specs, self._selector, lambda: self._tell(answered=True))
         self._wake_read, self._wake_write = socket.socketpair()
-        self.last_words = ""  #: why a daemon gave the node up, for the one who started us
+        self.last_words = ""  # the last fatal error of a daemon, for the caller
 
     def run(self) -> int:
-        """Start the node and serve it to its end; its exit code. Raises HashellError when an IPC name is taken."""
+        """Run the node until it stops and return its exit code. Raises HashellError if an IPC name is in use."""
         self._names.take()
         for sock in (self._wake_read, self._wake_write):
             sock.setblocking(False)
@@ -174,7 +174,7 @@ class NodeProcess:
             self._apply(self._core.unresponsive(name))
 
     def _probe_ring(self, now: float) -> None:
-        """Stands in for the pacemakerd service, which is not ours when we run the ring alone."""
+        """Poll membership for readiness, on a membership-only node that has no pacemakerd service to do so."""
         try:
             with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK) as probe:
                 probe.connect(abstract_address(self._settings.ipc_name("cmap")))
@@ -227,7 +227,7 @@ class NodeProcess:
                 self._names.turn_away(name, self._selector)
 
     def _take_words(self, name: str) -> tuple[str, list[str]]:
-        """Why a daemon gave up, and the names of the input that it ended of."""
+        """Read an exited daemon's fatal error message and the blocklist keys of the input that crashed it."""
         fd = self._words.pop(name)
         try:
             words, *blamed = os.read(fd, _WORDS_LIMIT).decode(errors="replace").split(_BLAMED)
@@ -239,7 +239,7 @@ class NodeProcess:
         return words, blamed
 
     def _heard(self) -> None:
-        """A note from the pacemakerd service."""
+        """Process a message from the pacemakerd service."""
         assert self._control is not None
         try:
             data = self._control.recv(65536)
@@ -293,7 +293,7 @@ class NodeProcess:
             os.kill(pid, number)
 
     def _tell(self, *, answered: bool = False) -> None:
-        """Tell the pacemakerd service how the node is; `answered`: one of the daemons has, this moment."""
+        """Send the node's state to the pacemakerd service. `answered`: a daemon has just passed a liveness check."""
         if self._control is not None:
             note = {
                 "state": self._state,
@@ -314,7 +314,7 @@ class NodeProcess:
 
     def _spawn(self, name: str) -> None:
         self._names.hand_over(name, self._selector)
-        with contextlib.ExitStack() as opened:  # closed when something on the way cannot be had
+        with contextlib.ExitStack() as opened:  # closes the channels if a later step fails
             try:
                 words, control = self._channels(name, opened)
                 pid = self._fork(self._specs[name], words, control)
@@ -334,7 +334,7 @@ class NodeProcess:
     def _channels(
         self, name: str, opened: contextlib.ExitStack
     ) -> tuple[tuple[int, int], tuple[socket.socket, socket.socket] | None]:
-        """The pipe for a daemon's last words and, for the pacemakerd service, a socket pair. Raises OSError."""
+        """Create a daemon's error pipe and, for the pacemakerd service, a control socket pair. Raises OSError."""
         words = os.pipe()
         for fd in words:
             opened.callback(os.close, fd)
@@ -353,9 +353,9 @@ class NodeProcess:
     def _fork(
         self, spec: core.DaemonSpec, words: tuple[int, int], control: tuple[socket.socket, socket.socket] | None
     ) -> int:
-        """The process id of the new daemon. Raises OSError."""
+        """Fork a daemon and return its PID. Raises OSError."""
         parent = os.getpid()
-        # A signal that met our own handler in the child would be lost there and be ours by mistake.
+        # With the inherited handler, a signal for the child would be delivered to the supervisor instead.
         signal.pthread_sigmask(signal.SIG_BLOCK, _SIGNALS)
         try:
             pid = os.fork()
@@ -410,7 +410,7 @@ class NodeProcess:
             log.exception("%s cannot be imported", spec.module)
             os.write(words, f"{spec.module} cannot be imported: {error}".encode()[:_WORDS_LIMIT])
             return int(ExitCode.NOT_INSTALLED)
-        if spec.name != core.EXECUTOR:  # what it starts are the administrator's services: they get the limit as it is
+        if spec.name != core.EXECUTOR:  # resources must inherit the unchanged limit
             allow_many_files()
         main: Main = functools.partial(module.main, control=control) if control is not None else module.main
         refused, listeners = self._suspects[spec.name].refused(time.monotonic()), self._names.keep_only(spec.name)
@@ -422,7 +422,7 @@ class NodeProcess:
 
 
 async def _guarded(main: Main, words: int, settings: NodeSettings, stop: object) -> int:
-    """Run a daemon; an error that it reports to the user goes to the supervisor in words, without a traceback."""
+    """Run a daemon, and send a HashellError to the supervisor as a message without a traceback."""
     try:
         return await main(settings, stop)
     except HashellError as error:
@@ -437,12 +437,12 @@ def _blame(words: int, name: str) -> None:
 
 
 def call_process(name: str) -> None:
-    """The name under which `ps` and `pgrep` have this process."""
+    """Set the process name shown by `ps` and `pgrep`."""
     ctypes.CDLL(None).prctl(_PR_SET_NAME, name.encode()[:15], 0, 0, 0)
 
 
 def become(settings: NodeSettings, spec: core.DaemonSpec, parent: int) -> None:
-    """Turn the forked process into the daemon: priority, user, name, and death together with the supervisor."""
+    """Set a forked daemon's priority, user and name, and make it die with the supervisor."""
     if spec.priority:
         try:
             os.setpriority(os.PRIO_PROCESS, 0, spec.priority)

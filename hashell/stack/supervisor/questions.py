@@ -1,6 +1,7 @@
-"""Asks the daemons of a node whether they are there.
+"""Liveness checks of a node's daemons.
 
-A client connects and says that he will say nothing. Whoever hangs up on him is alive, and has spent next to nothing.
+The supervisor connects and immediately shuts down its sending side. A live daemon closes the connection, at almost no
+cost.
 """
 
 from __future__ import annotations
@@ -19,12 +20,12 @@ from hashell.stack.supervisor.core import DaemonSpec
 from hashell.stack.supervisor.silence import PATIENCE, Life, Silence
 from hashell.stack.wire.ipc.frame import abstract_address
 
-#: Seconds of silence after which it is told: before the daemon is ended, so that people know why.
+# Seconds until a daemon is reported as unresponsive. This precedes the kill, so that users can see its cause.
 _TOLD = PATIENCE / 2
 
 
 class _Asked:
-    """One daemon. `question` is open until it is answered."""
+    """The liveness state of one daemon. `question` is the socket of the pending check."""
 
     def __init__(self, service: str) -> None:
         self.service = service
@@ -32,13 +33,13 @@ class _Asked:
         self.silence = Silence()
         self.question: socket.socket | None = None
         self.waiting = False
-        self.since = 0  #: epoch seconds of the first question without an answer
+        self.since = 0  # epoch seconds of the first unanswered check
 
 
 class Questions:
-    """`silent`: the daemons that are expected to answer and do not, and since when in epoch seconds.
+    """Checks the daemons' liveness. `silent` maps each unresponsive daemon to the epoch time when it became so.
 
-    `on_answer()` is called when the first one has answered in a period.
+    `on_answer()` is called on the first response in each period.
     """
 
     def __init__(
@@ -56,9 +57,9 @@ class Questions:
         self.silent: dict[str, int] = {}
 
     def ask(self, pids: Mapping[str, int], late: float) -> list[str]:
-        """Once each period: see who has answered, and ask again; the daemons that hang.
+        """Evaluate the last period's checks, start new ones, and return the hung daemons.
 
-        pids: the processes there are, by daemon. late: how many seconds after its time this is called.
+        pids: the PID of each running daemon. late: seconds by which this call is overdue.
         """
         self._first = True
         hanging = []
@@ -112,14 +113,14 @@ class Questions:
             question.close()
 
     def forget(self) -> None:
-        """In a forked process, whose parent goes on asking."""
+        """Close the inherited sockets in a forked child."""
         for asked in self._asked.values():
             if asked.question is not None:
                 asked.question.close()
 
 
 def _life(pid: int) -> Life:
-    """What the kernel tells of a process."""
+    """Read a process's state and scheduler times from /proc."""
     state, busy = "", None
     with contextlib.suppress(OSError, ValueError, IndexError):
         state = Path(f"/proc/{pid}/stat").read_text(errors="replace").rpartition(")")[2].split()[0]

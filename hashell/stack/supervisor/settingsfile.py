@@ -1,4 +1,4 @@
-"""The settings file of an embedded node, as its daemons are given it."""
+"""Loading of an embedded node's settings file."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class BadSettings(Diagnostic):
 
 
 def read_settings(path: Path) -> NodeSettings:
-    """The settings in that file. Raises HashellError."""
+    """Read node settings from a JSON file. Raises HashellError."""
     try:
         return NodeSettings.from_json(path.read_text())
     except (OSError, ValueError, TypeError) as error:

@@ -1,35 +1,30 @@
-"""When a daemon that does not answer hangs (pure).
+"""Rules for deciding that an unresponsive daemon is hung and must be killed. No I/O.
 
-It is asked all the time, and ended when it hangs. That must not meet one that is only slow: a restart gains nothing
-where the machine is busy, or stood still as a whole. So only the time counts in which the daemon could have answered
-and did nothing instead. It does not count when
+A restart does not help a daemon that is merely slow on a busy or paused host. So only time in which it was idle and
+could have responded counts. That excludes the supervisor's own delays, time spent running or waiting for a CPU or disk,
+and time before the first response, when it waits for other daemons.
 
-- the supervisor itself was late, by as much as that was;
-- the daemon worked, or waited for a processor or for a disk;
-- the process has never answered: it waits for other daemons.
+A daemon stopped by a signal or debugger counts even before its first response. One that computes or waits for a disk
+indefinitely is killed after `LONGEST`, which also applies if the kernel provides no statistics.
 
-A daemon that was stopped by a signal or a debugger is the plainest case: that one counts even before its first answer.
-Whoever works without an end, or waits for a disk that does not come back, is given up after `LONGEST`. Where the kernel
-does not tell what a process does, all wait for so long.
-
-Daemons that hang together are ended together, though one may have answered a question more than another. A new
-controller that waited for a CIB manager whose turn comes a period later would be back too late: its node is fenced.
+Daemons that hang together are killed together, even if one answered one more check. A new controller that had to wait
+another period for the CIB manager would return too late, and its node would be fenced.
 """
 
 from __future__ import annotations
 
 from typing import NamedTuple
 
-PERIOD = 2.0  #: seconds between two questions
-#: The usual interval of a monitor. A question to a name server may block a daemon for half as long.
+PERIOD = 2.0  # seconds between checks
+# The usual monitor interval. A DNS lookup can block a daemon for half as long.
 PATIENCE = 10.0
 LONGEST = 120.0
-#: Whoever has answered for so long since its start has got over what made an earlier process hang.
+# A daemon that still responds this long after its start has recovered, and its timeout is reset.
 _CALM = 600.0
 
 
 class Life(NamedTuple):
-    """What the kernel tells of a process."""
+    """A process's state and CPU demand, from /proc."""
 
     state: str = ""  #: its letter in /proc, "" when that is unknown
     busy: float | None = None  #: seconds that its threads have worked or waited for a processor, None = unknown
@@ -40,7 +35,7 @@ class Life(NamedTuple):
 
 
 class Silence:
-    """How long one daemon has not answered. A process that hangs again soon is borne for twice as long."""
+    """Tracks how long one daemon has been unresponsive. The timeout doubles if it hangs again soon."""
 
     def __init__(self) -> None:
         self._patience = PATIENCE
@@ -51,7 +46,7 @@ class Silence:
         self._whole = 0.0
 
     def begins(self, now: float) -> None:
-        """There is a new process."""
+        """Start tracking a new process."""
         self._began, self._answered = now, False
         self._over()
 
@@ -60,14 +55,14 @@ class Silence:
         self._before = Life()
 
     def heard(self, now: float) -> None:
-        """It has answered."""
+        """Record a response."""
         self._answered = True
         self._over()
         if now - self._began > _CALM:
             self._patience = PATIENCE
 
     def lasts(self, late: float, life: Life) -> bool:
-        """It has not answered for another period, of which the supervisor slept `late` seconds; whether it hangs."""
+        """Record another unanswered period, less the supervisor's `late` seconds, and return whether it is hung."""
         before, self._before = self._before, life
         if not self._answered and not life.stopped:
             return False
@@ -80,7 +75,7 @@ class Silence:
         return True
 
     def hangs_too(self) -> bool:
-        """Another daemon was found to hang; whether this one is at most a question behind."""
+        """Return whether to kill this daemon along with a hung one, because it is within one period of its timeout."""
         if self.idle + PERIOD < self._patience:
             return False
         self._give_up()
@@ -92,7 +87,7 @@ class Silence:
 
 
 def _worked(before: Life, life: Life) -> float:
-    """Seconds of the last period in which a process could not answer; the whole when that is unknown."""
+    """Return the seconds for which a process was busy in the last period; the whole period if unknown."""
     if before.busy is None or life.busy is None or life.busy < before.busy or life.state == "D":
         return PERIOD
     return life.busy - before.busy

@@ -1,1 +1,1 @@
-"""Nodes that fence themselves: a watchdog resets the machine when its stack hangs or is without a majority."""
+"""Watchdog self-fencing: the host is reset when its cluster stack hangs or loses quorum."""

@@ -1,19 +1,19 @@
-"""When the watchdog is fed: the rules, without clock and device.
+"""Rules for when to feed the watchdog. No I/O.
 
-The others take a lost node for reset after twice the watchdog's timeout. So it is fed only after a look that found this
-node in order: it has the majority, and its controller is among the others. The first such look arms it. What is fed no
-more resets the machine, unless all is well again before.
+Peers consider a lost node reset after twice the watchdog timeout. So the watchdog is fed only after a health check
+finds the node quorate, with its controller in the controllers' group. The first such check arms it. Once feeding stops,
+the host is reset unless it recovers in time.
 """
 
 from __future__ import annotations
 
 from hashell.model.timing import WATCHDOG_CHECK_SHARE
 
-LOOKS = 5  #: in the time after which the watchdog resets the machine
+LOOKS = 5  # health checks per watchdog timeout
 
 
 class Keeper:
-    """`seconds` is the watchdog's timeout; times are seconds of a clock that nobody sets."""
+    """Decides when to feed the watchdog. `seconds` is its timeout; times are monotonic seconds."""
 
     def __init__(self, seconds: float) -> None:
         self.seconds = seconds
@@ -21,10 +21,10 @@ class Keeper:
         self._last = 0.0
 
     def looked(self, *, well: bool, asked: float, now: float) -> bool:
-        """Whether to feed it after a look that began at `asked`.
+        """Return whether to feed the watchdog after a health check that began at `asked`.
 
-        After a pause of this process the first answer counts for nothing: whoever gave it may have paused as well, and
-        not know yet that the ring went on without us.
+        The first result after a pause of this process is ignored: the membership daemon may have paused too, and not
+        yet know that the node was excluded.
         """
         paused = self.armed and asked - self._last > WATCHDOG_CHECK_SHARE * self.seconds
         self._last = now

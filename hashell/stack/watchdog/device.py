@@ -63,25 +63,25 @@ def read_attribute(path: Path, name: str) -> int | None:
 
 
 class Watchdog:
-    """Open from the first `feed` on; then it resets the machine unless it is fed again within `resets_in` seconds."""
+    """A watchdog device. After the first `feed`, it resets the host unless fed every `resets_in` seconds."""
 
     def __init__(self, path: Path, seconds: int) -> None:
         self.path = path
         self.seconds = seconds
-        self.resets_in = seconds  #: less where it cannot wait for so long
+        self.resets_in = seconds  # lower if the device cannot wait that long
         self._fd = -1
         self._is_armed = False  #: by this object; that outlasts a failed write, which closes the device
         self._has_feeder = False
         self._defect = ""  #: why a watchdog that cannot be stopped is not opened again
 
     def feed(self) -> None:
-        """Raises OSError, also for one that would wait longer than it shall."""
+        """Feed the watchdog, opening it if needed. Raises OSError, also if its timeout cannot be set low enough."""
         if self._fd < 0:
             self._open()
         try:
             os.write(self._fd, b"\0")
         except OSError:
-            os.close(self._fd)  # it stays armed, if it still is one, and is opened anew
+            os.close(self._fd)  # it stays armed; the next feed reopens it
             self._fd = -1
             raise
 
@@ -150,7 +150,7 @@ class Watchdog:
             raise OSError(0, self._defect)
         self._acquire()
         if stat.S_ISFIFO(os.fstat(self._fd).st_mode):
-            return  # a test's, which has a timeout of its own
+            return  # an emulated watchdog in tests, with its own timeout
         try:
             with contextlib.suppress(OSError):
                 self._call(_SET_TIMEOUT, self.seconds)

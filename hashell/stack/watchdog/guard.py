@@ -1,4 +1,4 @@
-"""What resets this machine when its stack hangs: sbd, or a watchdog that hashelld keeps itself."""
+"""Detection of this host's self-fencing mechanism: sbd, or a watchdog that hashelld feeds itself."""
 
 from __future__ import annotations
 
@@ -13,14 +13,17 @@ from hashell.stack.corosyncconf.text import CorosyncText
 from hashell.stack.localfiles import read_text
 from hashell.stack.watchdog import sbd
 
-#: The watchdog that hashelld may keep, or `no`; from the environment, for which /etc/default/pacemaker is read.
+# Environment variable (from /etc/default/pacemaker) with the watchdog that hashelld may use, or `no`.
 _DEVICE_VARIABLE, _USUAL_DEVICE = "HASHELL_WATCHDOG", "/dev/watchdog"
 
 
 @dataclass(frozen=True)
 class Guard:
-    """`there`: sbd works, or hashelld keeps a watchdog. `resets_in`: the milliseconds after which the machine is reset
-    that hangs or has lost the majority, 0 for never: with a disk sbd leaves it alone as long as it can read that."""
+    """This host's self-fencing status.
+
+    `there`: sbd is working, or hashelld feeds a watchdog. `resets_in`: milliseconds until a hung or inquorate host is
+    reset. It is 0 for never, as with an sbd that can still read its disk.
+    """
 
     there: bool = False
     resets_in: int = 0
@@ -28,12 +31,12 @@ class Guard:
 
 
 def own_file(settings: NodeSettings) -> Path:
-    """Where hashelld says that it keeps the watchdog: the process id, and the milliseconds until a reset."""
+    """Return the file in which hashelld records its PID and watchdog timeout in milliseconds."""
     return settings.run_dir / "watchdog"
 
 
 def look(settings: NodeSettings) -> Guard:
-    """What guards this machine now."""
+    """Return this host's current self-fencing status."""
     if settings.embedded:
         return Guard()
     if sbd.process():
@@ -48,20 +51,20 @@ def look(settings: NodeSettings) -> Guard:
 
 
 def say(settings: NodeSettings, resets_in: int) -> None:
-    """Have `look` find, as long as this process lives, that the machine is reset after so many milliseconds."""
-    with contextlib.suppress(OSError):  # then the others do not count on it
+    """Record the reset timeout in milliseconds, which `look` reports for as long as this process lives."""
+    with contextlib.suppress(OSError):  # peers then do not rely on the watchdog
         write_atomically(own_file(settings), f"{os.getpid()} {resets_in}\n", mode=0o644)
 
 
 def own_device() -> Path | None:
-    """The watchdog that hashelld may keep here: none where sbd is installed, which keeps it itself."""
+    """Return the watchdog device that hashelld may use, or None if it is missing or sbd is installed."""
     name = os.environ.get(_DEVICE_VARIABLE) or _USUAL_DEVICE
     path = Path(name)
     return path if path.is_absolute() and path.exists() and not sbd.PROGRAM.exists() else None
 
 
 def obstacle(settings: NodeSettings) -> str:
-    """Why this node must not have the cluster rely on watchdogs, '' if it may."""
+    """Return why watchdog fencing is unsafe on this node, or ''."""
     found = look(settings)
     if found.problem:
         return f"stonith-watchdog-timeout cannot rely on this node's sbd: {found.problem}"
@@ -74,7 +77,7 @@ def obstacle(settings: NodeSettings) -> str:
 
 
 def _is_pair(settings: NodeSettings) -> bool:
-    """Has each of two nodes the majority without the other?"""
+    """Return whether two_node is set without a quorum device, so that each node has quorum alone."""
     try:
         conf = CorosyncText(read_text(settings.corosync_conf))
     except OSError:

@@ -1,4 +1,4 @@
-"""Keeping the machine's watchdog where the cluster counts on it and no sbd is installed."""
+"""Feeding the host's watchdog when the cluster uses watchdog fencing and sbd is not installed."""
 
 from __future__ import annotations
 
@@ -28,20 +28,23 @@ log = logging.getLogger("watchdog")
 
 _CLIENT = "watchdog"
 _OPTION = "/cib/configuration/crm_config"
-_OPTION_SECONDS = 4.0  #: less than the fencer bears it that there is no watchdog
+_OPTION_SECONDS = 4.0  # shorter than the fencer tolerates a missing watchdog
 _ANSWER_SECONDS = 10.0
 _IDLE_SECONDS = 1.0
 _LEAST_SECONDS = 1
-_GROUP = group_name("crmd")  #: of the controllers: whoever leaves it is fenced
+_GROUP = group_name("crmd")  # the controllers' group; a node that leaves it is fenced
 _FAILURES = (IpcError, CibError, CorosyncError, CodecError, TimeoutError, OSError, ValueError)
 
 
 def _ignore(*_: object) -> None:
-    """We are in no group ourselves."""
+    """Ignore CPG callbacks; this client joins no group."""
 
 
 class WatchdogKeeping:
-    """`follow` and `feed` go on until the process ends. Without `stand_down` the watchdog stays armed behind it."""
+    """Feeds the watchdog while the node is healthy.
+
+    `follow` and `feed` run until the process exits. Unless `stand_down` was called, the watchdog then stays armed.
+    """
 
     def __init__(self, settings: NodeSettings) -> None:
         self._settings = settings
@@ -52,14 +55,14 @@ class WatchdogKeeping:
         self._votes: VotequorumClient | None = None
         self._node = 0
         self._over = False
-        self._refusal = ""  #: why there is no watchdog, as it was told last
+        self._refusal = ""  # the last logged reason for having no watchdog
 
     async def follow(self) -> None:
-        """Know what the cluster wants. A CIB manager that is slow must not keep `feed` from its work."""
+        """Poll stonith-watchdog-timeout, in a separate task so that a slow CIB manager cannot delay `feed`."""
         own_file(self._settings).unlink(missing_ok=True)
         while not self._over:
             known = await self._follow_option()
-            # Whoever kept it before may have died, and it is armed: it waits for us.
+            # Retry quickly, because a previous process may have died and left the watchdog armed.
             await asyncio.sleep(_OPTION_SECONDS if known else _IDLE_SECONDS)
 
     async def feed(self) -> None:
@@ -69,8 +72,10 @@ class WatchdogKeeping:
             await asyncio.sleep(self._keeper.seconds / LOOKS or _IDLE_SECONDS)
 
     def stand_down(self) -> None:
-        """Nothing runs here any more that could run twice. So what the others know of this node stays true, and is left
-        as it is: they would remember a node without a watchdog."""
+        """Disarm the watchdog after a clean stop, when no resources remain.
+
+        The published timeout stays, or peers would remember this node as having no watchdog.
+        """
         self._over = True
         watchdog, self._watchdog = self._watchdog, None
         if watchdog is not None:
@@ -83,10 +88,10 @@ class WatchdogKeeping:
             watchdog.disarm()
             own_file(self._settings).unlink(missing_ok=True)
 
-    # -- what the cluster wants ------------------------------------------------------------------------------
+    # -- the cluster property --------------------------------------------------------------------------------
 
     async def _follow_option(self) -> bool:
-        """Half of the time that the others wait is the watchdog's. False when it cannot be known now."""
+        """Set the desired timeout to half of stonith-watchdog-timeout. Return False if that cannot be read."""
         device = own_device()
         if device is None and self._watchdog is None:
             return True
@@ -169,7 +174,7 @@ class WatchdogKeeping:
             log.error("%s", reason)
 
     async def _is_well(self) -> bool:
-        """The ring says now that this node has the majority, and that its controller is among the others."""
+        """Return whether this node is quorate and its controller is in the controllers' group."""
         if self._groups is None or self._votes is None:
             self._groups = CpgClient(self._settings, on_deliver=_ignore, on_confchg=_ignore)
             self._votes = VotequorumClient(self._settings)

@@ -1,4 +1,4 @@
-"""sbd on this machine: whether it runs, what it does to a node that hangs, and its orderly end."""
+"""The local sbd daemon: whether it runs, how it protects the node, and stopping it."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ class SbdState:
 
 
 def process(pid_file: Path | None = None, name: str = "sbd") -> int:
-    """The process whose id that file begins with, if it lives and is called so; 0 where sbd does not run."""
+    """Return the PID in `pid_file` (sbd's by default) if that process exists and is called `name`, otherwise 0."""
     try:
         pid = int((pid_file or PID_FILE).read_text().split()[0])
         return pid if (_PROC / f"{pid}/comm").read_text().startswith(name) else 0
@@ -148,7 +148,7 @@ def _find_open_watchdog(pid: int, options: SbdOptions) -> Path | None:
 
 
 def end_without_disk() -> None:
-    """End it in order, which disarms the watchdog, unless it has a disk to live on."""
+    """Stop a diskless sbd gracefully, which disarms the watchdog."""
     pid = process()
     if pid and not read_state().has_disk:
         with contextlib.suppress(ProcessLookupError):
@@ -156,7 +156,7 @@ def end_without_disk() -> None:
 
 
 def reset_machine() -> None:
-    """Have it reset this machine at once: it does when its keeper of the watchdog is gone."""
+    """Kill sbd's main process, which makes sbd reset this host immediately."""
     if pid := process():
         with contextlib.suppress(OSError):
             os.kill(pid, signal.SIGKILL)

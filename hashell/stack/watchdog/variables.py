@@ -9,7 +9,7 @@ _ASSIGNMENT = re.compile(r"""^[ \t]*(\w+)[ \t]*=[ \t]*((?:"[^"]*"|'[^']*')?(?:\\
 
 
 class Variables:
-    """The text of sbd's settings file; comments and what is not changed stay."""
+    """An editable sbd settings file that preserves comments and unchanged lines."""
 
     def __init__(self, text: str) -> None:
         self._lines = text.rstrip("\n").split("\n") if text.strip() else []
@@ -26,7 +26,7 @@ class Variables:
         return {name: _unquote(value) for name, value in _ASSIGNMENT.findall(str(self).replace("\r\n", "\n"))}
 
     def set(self, name: str, value: str) -> None:
-        """Change an assignment where it is, or where it stands as a comment; else add it."""
+        """Set a variable by replacing its assignment or a commented-out one, or else by appending it."""
         line = f"{name}={value}" if re.fullmatch(r"[\w./,:=-]*", value) else f'{name}="{value}"'
         places = [n for n, old in enumerate(self._lines) if re.match(rf"\s*{re.escape(name)}\s*=", old)][-1:]
         if not places:
@@ -52,5 +52,5 @@ def _unquote(value: str) -> str:
 
 
 def split_devices(words: list[str]) -> tuple[str, ...]:
-    """Devices as people write them: one a word, or several with ; or , or blanks between."""
+    """Split device arguments at semicolons, commas and whitespace."""
     return tuple(device for word in words for device in re.split(r"[;,\s]+", word) if device)

@@ -62,10 +62,10 @@ def check_stopped(old: CorosyncText | None) -> None:
     settings = NodeSettings()
     if runs(settings):
         raise failed(
-            f"a cluster runs on this machine{f', {old.cluster}' if old is not None else ''}",
-            "`cluster stop` first, then `cluster init -y`; another machine joins with `cluster join -c HOST`"
+            f"a cluster is already running on this host{f': {old.cluster}' if old is not None else ''}",
+            "`cluster stop` first, then `cluster init -y`; to add a host, run `cluster join -c HOST` on it"
             if running_pid(settings)
-            else "its services go on when hashell takes it over: `cluster migrate --to hashell`",
+            else "to switch it to hashell without stopping resources: `cluster migrate --to hashell`",
             reason="already-in-cluster",
         )
 
@@ -92,7 +92,7 @@ def others(tell: Tell, options: Options) -> list[Host]:
     found: dict[str, Host] = {}
     for host in map(other_host, options.hosts):
         if host.name == this_machine() or is_own(host.name):
-            note(tell, f"{host.name} is this machine, which is a node of its cluster without being named")
+            note(tell, f"{host.name} is the local host, which is always included")
             continue
         try:
             found.setdefault(socket.gethostbyname(host.name), host)
@@ -117,7 +117,7 @@ def _links(addresses: Sequence[str], named: Mapping[str, str], hosts: Sequence[H
             if not beside and number:
                 raise failed(
                     f"{name} has no address in the network of {own}",
-                    "leave that link out, or give it one",
+                    "omit that link, or add an address in that network",
                     reason="wrong-network",
                 )
             link[name] = beside or address
@@ -128,19 +128,19 @@ def _links(addresses: Sequence[str], named: Mapping[str, str], hosts: Sequence[H
 def _addresses_of(hosts: Sequence[Host], *, ipv6: bool) -> dict[str, str]:
     """Return the node name and address of each host. Raises HashellError if one cannot become a node."""
     nodes = {}
-    taken = {this_machine(): "this machine"}
+    taken = {this_machine(): "this host"}
     for host in hosts:
         result = host.run("hostname -s; command -v hashelld >/dev/null")
         if result.returncode:
             raise failed(
-                f"{host.name}: there is no hashelld in the path of ssh",
-                "install hashell there too, or have it installed: --install",
+                f"{host.name}: hashelld not found in the PATH of ssh sessions",
+                "install hashell there, or use --install",
                 reason="not-installed",
             )
         name = result.stdout.decode().strip() or host.name
         if name in taken:
             raise failed(
-                f"{host.name} has the host name {name}, as {taken[name]} has, and each node needs one of its own",
+                f"{host.name} has the same host name ({name}) as {taken[name]}; node names must be unique",
                 f"on {host.name}: hostnamectl set-hostname NAME",
                 reason="node-exists",
             )
@@ -150,12 +150,12 @@ def _addresses_of(hosts: Sequence[Host], *, ipv6: bool) -> dict[str, str]:
             nodes[name] = str(socket.getaddrinfo(host.name, None, family, socket.SOCK_DGRAM)[0][4][0])
         except OSError as error:
             raise failed(
-                f"{host.name} has no address: {error.strerror}", "write it into /etc/hosts", reason="no-address"
+                f"cannot resolve {host.name}: {error.strerror}", "add it to /etc/hosts", reason="no-address"
             ) from None
         if (other := conffile.cluster_of(host)) is not None:
             raise failed(
                 f"{host.name} is in cluster {other.cluster} already",
-                f"take it out there first: cluster remove {name}",
+                f"remove it from that cluster first: cluster remove {name}",
                 reason="already-in-cluster",
             )
     return nodes
@@ -221,13 +221,15 @@ def plan(running: Running, options: Options, text: CorosyncText, hosts: Sequence
 def _exchange(hosts: Sequence[Host]) -> Step:
     names = [this_machine(), *(host.name for host in hosts)]
     return Step(
-        f"let root of {', '.join(names)} into each other's machines by ssh",
+        f"exchange root's ssh keys between {', '.join(names)}",
         lambda tell: sshkeys.exchange(tell, names, hosts[0], hosts),
     )
 
 
 def _preparation(host: Host, options: Options) -> Step:
-    return Step(f"make the user and the systemd unit that {host.name} lacks", lambda tell: prepare(tell, host))
+    return Step(
+        f"create the cluster user and systemd unit on {host.name}, if missing", lambda tell: prepare(tell, host)
+    )
 
 
 def _write(here: Host, text: CorosyncText, _tell: Tell) -> None:
@@ -263,7 +265,7 @@ def _equip(host: Host, text: CorosyncText, options: Options, tell: Tell) -> None
     if result.returncode:
         raise failed(
             f"{host.name}: hashelld did not start: {last_line(result.stderr)}",
-            f"see there: journalctl, {host.settings.log_dir}",
+            f"check on that host: journalctl, {host.settings.log_dir}",
             reason="service-start-failed",
         )
     if not options.quiet:
@@ -278,9 +280,8 @@ def _announce(text: CorosyncText, options: Options, tell: Tell) -> None:
     if text.is_open():
         warn(
             tell,
-            f"transport {options.transport} has no encryption: whoever reaches the ring's "
-            "network can disturb the cluster",
-            "leave -t out for an encrypted ring",
+            f"transport {options.transport} has no encryption: any host on the cluster network can disrupt the cluster",
+            "omit -t to encrypt cluster traffic",
         )
 
 

@@ -76,9 +76,7 @@ def arbitrator_address(word: str) -> str:
     try:
         return str(socket.getaddrinfo(other_host(word).name, None, type=socket.SOCK_DGRAM)[0][4][0])
     except OSError:
-        raise failed(
-            f"the arbitrator {word} has no address", "for example: -a 192.0.2.30", reason="no-address"
-        ) from None
+        raise failed(f"cannot resolve arbitrator {word}", "for example: -a 192.0.2.30", reason="no-address") from None
 
 
 def booth_conf(clusters: Mapping[str, str], tickets: Sequence[str], arbitrator: str = "") -> str:
@@ -102,7 +100,7 @@ def own_address(running: Running, hosts: Sequence[Host], clusters: Mapping[str, 
         named = f"is named '{name}', which is not among" if name else "has no name, so it is not among"
         raise failed(
             f"this cluster {named} {', '.join(clusters)}",
-            "cluster rename NAME, or name it so in -s",
+            "cluster rename NAME, or use its name in -s",
             reason="no-such-site",
         )
     if config.find("g-booth") is not None:
@@ -132,13 +130,15 @@ def booth_of(first: str, address: str = "") -> Booth:
     other = other_host(first)
     if other.run(f"test -r {_CONF} -a -r {_KEY}").returncode:
         raise failed(
-            f"{other.name} is in no geo cluster", "make one there first: cluster geo_init", reason="not-in-geo-cluster"
+            f"{other.name} is not in a geo cluster",
+            "create one there first: cluster geo_init",
+            reason="not-in-geo-cluster",
         )
     booth = Booth(other.read(_CONF).decode("utf-8", "replace"), other.read(_KEY))
     if address and f'site="{address}"' not in booth.conf.splitlines():
         raise failed(
             f"{first} has no site with address {address}",
-            f"its sites: {' '.join(booth.values('site'))}; give -s as for geo_init there",
+            f"its sites: {' '.join(booth.values('site'))}; use the same -s value as for geo_init",
             reason="no-such-site",
         )
     return booth
@@ -160,7 +160,7 @@ def plan_site(running: Running, hosts: Sequence[Host], booth: Booth, address: st
     return Plan(
         hosts,
         [*_files(hosts, booth), Step("define the resource group g-booth", lambda _: running.configure(statements))],
-        f"this cluster as the site with address {address}:",
+        f"set up this cluster as the site with address {address}:",
         endings=[Step("", partial(_tell_next, hosts))],
         files=_FILES,
     )
@@ -184,7 +184,7 @@ def _tell_next(hosts: Sequence[Host], tell: Tell) -> None:
     lacking = {host.name: host.run(_LACKS).stdout.decode().split() for host in hosts}
     if packages := sorted({package for found in lacking.values() for package in found}):
         without = ", ".join(name for name, found in lacking.items() if found)
-        warn(tell, f"booth is not installed on {without}", f"there: apt install {' '.join(packages)}")
+        warn(tell, f"booth is not installed on {without}", f"on those nodes: apt install {' '.join(packages)}")
 
 
 def plan_arbitrator(first: str) -> Plan:
@@ -193,13 +193,13 @@ def plan_arbitrator(first: str) -> Plan:
     arbitrators = booth.values("arbitrator")
     if not any(map(is_own, arbitrators)):
         raise failed(
-            f"this machine is not the arbitrator of {first}'s geo cluster: {', '.join(arbitrators) or 'it has none'}",
-            "geo_init -a ADDRESS names it",
+            f"this host is not the arbitrator of {first}'s geo cluster: {', '.join(arbitrators) or 'it has none'}",
+            "the arbitrator is set with geo_init -a ADDRESS",
             reason="no-such-site",
         )
     here = [this_host()]
     start = Step("start booth, now and at boot", _start_arbitrator)
-    return Plan(here, _files(here, booth), "this machine as arbitrator:", endings=[start], files=_FILES)
+    return Plan(here, _files(here, booth), "set up this host as arbitrator:", endings=[start], files=_FILES)
 
 
 def _start_arbitrator(tell: Tell) -> None:
@@ -210,4 +210,4 @@ def _start_arbitrator(tell: Tell) -> None:
             "install booth (apt install booth), then repeat this",
             reason="service-start-failed",
         )
-    note(tell, "the arbitrator runs, now and after a boot")
+    note(tell, "the arbitrator is started and enabled at boot")

@@ -101,8 +101,8 @@ def look(tell: Tell, options: Options) -> Joining:
     contact = other_host(options.contact)
     if contact.name in (this_machine(), "localhost"):
         raise failed(
-            f"{contact.name} is this machine",
-            "name a node of the cluster that it is to join: -c HOST",
+            f"{contact.name} is the local host",
+            "specify a node of the cluster to join: -c HOST",
             reason="local-node-named",
         )
     sshkeys.ensure_login(tell, contact, terminal=options.terminal)
@@ -110,8 +110,9 @@ def look(tell: Tell, options: Options) -> Joining:
     _check_own_state(text, contact)
     if options.voter and contact.run(_PACEMAKER).returncode == 0:
         raise failed(
-            f"{contact.name} runs Pacemaker, which starts nothing while it waits for a node that only votes",
-            "there a quorum device has the third vote: cluster init qdevice --qnetd-hostname HOST",
+            f"cannot join as a voter: {contact.name} runs Pacemaker, which would wait for the voter and start no "
+            "resources",
+            "use a quorum device instead: cluster init qdevice --qnetd-hostname HOST",
             reason="unsupported-on-pacemaker",
         )
     addresses = _own_addresses(text, options)
@@ -125,8 +126,8 @@ def _cluster_of(contact: Host, name: str) -> CorosyncText:
     text = conffile.cluster_of(contact)
     if text is None:
         raise failed(
-            f"{contact.name} is in no cluster",
-            "make one there (cluster init), or name another: -c HOST",
+            f"{contact.name} is not in a cluster",
+            "create one there (cluster init), or specify another host: -c HOST",
             reason="not-in-cluster",
         )
     if name and text.cluster != name:
@@ -139,13 +140,13 @@ def _cluster_of(contact: Host, name: str) -> CorosyncText:
     if contact.name in {*voters, *(of_link.get(name) for of_link in text.links().values() for name in voters)}:
         others = [name for name in text.names() if name not in voters]
         raise failed(
-            f"{contact.name} only votes in cluster {text.cluster}, and does not know its resources",
-            f"name a node that does: cluster join -c {others[0] if others else 'HOST'}",
+            f"{contact.name} is only a voter in cluster {text.cluster} and has no CIB",
+            f"specify a full node: cluster join -c {others[0] if others else 'HOST'}",
             reason="wrong-node-type",
         )
     if contact.run(_RUNS).returncode:
         raise failed(
-            f"cluster {text.cluster} does not run on {contact.name}",
+            f"cluster {text.cluster} is not running on {contact.name}",
             "start it there first (cluster start), or name a node where it runs: -c HOST",
             reason="cluster-not-running",
         )
@@ -158,19 +159,19 @@ def _check_own_state(text: CorosyncText, contact: Host) -> None:
     own = own_cluster(settings)
     if own is None:
         if runs(settings):
-            raise failed("a cluster runs on this machine", "`cluster stop` first", reason="cluster-running")
+            raise failed("a cluster is already running on this host", "`cluster stop` first", reason="cluster-running")
         return
     me = this_machine()
     if own.cluster != text.cluster:
         raise failed(
-            f"this machine is in cluster {own.cluster}, and {contact.name} in {text.cluster}",
-            f"take it out first: cluster remove -F {me}",
+            f"this host is in cluster {own.cluster}, but {contact.name} is in {text.cluster}",
+            f"remove it first: cluster remove -F {me}",
             reason="different-cluster",
         )
     if me not in text.names() and runs(settings):
         raise failed(
-            f"this machine runs a cluster {own.cluster} of its own, which {contact.name} does not know",
-            f"take it out first: cluster remove -F {me}",
+            f"this host runs a separate cluster named {own.cluster} and is not in the node list of {contact.name}",
+            f"remove it first: cluster remove -F {me}",
             reason="different-cluster",
         )
 
@@ -185,7 +186,7 @@ def _own_addresses(text: CorosyncText, options: Options) -> list[str]:
         if not all(map(is_own, listed)) or (wanted and wanted != listed):
             raise failed(
                 f"the cluster has a node {me} already, with address {' '.join(listed)}",
-                f"take it out there first (cluster remove {me}), or give this machine another host name",
+                f"remove that node first (cluster remove {me}), or change this host's name",
                 reason="node-exists",
             )
         return listed
@@ -193,7 +194,7 @@ def _own_addresses(text: CorosyncText, options: Options) -> list[str]:
     addresses = wanted or [address_of(towards=next(iter(of_link.values()))) for of_link in links.values()]
     if len(addresses) != len(links):
         raise failed(
-            f"the cluster has {len(links)} link{'s' * (len(links) != 1)}, and -i names {len(addresses)}",
+            f"the cluster has {len(links)} link{'s' * (len(links) != 1)}, but -i specifies {len(addresses)}",
             f"cluster join -c HOST{' -i ADDRESS' * len(links)}",
             reason="conflicting-arguments",
         )
@@ -206,8 +207,8 @@ def _check_reached(joining: Joining) -> None:
         there = [address for name, address in of_link.items() if name != this_machine()]
         if there and not any(is_reached(address, own) for address in there):
             raise failed(
-                f"from {own} none of {', '.join(there)} is reached, the nodes on link {number}",
-                "name another address: -i ADDRESS; -F tries it anyway",
+                f"cannot reach any node on link {number} ({', '.join(there)}) from {own}",
+                "specify another address with -i ADDRESS, or use -F to try anyway",
                 reason="wrong-network",
             )
 
@@ -220,11 +221,11 @@ def plan(running: Running, options: Options, joining: Joining) -> Plan:
     here, others, new = this_host(), joining.others, joining.new_conf()
     settings, ran = here.settings, runs(here.settings)
     names = ", ".join(host.name for host in others)
-    ways = f"let root of {here.name} and of {names} into each other's machines by ssh"
+    ways = f"exchange root's ssh keys between {here.name} and {names}"
     old = not ran and settings.cib_dir.exists() and any(settings.cib_dir.iterdir())
-    kept = ", and keep the old one beside it" if settings.corosync_conf.exists() else ""
-    told = "" if joining.was_in else f"write {settings.corosync_conf} on {names}, and have the ring read it"
-    role = ", only to vote" if joining.voter else ""
+    kept = ", keeping a backup" if settings.corosync_conf.exists() else ""
+    told = "" if joining.was_in else f"write {settings.corosync_conf} on {names}, and reload it"
+    role = ", as a voter" if joining.voter else ""
     before_sbd = sbdmachine.files_of(here) if joining.disks is not None else None
     steps = [
         Step(
@@ -244,7 +245,7 @@ def plan(running: Running, options: Options, joining: Joining) -> Plan:
     return Plan(
         [here, *others],
         steps,
-        f"{here.name} ({' '.join(joining.addresses)}) into cluster {joining.text.cluster} of {names}{role}:",
+        f"add {here.name} ({' '.join(joining.addresses)}) to cluster {joining.text.cluster} of {names}{role}:",
         [
             *([Step(ways, lambda tell: _open_ways(tell, joining))] if joining.apart else []),
             Step("", lambda tell: prepare(tell, here)),
@@ -300,7 +301,7 @@ def _take_files(joining: Joining, conf: str) -> None:
     if key.returncode and not joining.text.is_open() and not joining.text.get("totem.key"):
         raise failed(
             f"{contact.name}: {path}: {last_line(key.stderr).rpartition(': ')[2]}",
-            "the ring is encrypted, so it needs its key",
+            "cluster traffic is encrypted, so the key is required",
             reason="cannot-read",
         )
     keep(here.settings.corosync_conf)
@@ -339,8 +340,8 @@ def _check_votes(contact: Host, text: CorosyncText) -> None:
     )
     if expected // 2 < total <= after // 2:
         raise failed(
-            f"{total} of {after - 1} votes are there: until this machine has started, the others would have no quorum",
-            "start the nodes that are down first, or take them out: cluster remove NODE; -F joins all the same",
+            f"only {total} of {after - 1} votes are present: the cluster would lose quorum until this node has started",
+            "first start the nodes that are down, or remove them (cluster remove NODE); -F joins anyway",
             reason="quorum-at-risk",
         )
 
@@ -385,7 +386,7 @@ def _start(running: Running, joining: Joining, tell: Tell) -> ExitCode:
             _unlist(joining)
         raise
     enable_running(tell, this_host())
-    only = ", where it votes and runs no resources" if joining.voter else ""
+    only = " as a voter, which runs no resources" if joining.voter else ""
     note(tell, f"{this_machine()} ({joining.addresses[0]}) joined cluster {joining.text.cluster}{only}")
     return code
 
@@ -401,7 +402,7 @@ def settle(tell: Tell, running: Running) -> ExitCode:
         if time.monotonic() > deadline:
             raise failed(
                 f"{this_machine()} is not online after {_ONLINE_SECONDS:.0f} s",
-                "`corosync status` shows whether the ring reaches the others",
+                "`corosync status` shows whether the other nodes are reachable",
                 reason="node-not-online",
             )
         time.sleep(_POLL_SECONDS)

@@ -43,8 +43,8 @@ def locked(tell: Tell, hosts: Sequence[Host], path: str = "") -> Iterator[None]:
         holder.communicate()
         if holder.returncode == 1:
             raise failed(
-                "somebody else has been changing the nodes of this cluster for too long",
-                f"see on {host.name} who holds {path}",
+                "timed out waiting for another change to the cluster's node list",
+                f"check which process holds {path} on {host.name}",
                 reason="operation-in-progress",
             )
     try:
@@ -59,5 +59,5 @@ def _is_held(tell: Tell, holder: subprocess.Popen[bytes]) -> bool:
     if holder.stdout.readline().strip() != _REACHED:
         return False
     if not select.select([holder.stdout], [], [], _PATIENCE)[0]:
-        note(tell, "waiting for somebody else who changes the nodes of this cluster")
+        note(tell, "waiting for another change to the cluster's node list to finish")
     return holder.stdout.readline().strip() == _HELD

@@ -49,7 +49,8 @@ def on_machines(
     if bad:
         raise failed(
             f"cluster {verb}: {'; '.join(bad)}",
-            "see there: cluster status" + ("; the others have done it" if len(bad) < len(hosts) else ""),
+            "check on the failed nodes: cluster status"
+            + ("; the other nodes succeeded" if len(bad) < len(hosts) else ""),
             reason="failed-on-nodes",
         )
 
@@ -97,11 +98,11 @@ def start(tell: Tell) -> None:
         note(tell, _UNCHANGED["start"])
         return
     if not NodeSettings().corosync_conf.exists():
-        raise failed("this machine is in no cluster", FIRST_STEP, reason="not-in-cluster")
+        raise failed("this host is not in a cluster", FIRST_STEP, reason="not-in-cluster")
     unit = has_unit()
     words = ["systemctl", "start", UNIT] if unit else python_command("hashell.stack.hashelld")
     if unit and (seconds := sbd_delay()):
-        note(tell, f"sbd waits {seconds} s first, until the others are done with a fencing of this node")
+        note(tell, f"sbd delays the start by {seconds} s so that any pending fencing of this node can finish")
     began = int(time.time())
     result = subprocess.run(words, capture_output=True, text=True)
     if result.returncode:
@@ -114,7 +115,7 @@ def start(tell: Tell) -> None:
             )
         reason = (said.strip().splitlines() or ["no reason was given"])[-1]
         hint = (
-            f"journalctl -u {UNIT} tells more"
+            f"for details: journalctl -u {UNIT}"
             if unit
             else "for a cluster to try out: hashell cluster start --embedded 3"
         )
@@ -143,7 +144,7 @@ def stop(tell: Tell) -> None:
     pid = running_pid(settings)
     if not pid and is_running(settings):
         raise failed(
-            "what runs on this machine is not hashelld but Pacemaker",
+            "this host runs Pacemaker, not hashelld",
             "systemctl stop pacemaker corosync",
             reason="unsupported-on-pacemaker",
         )
@@ -156,7 +157,7 @@ def stop(tell: Tell) -> None:
     except PermissionError:
         raise failed("stopping the cluster: permission denied", "run as root", reason="permission-denied") from None
     mark_changed(tell)
-    note(tell, f"waiting for the cluster to stop, at most {_STOP_SECONDS:.0f} s; what it manages is moved away first")
+    note(tell, f"waiting for the cluster to stop, at most {_STOP_SECONDS:.0f} s; resources are moved away first")
     deadline = time.monotonic() + _STOP_SECONDS
     while running_pid(settings) == pid:
         if time.monotonic() > deadline:
@@ -182,7 +183,7 @@ def _break_off_start() -> None:
     state = subprocess.run(["systemctl", "is-active", UNIT], capture_output=True, text=True).stdout.strip()
     if result.returncode and state not in ("inactive", "failed"):
         raise failed(
-            f"the start of the cluster goes on: {result.stderr.strip()}",
+            f"cannot cancel the pending cluster start: {result.stderr.strip()}",
             f"as root: systemctl stop {UNIT}",
             reason="service-stop-failed",
         )

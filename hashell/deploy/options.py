@@ -59,29 +59,31 @@ class Options:
         """Fill in defaults and validate the options. Raises HashellError."""
         if self.transport not in ("", *TRANSPORTS):
             raise failed(
-                f"the ring of hashell does not speak multicast ({self.transport})",
-                "-t udpu needs none; the default, knet, is encrypted as well",
+                f"hashell does not support multicast transports ({self.transport})",
+                "use -t udpu, or the default, knet, which is also encrypted",
                 reason="unsupported-feature",
             )
         self.heuristics = _heuristics(self.heuristics.get("commands", ""), self.heuristics.get("mode", ""))
         if self.heuristics and not self.device:
             raise failed(
-                "heuristics of a quorum device without its server",
-                "name it: --qnetd-hostname HOST",
+                "quorum device heuristics require a quorum server",
+                "add --qnetd-hostname HOST",
                 reason="missing-argument",
             )
         _settle_device(self.device)
         if self.stage == "qdevice" and not self.device:
             raise failed(
-                "which quorum server?", "cluster init qdevice --qnetd-hostname HOST", reason="missing-argument"
+                "missing quorum server", "cluster init qdevice --qnetd-hostname HOST", reason="missing-argument"
             )
         if self.stage == "admin" and not self.admin:
             raise failed(
-                "which address is the cluster to have?", "cluster init admin -A ADDRESS", reason="missing-argument"
+                "missing administration IP address", "cluster init admin -A ADDRESS", reason="missing-argument"
             )
         if self.stage == "sbd" and not self.disks:
             raise failed(
-                "which disk?", "one that all nodes share: cluster init sbd -s DEVICE", reason="missing-argument"
+                "missing SBD device",
+                "specify a disk that all nodes share: cluster init sbd -s DEVICE",
+                reason="missing-argument",
             )
         self.disks = list(chosen_devices(self.disks))
         try:
@@ -95,7 +97,7 @@ class Options:
 def check_name(name: str) -> None:
     """Raise HashellError if `name` is not a valid cluster name."""
     if not name or any(c.isspace() or c in "{}:#" for c in name):
-        raise failed(f"'{name}' cannot be the name of a cluster", "use letters, digits, . _ -", reason="invalid-name")
+        raise failed(f"invalid cluster name '{name}'", "use letters, digits, . _ -", reason="invalid-name")
 
 
 def _heuristics(commands: str, mode: str) -> dict[str, str]:
@@ -104,18 +106,18 @@ def _heuristics(commands: str, mode: str) -> dict[str, str]:
     for number, command in enumerate(filter(None, map(str.strip, commands.split(";")))):
         if not command.startswith("/"):
             raise failed(
-                f"'{command}' has no absolute path",
+                f"heuristics command '{command}' needs an absolute path",
                 'for example: --qdevice-heuristics "/usr/bin/ping -c 1 192.0.2.1"',
                 reason="invalid-value",
             )
         program = command.split()[0].rpartition("/")[2]
         found[f"exec_{''.join(c for c in program if c.isalnum())}{number}"] = command
     if mode not in ("", "on", "sync", "off"):
-        raise failed(f"'{mode}' is no mode of heuristics", "on, sync or off", reason="invalid-value")
+        raise failed(f"invalid heuristics mode '{mode}'", "on, sync or off", reason="invalid-value")
     if mode and not found:
         raise failed(
-            "a mode of heuristics without commands",
-            "name them: --qdevice-heuristics COMMAND",
+            "a heuristics mode requires heuristics commands",
+            "add --qdevice-heuristics COMMAND",
             reason="missing-argument",
         )
     return {"mode": mode or "sync", **found} if found else {}
@@ -127,14 +129,12 @@ def _settle_device(device: dict[str, str]) -> None:
         return
     if "host" not in device:
         raise failed(
-            "options of a quorum device without its server", "name it: --qnetd-hostname HOST", reason="missing-argument"
+            "quorum device options require a quorum server", "add --qnetd-hostname HOST", reason="missing-argument"
         )
     for key, allowed in _DEVICE.items():
         if device.setdefault(key, allowed[0]) not in allowed:
             raise failed(
-                f"'{device[key]}' is no {key} of a quorum device",
-                f"one of {', '.join(allowed)}",
-                reason="invalid-value",
+                f"invalid quorum device {key} '{device[key]}'", f"one of {', '.join(allowed)}", reason="invalid-value"
             )
     breaker = device.get("tie_breaker", "lowest")
     if breaker not in ("lowest", "highest") and not breaker.isdigit():

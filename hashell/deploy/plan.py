@@ -79,10 +79,10 @@ def carry_out(plan: Plan, tell: Tell) -> ExitCode:
         else:
             tell(event)
 
-    def take_back() -> None:
+    def roll_back() -> None:
         before.put_back(tell, plan.new, *(step.undo for step in reversed(begun) if step.undo is not None))
 
-    with all_or_nothing(tell, take_back) if plan.can_be_taken_back else nullcontext():
+    with all_or_nothing(tell, roll_back) if plan.can_be_taken_back else nullcontext():
         for step in plan.steps:
             begun.append(step)
             codes.append(step.run(hold_changes if plan.can_be_taken_back else tell))

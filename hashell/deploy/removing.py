@@ -40,12 +40,16 @@ def check(gone: Sequence[Host], hosts: Sequence[Host], *, force: bool) -> None:
     """Raise HashellError if the nodes `gone` cannot be removed from this host."""
     if gone[0].settings.embedded:
         raise failed(
-            "an embedded cluster keeps its number of nodes",
-            f"stop one: cluster stop {gone[0].name}; another number: cluster destroy, then start",
+            "cannot remove nodes from an embedded cluster",
+            f"to stop one: cluster stop {gone[0].name}; to resize: cluster destroy, then start",
             reason="unsupported-on-embedded",
         )
     if (len(gone) == len(hosts) or any(host.local for host in gone)) and not force:
-        raise failed("this machine is among them", "remove it from another node, or use -F", reason="local-node-named")
+        raise failed(
+            "the nodes to remove include the local node",
+            "remove it from another node, or use -F",
+            reason="local-node-named",
+        )
     # A removed host has a stale corosync.conf, which would overwrite that of the other nodes.
     if not all(host.local for host in gone) and (removed := removal(hosts)) is not None:
         raise failed(removed.text(), removed.remedy(), reason="not-in-cluster")
@@ -76,18 +80,19 @@ def _check_reached(
     for host in gone:
         try:
             if host.run(_BARE).stdout.strip() == b"yes":
-                raise failed(f"{host.name} has no hashell any more", reason="not-installed")
+                raise failed(f"hashell is no longer installed on {host.name}", reason="not-installed")
         except HashellError as error:
             _check_off(running, left, host.name, error.diagnostics[0].text())
             if not force:
                 raise failed(
                     error.diagnostics[0].text(),
-                    "do it when hashell answers there again; with -F it is not stopped, and keeps its files",
+                    "retry when hashell is reachable there; -F removes the node without stopping it or deleting its "
+                    "files",
                     reason="host-unreachable",
                 ) from None
             warn(
                 tell,
-                f"{error.diagnostics[0].text()}: its files are still there",
+                f"{error.diagnostics[0].text()}: its cluster files were not deleted",
                 "it must not start with them: delete /etc/corosync/corosync.conf on it",
             )
             absent.append(host)
@@ -100,7 +105,7 @@ def _check_votes(gone: Sequence[Host], left: Sequence[Host]) -> None:
     voting, everybody = len(left) - len(stopped), len(left) + len(gone)
     if stopped and 0 < 2 * voting <= everybody < 2 * (voting + sum(map(_runs, gone))):
         raise failed(
-            f"while {' '.join(stopped)} is stopped, this takes the quorum away: all services would stop",
+            f"the cluster would lose quorum and stop all resources, because {' '.join(stopped)} is stopped",
             f"first: cluster start {' '.join(stopped)}; or use -F",
             reason="quorum-at-risk",
         )
@@ -119,7 +124,7 @@ def _has_left(tell: Tell, running: Running, host: Host, left: Sequence[Host]) ->
     own = conffile.cluster_of(host) if left and not host.local else None
     if own is None or {*own.names()} & {each.name for each in left}:
         return False
-    elsewhere_now = f"{host.name} is in cluster {own.cluster} of {' '.join(own.names())} by now"
+    elsewhere_now = f"{host.name} now belongs to cluster {own.cluster} of {' '.join(own.names())}"
     _check_off(running, left, host.name, elsewhere_now)
     note(tell, f"{elsewhere_now}: nothing is stopped or deleted there")
     return True
@@ -137,8 +142,8 @@ def _check_off(running: Running, left: Sequence[Host], name: str, trouble: str) 
         for host in left:
             if not host.local and elsewhere(host, "node show >/dev/null").returncode == 0:
                 raise failed(
-                    f"this machine does not know whether services still run on {name}: {trouble}",
-                    f"remove it on {host.name}, which does",
+                    f"cannot determine from this host whether resources are still running on {name}: {trouble}",
+                    f"run the removal on {host.name}",
                     reason="node-unclean",
                 ) from None
         return
@@ -151,7 +156,7 @@ def _check_off(running: Running, left: Sequence[Host], name: str, trouble: str) 
     if state not in ("offline", "unknown"):
         raise failed(
             f"the cluster still runs on {name}, and cannot be stopped from here: {trouble}",
-            "type `cluster stop` there, or switch it off; then remove it with -F",
+            "run `cluster stop` there, or power it off; then remove it with -F",
             reason="node-active",
         )
 
@@ -161,8 +166,8 @@ def _check_elsewhere(host: Host, left: CorosyncText) -> None:
     own = conffile.cluster_of(host)
     if own is not None and own.cluster != left.cluster:
         raise failed(
-            f"{host.name} is in cluster {own.cluster} by now",
-            f"have this one forget it: node delete {host.name}",
+            f"{host.name} now belongs to cluster {own.cluster}",
+            f"delete it from this cluster's CIB: node delete {host.name}",
             reason="different-cluster",
         )
 
@@ -192,18 +197,18 @@ def plan(running: Running, gone: Sequence[Host], left: Sequence[Host], absent: S
         read = partial(conffile.reload, manager)
         steps += [
             conffile.writing(new, manager, left, [host.name for host in gone]),
-            Step(f"have the ring of {manager.name} read it", lambda _: read(), read),
+            Step(f"reload it on {manager.name}", lambda _: read(), read),
         ]
     for host in gone:
         # Voters have no node entry in the CIB.
         forget = partial(_forget, None if host.name in voters else manager, host.name)
-        endings.append(Step(f"have the cluster forget {host.name}", forget))
+        endings.append(Step(f"delete node {host.name} from the cluster", forget))
     if manager is not None:
         endings += [Step("", partial(_tell_keys, manager, host.name)) for host in gone]
     endings += [Step("", partial(_tell_what_stays, host, [each.name for each in left])) for host in there]
     if manager is not None and manager.local:
         endings.append(Step("", lambda _: applying.adjust(running, left, [host.name for host in there])))
-    return Plan(left, steps, f"{', '.join(host.name for host in gone)} out of the cluster:", checks, endings)
+    return Plan(left, steps, f"remove {', '.join(host.name for host in gone)} from the cluster:", checks, endings)
 
 
 def _check_taken_over(
@@ -212,8 +217,8 @@ def _check_taken_over(
     """Raise HashellError if no remaining full node responds, or if resources would stay active on a removed node."""
     if witness is None:
         raise failed(
-            f"the cluster answers on none of the nodes that stay ({' '.join(host.name for host in servers)}): "
-            "no service could move, and nobody could forget a node",
+            f"the cluster is not responding on any remaining node ({' '.join(host.name for host in servers)}): "
+            "cannot move resources or delete a node",
             f"first: cluster start {servers[0].name}",
             reason="cluster-not-running",
         )
@@ -227,8 +232,8 @@ def _stop(host: Host) -> Step:
     def do(_tell: Tell) -> None:
         if elsewhere(host, "-y cluster stop || ! hashell cluster status >/dev/null").returncode:
             raise failed(
-                f"{host.name}: the cluster does not stop",
-                f"look there: cluster status, {host.settings.log_dir}",
+                f"{host.name}: cannot stop the cluster",
+                f"check on that node: cluster status, {host.settings.log_dir}",
                 reason="service-stop-failed",
             )
 
@@ -240,8 +245,8 @@ def _start_again(host: Host) -> None:
     result = elsewhere(host, "-y cluster stop && hashell cluster start")
     if result.returncode:
         raise failed(
-            f"{host.name} is stopped, and does not start: {last_line(result.stderr)}",
-            "there: cluster start",
+            f"{host.name} was stopped and failed to restart: {last_line(result.stderr)}",
+            "on that node: cluster start",
             reason="service-start-failed",
         )
 
@@ -259,12 +264,12 @@ def _forget(manager: Host | None, name: str, tell: Tell) -> None:
             break  # it never joined, or was already deleted
         if time.monotonic() > deadline:
             raise failed(
-                f"node {name} is stopped, but still known: {last_line(result.stderr)}",
+                f"node {name} is stopped but could not be deleted: {last_line(result.stderr)}",
                 f"node delete {name}",
                 reason="node-not-removed",
             )
         time.sleep(_POLL_SECONDS)
-    note(tell, f"{name} is out of the cluster")
+    note(tell, f"{name} was removed from the cluster")
 
 
 def _relay(said: Sequence[str], tell: Tell) -> None:
@@ -281,7 +286,7 @@ def _tell_keys(manager: Host, name: str, tell: Tell) -> None:
     """Warn if the removed node's root ssh key is still authorized. It is kept because it may still be in use."""
     if manager.run(f"grep -q {shlex.quote(f' root@{name}$')} {_KEYS}").returncode == 0:
         forget = f"sed -i '/ root@{name}$/d' {_KEYS}"
-        warn(tell, f"root of {name} still gets into the other machines by ssh", f'cluster run "{forget}"')
+        warn(tell, f"root@{name} still has ssh access to the remaining nodes", f'cluster run "{forget}"')
 
 
 def _tell_what_stays(host: Host, others: Sequence[str], tell: Tell) -> None:
@@ -293,12 +298,12 @@ def _tell_what_stays(host: Host, others: Sequence[str], tell: Tell) -> None:
     state = host.settings.state_dir
     stays = " ".join(f"{state}/{name}" for name in ("cib-*", "pengine", "migration"))
     if host.run(f"ls -d {stays} 2>/dev/null | grep -q .").returncode == 0:
-        message = f"{host.name} keeps former configurations, with the passwords that are in them"
+        message = f"{host.name} still has old configurations, which may contain passwords"
         warn(tell, message, _there(host, f"rm -rf {stays}"))
     root = f" root@({'|'.join(others)})$"
     if others and host.run(f"grep -qE {shlex.quote(root)} {_KEYS}").returncode == 0:
         forget = f"sed -i -E '/{root}/d' {_KEYS}"
-        warn(tell, f"root of {' '.join(others)} still gets into {host.name} by ssh", _there(host, forget))
+        warn(tell, f"root on {' '.join(others)} still has ssh access to {host.name}", _there(host, forget))
 
 
 def _there(host: Host, command: str) -> str:

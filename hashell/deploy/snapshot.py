@@ -40,7 +40,7 @@ def set_state_aside(host: Host) -> None:
     result = host.run(f'test -z "$(ls -A {cib} 2>/dev/null)" || mv -- {cib} {cib}-{_stamp()}')
     if result.returncode:
         raise failed(
-            f"{host.name}: {host.settings.cib_dir} cannot be set aside: {last_line(result.stderr)}",
+            f"{host.name}: cannot rename {host.settings.cib_dir}: {last_line(result.stderr)}",
             "rename it by hand",
             reason="cannot-write",
         )
@@ -68,7 +68,7 @@ class Snapshot:
         """
         faults: list[HashellError] = []
 
-        def tried(work: Callable[[], object]) -> None:
+        def attempt(work: Callable[[], object]) -> None:
             try:
                 work()
             except HashellError as error:
@@ -76,20 +76,20 @@ class Snapshot:
 
         for host in self._hosts:
             if host in stopped:
-                tried(partial(_end, host))
-            tried(partial(self._restore, host, ended=host in stopped))
+                attempt(partial(_end, host))
+            attempt(partial(self._restore, host, ended=host in stopped))
         for work in further:
-            tried(work)
+            attempt(work)
         for error in faults:
             warn(
                 tell,
-                f"not taken back: {error.diagnostics[0].text()}",
-                f"see there: cluster status, {NodeSettings().corosync_conf}",
+                f"rollback incomplete: {error.diagnostics[0].text()}",
+                f"check on that host: cluster status, {NodeSettings().corosync_conf}",
             )
         if faults:
             mark_changed(tell)
         else:
-            note(tell, "taken back: the machines are as they were before")
+            note(tell, "rolled back: all hosts are restored to their previous state")
 
     def _restore(self, host: Host, *, ended: bool) -> None:
         for path, data in self._files[host.name]:
@@ -117,8 +117,8 @@ def _end(host: Host) -> None:
     result = replace(host, seconds=NODE_SECONDS).run(f"{program} -y cluster stop")
     if result.returncode:
         raise failed(
-            f"{host.name}: the cluster does not stop: {last_line(result.stderr)}",
-            "there: cluster stop",
+            f"{host.name}: cannot stop the cluster: {last_line(result.stderr)}",
+            "on that node: cluster stop",
             reason="service-stop-failed",
         )
 

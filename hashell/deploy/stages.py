@@ -44,16 +44,18 @@ def _ssh(options: Options, hosts: Sequence[Host], names: Callable[[], Sequence[s
     def exchange(tell: Tell) -> None:
         sshkeys.exchange(tell, [this_machine(), *names()], hosts[0], hosts)
 
-    keys = Step("give root a key here", lambda tell: sshkeys.own_keys(tell, agent=options.agent), idempotent=True)
+    keys = Step(
+        "create a local ssh key for root", lambda tell: sshkeys.own_keys(tell, agent=options.agent), idempotent=True
+    )
     ways = [
         Step(
-            f"reach {host.name} without a password",
+            f"set up passwordless ssh to {host.name}",
             partial(_open_way, host, terminal=options.terminal),
             idempotent=True,
         )
         for host in hosts
     ]
-    between = Step("let root of all machines into each other's", exchange, idempotent=True)
+    between = Step("exchange root's ssh keys between all hosts", exchange, idempotent=True)
     return Plan([], [*([keys] if own_keys else []), *ways, *([between] if hosts else [])])
 
 
@@ -72,7 +74,7 @@ def first_start(running: Running, options: Options) -> Plan:
             reason="not-in-cluster",
         )
     if runs(settings):
-        return Plan([], [remark(f"cluster {own.cluster} runs on this machine")])
+        return Plan([], [remark(f"cluster {own.cluster} is already running on this host")])
     return Plan([], [Step("start the cluster here", partial(creating.first_start, running, options))])
 
 
@@ -80,7 +82,7 @@ def address(running: Running, options: Options) -> Plan:
     """Return the plan that adds the administration virtual IP, `admin-ip`. Raises HashellError."""
     if configuration(running).find("admin-ip") is not None:
         raise failed(
-            "the cluster has an address of its own already, admin-ip",
+            "the cluster already has an administration IP (resource admin-ip)",
             f"to change it: resource param admin-ip set ip {options.admin}",
             reason="already-configured",
         )
@@ -105,6 +107,6 @@ def firewall() -> Plan:
         opened = open_firewall(this_host())
         if opened and not was_open:
             mark_changed(tell)
-        note(tell, "firewalld lets the cluster through" if opened else "firewalld does not run here: nothing to do")
+        note(tell, "the cluster's ports are open in firewalld" if opened else "firewalld is not running: nothing to do")
 
-    return Plan([], [Step("let the cluster through firewalld", do, idempotent=True)])
+    return Plan([], [Step("open the cluster's ports in firewalld", do, idempotent=True)])

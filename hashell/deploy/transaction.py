@@ -65,7 +65,7 @@ def all_or_nothing(tell: Tell, take_back: Callable[[], object]) -> Iterator[None
     except BaseException as error:
         with suppress(HashellError, OSError):  # the terminal may be gone
             if isinstance(error, KeyboardInterrupt):
-                note(tell, "broken off: what was done is taken back first, wait for it")
+                note(tell, "interrupted: rolling back, please wait")
         _tell_fault(tell, take_back)
         raise
     finally:
@@ -82,4 +82,4 @@ def _tell_fault(tell: Tell, take_back: Callable[[], object]) -> None:
     except (HashellError, OSError) as error:
         text = error.diagnostics[0].text() if isinstance(error, HashellError) else str(error)
         with suppress(HashellError, OSError):
-            warn(tell, f"not all is taken back: {text}", "see on each node: cluster status")
+            warn(tell, f"rollback incomplete: {text}", "check on each node: cluster status")

@@ -28,14 +28,14 @@ def check_free(address: str, nodes: Mapping[str, str]) -> None:
 
     Its current holder would lose it when the cluster stops. `nodes` maps the future nodes to their addresses.
     """
-    other = "choose one of the same network that nobody uses: -A ADDRESS"
+    other = "choose an unused address in the same network: -A ADDRESS"
     holder = next((name for name, own in nodes.items() if own == address), "")
     if holder or is_own(address):
-        raise failed(f"-A {address} is an address of {holder or 'this machine'} itself", other, reason="address-in-use")
+        raise failed(f"-A {address} is already assigned to {holder or 'this host'}", other, reason="address-in-use")
     networks = _networks()
     if networks and ":" not in address and not any(ip_address(address) in network for network in networks):
         raise failed(
-            f"-A {address} is in no network of this machine",
+            f"-A {address} is not in any network of this host",
             f"choose one of {', '.join(str(n) for n in networks)}",
             reason="wrong-network",
         )
@@ -54,7 +54,7 @@ def address_of(word: str = "", towards: str = "", *, ipv6: bool = False) -> str:
         if ipv6 and ":" not in word:
             raise failed(
                 f"{word} is not an IPv6 address",
-                "leave -I out, or name another: -i 2001:db8::1",
+                "omit -I, or specify an IPv6 address: -i 2001:db8::1",
                 reason="invalid-address",
             )
         return word
@@ -71,8 +71,8 @@ def address_of(word: str = "", towards: str = "", *, ipv6: bool = False) -> str:
         if len(own) == 1:
             return own[0]
         raise failed(
-            "this machine has no route, so its address is not known",
-            f"name it: -i {'|'.join(own) or 'ADDRESS|INTERFACE'}",
+            "cannot determine this host's address: no route",
+            f"specify it: -i {'|'.join(own) or 'ADDRESS|INTERFACE'}",
             reason="no-address",
         ) from None
 

@@ -68,14 +68,14 @@ def token_for(machines: Sequence[Watched]) -> tuple[int, str]:
     unknown = [machine.name for machine in machines if machine.late < 0]
     worst = max(machines, key=lambda machine: machine.late)
     if unknown:
-        return SAFE, f"token timeout {SAFE} ms: how late {', '.join(unknown)} would run the ring could not be measured"
+        return SAFE, f"token timeout {SAFE} ms: cannot measure scheduling latency on {', '.join(unknown)}"
     if worst.late > ENOUGH:
-        often = f"again and again, for up to {worst.late} ms"
-        return SAFE, f"token timeout {SAFE} ms: {worst.name} kept a process of highest priority waiting {often}"
+        often = f"repeatedly, by up to {worst.late} ms"
+        return SAFE, f"token timeout {SAFE} ms: {worst.name} delayed a real-time process {often}"
     virtual = any(machine.virtual for machine in machines)
-    advice = f"; for virtual machines that are moved live: corosync set totem.token {SAFE}" if virtual else ""
+    advice = f"; if the virtual machines are live-migrated: corosync set totem.token {SAFE}" if virtual else ""
     single = max(machines, key=lambda machine: machine.once)
     if single.once > ENOUGH:
-        advice = f", but {single.name} once for {single.once} ms: let `corosync tune` judge it in an hour{advice}"
-    seen = f"in {SECONDS} s no machine kept the ring waiting for more than {worst.late} ms"
+        advice = f", except for one delay of {single.once} ms on {single.name}: run `corosync tune` in an hour{advice}"
+    seen = f"scheduling latency over {SECONDS} s was at most {worst.late} ms"
     return CALM, f"token timeout {CALM} ms: {seen}{advice}"

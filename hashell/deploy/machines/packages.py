@@ -49,8 +49,8 @@ def repository() -> Repository:
     entry, _, uri = host.run(_FIND).stdout.decode().strip().partition("|")
     if not entry:
         raise failed(
-            "apt of this machine knows no repository with hashell's packages",
-            "install hashell on the other machines by hand, or name a repository here: docs/start/installation.md",
+            "no apt repository with hashell packages is configured on this host",
+            "install hashell on the other hosts manually, or add a repository here: docs/start/installation.md",
             reason="installation-failed",
         )
     path = Path(entry.rpartition(":")[0])
@@ -92,7 +92,7 @@ def renew(tell: Tell, host: Host) -> None:
     program = host.run(_INSTALLED).stdout.decode().strip()
     if not program:
         raise failed(
-            f"{host.name}: hashell there is no package",
+            f"{host.name}: hashell was not installed from a package",
             "`cluster upgrade FILE` installs a wheel with pip",
             reason="different-installer",
         )
@@ -139,7 +139,7 @@ def _must(host: Host, command: str, data: bytes | None = None) -> None:
     if result.returncode:
         said = last_line(result.stdout)
         raise failed(
-            f"{host.name}: hashell is not installed: {said}",
-            "see there: apt-get install hashelld",
+            f"{host.name}: cannot install hashell: {said}",
+            "try on that host: apt-get install hashelld",
             reason="installation-failed",
         )

@@ -60,8 +60,8 @@ def own_keys(tell: Tell, *, agent: bool = True) -> None:
     here = this_host()
     keys, known = _meet(tell, here, held, [])
     _meet(tell, here, keys, _named(here.name, known))
-    agents = ", as with those of the agent" * bool(held)
-    note(tell, f"{here.name}: root has a key, and is let in with it{agents}")
+    agents = ", as are the keys in ssh-agent" * bool(held)
+    note(tell, f"{here.name}: root's ssh key is authorized{agents}")
 
 
 def ensure_login(tell: Tell, host: Host, *, terminal: bool) -> None:
@@ -86,8 +86,8 @@ def ensure_login(tell: Tell, host: Host, *, terminal: bool) -> None:
 
 def _way_in(name: str) -> str:
     """Return a hint on setting up key-based login, mentioning ssh-keygen if the user has no key."""
-    key = "" if any(Path("~/.ssh").expanduser().glob("id_*.pub")) else "ssh-keygen makes a key, and "
-    return f"{key}ssh-copy-id {name} lets it in"
+    key = "" if any(Path("~/.ssh").expanduser().glob("id_*.pub")) else "create a key with ssh-keygen and "
+    return f"{key}authorize your key with ssh-copy-id {name}"
 
 
 def need_exchange(contact: Host, others: Sequence[Host]) -> bool:
@@ -125,11 +125,11 @@ def exchange(tell: Tell, names: Sequence[str], through: Host, logins: Sequence[H
     if back.returncode:
         warn(
             tell,
-            f"root of {through.name} does not get into {this_machine()}: {last_line(back.stderr, 'no answer')}",
+            f"root cannot ssh from {through.name} to {this_machine()}: {last_line(back.stderr, 'no answer')}",
             f"check that this works there without a password: ssh {this_machine()} true",
         )
     else:
-        note(tell, f"root of {', '.join(names)} gets from each to each without a password")
+        note(tell, f"passwordless root ssh works between {', '.join(names)}")
 
 
 def _run_through(
@@ -160,15 +160,16 @@ def _meet(
         result = _run_through(through, host.name, _MEET, data)
         if result.returncode:
             raise failed(
-                f"{host.name} cannot be reached, nor from {through.name}: {last_line(result.stderr, 'no answer')}",
+                f"{host.name} cannot be reached directly or via {through.name}: "
+                f"{last_line(result.stderr, 'no answer')}",
                 f"if it is off, start it, or take it out of the cluster (on {through.name}: hashell cluster remove -F "
                 f"{host.name}); if it is on, check that this works without a password: ssh {host.name} true",
                 reason="host-unreachable",
             ) from None
     if result.returncode:
         raise failed(
-            f"{host.name}: no keys for ssh: {last_line(result.stderr)}",
-            f"make them by hand: ssh-keygen, and ssh-copy-id {host.name}",
+            f"{host.name}: cannot set up ssh keys: {last_line(result.stderr)}",
+            f"set them up manually: ssh-keygen, then ssh-copy-id {host.name}",
             reason="program-failed",
         )
     if b"key-added" in result.stderr:

@@ -55,7 +55,7 @@ def elsewhere(host: Host, words: str) -> subprocess.CompletedProcess[bytes]:
     result = replace(host, seconds=NODE_SECONDS).run(f"hashell {words}")
     if result.returncode == _MISSING:
         raise failed(
-            f"{host.name}: there is no hashell in the path of ssh",
+            f"{host.name}: hashell not found in the PATH of ssh sessions",
             f"install it there, so that this works: ssh {host.name} hashell --version",
             reason="not-installed",
         )
@@ -97,8 +97,8 @@ def _program(host: Host) -> str:
     result = host.run("command -v hashelld")
     if result.returncode:
         raise failed(
-            f"{host.name}: there is no hashelld in the path",
-            "install the package hashelld, which runs a node; init and join do so with --install",
+            f"{host.name}: hashelld not found in PATH",
+            "install the hashelld package, or pass --install to init or join",
             reason="not-installed",
         )
     return result.stdout.decode().strip()
@@ -118,8 +118,8 @@ def prepare(tell: Tell, host: Host) -> None:
     )
     if result.returncode:
         raise failed(
-            f"{host.name}: user {settings.user} cannot be made: {last_line(result.stderr)}",
-            f"there: groupadd -r {group}; useradd -r -g {group} -s /usr/sbin/nologin {user}",
+            f"{host.name}: cannot create user {settings.user}: {last_line(result.stderr)}",
+            f"on that host: groupadd -r {group}; useradd -r -g {group} -s /usr/sbin/nologin {user}",
             reason="program-failed",
         )
     made = result.stdout.decode().split("\n")[:-1]
@@ -129,7 +129,7 @@ def prepare(tell: Tell, host: Host) -> None:
         if reload.returncode:
             raise failed(
                 f"{host.name}: systemctl daemon-reload: {last_line(reload.stderr)}",
-                "see there: journalctl",
+                "check on that host: journalctl",
                 reason="systemctl-failed",
             )
         made.append(f"unit {UNIT}")
@@ -142,9 +142,9 @@ def prepare(tell: Tell, host: Host) -> None:
         (_HERE / "hashell.logrotate").read_bytes(),
     )
     if open_firewall(host):
-        note(tell, f"{host.name}: firewalld lets the cluster through")
+        note(tell, f"{host.name}: the cluster's ports are open in firewalld")
     if made:
-        note(tell, f"{host.name}: made {', '.join(made)}")
+        note(tell, f"{host.name}: created {', '.join(made)}")
 
 
 @cache
@@ -172,7 +172,7 @@ def open_firewall(host: Host) -> bool:
     if result.returncode:
         raise failed(
             f"{host.name}: cannot open the cluster's ports in firewalld: {last_line(result.stderr)}",
-            "there: firewall-cmd --permanent --add-service=high-availability; firewall-cmd --reload",
+            "on that host: firewall-cmd --permanent --add-service=high-availability; firewall-cmd --reload",
             reason="firewall-failed",
         )
     return bool(result.stdout.strip())
@@ -195,7 +195,7 @@ def enable_at_boot(tell: Tell, host: Host) -> None:
         raise _not_enabled(host, "enable", result.stderr)
     others = result.stdout.decode().split()
     if others:
-        note(tell, f"{host.name}: hashelld is started at boot, and no longer {' and '.join(others)}")
+        note(tell, f"{host.name}: hashelld is started at boot instead of {' and '.join(others)}")
 
 
 def enable_running(tell: Tell, host: Host) -> None:
@@ -230,6 +230,6 @@ def set_at_boot(tell: Tell, hosts: Sequence[Host], *, wanted: bool) -> None:
 def _not_enabled(host: Host, verb: str, said: bytes) -> HashellError:
     return failed(
         f"{host.name}: systemctl {verb} {UNIT}: {last_line(said, 'no systemd')}",
-        "root and systemd are needed for that",
+        "this requires root and systemd",
         reason="systemctl-failed",
     )

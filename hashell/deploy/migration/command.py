@@ -25,7 +25,7 @@ class Command:
     """A node operation that runs a shell command. Each host records the boot ID under which it succeeded."""
 
     def __init__(self, command: str, ident: str, *, reboot: bool) -> None:
-        self.what = f"`{command}` is run" + (", the machine starts anew" if reboot else "")
+        self.what = f"`{command}` is run" + (", the host reboots" if reboot else "")
         self._command, self._ident, self._reboot = command, ident, reboot
 
     def after(self, host: Host) -> Stack:
@@ -53,14 +53,18 @@ class Command:
             if result.returncode:
                 said = last_line(result.stderr or result.stdout)
                 raise failed(
-                    f"{host.name}: the command ended with {result.returncode}: {said}",
-                    "repeat it there by hand",
+                    f"{host.name}: the command exited with status {result.returncode}: {said}",
+                    "run it manually on that host",
                     reason="program-failed",
                 )
             self._note(host, boot)
             ran = boot
         if self._reboot and ran == boot:
-            note(tell, f"{host.name} starts anew" + ("; type `hashell cluster upgrade` then" if host.local else ""))
+            note(
+                tell,
+                f"rebooting {host.name}"
+                + ("; run `hashell cluster upgrade` afterwards to continue" if host.local else ""),
+            )
             _reboot(host, boot)
 
     def undo(self, host: Host) -> None:
@@ -101,7 +105,7 @@ def _reboot(host: Host, boot: str) -> None:
         if time.monotonic() > deadline:
             raise failed(
                 f"{host.name} has not come back after {_BOOT_SECONDS / 60:.0f} minutes",
-                "look at its console",
+                "check its console",
                 reason="timed-out",
             )
         time.sleep(_POLL_SECONDS)

@@ -14,7 +14,7 @@ class Exchange:
 
     def __init__(self, after: Stack) -> None:
         self._after, self._before = after, other_than(after)
-        self.what = f"{after.title} takes the place of {self._before.title}"
+        self.what = f"{after.title} replaces {self._before.title}"
 
     def after(self, _host: Host) -> Stack:
         return self._after

@@ -41,11 +41,13 @@ def digest_of(wheel: Path) -> str:
             lines = [f"{hashlib.sha256(archive.read(name)).hexdigest()}  {name}\n" for name in names]
     except (OSError, zipfile.BadZipFile) as error:
         raise failed(
-            f"{wheel} is no wheel: {error}", "name a wheel of hashell, or a checkout", reason="invalid-package"
+            f"{wheel} is not a valid wheel: {error}",
+            "specify a hashell wheel or source checkout",
+            reason="invalid-package",
         ) from None
     if not lines:
         raise failed(
-            f"{wheel} has no hashell in it", "name a wheel of hashell, or a checkout", reason="invalid-package"
+            f"{wheel} does not contain hashell", "specify a hashell wheel or source checkout", reason="invalid-package"
         )
     return hashlib.sha256("".join(lines).encode()).hexdigest()
 
@@ -57,7 +59,7 @@ def runs_installed(host: Host) -> bool:
     if newer.returncode == 9:
         raise failed(
             f"{host.name}: cannot locate the hashelld executable",
-            "see there: command -v hashelld",
+            "check on that host: command -v hashelld",
             reason="not-installed",
         )
     return not newer.stdout
@@ -90,7 +92,7 @@ class Install:
             host,
             f"! systemctl is-active --quiet hashelld || {{ tar -czf {kept}.part hashell hashell-*.dist-info && "
             f'mv -f {kept}.part {kept} && "$python" -m pip install --quiet --dry-run {shlex.quote(str(path))} 2>&1; }}',
-            "it cannot be upgraded",
+            "cannot prepare the upgrade",
         )
 
     def do(self, host: Host, tell: Tell) -> None:
@@ -103,17 +105,17 @@ class Install:
             return
         path = shlex.quote(str(self._place(host)))
         install = f'"$python" -m pip install --quiet --force-reinstall --no-deps {path} 2>&1'
-        self._must(
-            host, f'{install} && "$python" -m pip install --quiet {path} 2>&1', "the new release is not installed"
-        )
+        self._must(host, f'{install} && "$python" -m pip install --quiet {path} 2>&1', "cannot install the new release")
         if host.local:
-            note(tell, "this command goes on with the new release")
+            note(tell, "continuing with the new release")
             _go_on_anew()
 
     def undo(self, host: Host) -> None:
         kept = shlex.quote(str(self._kept(host)))
         stacks.stop(host)
-        self._must(host, f"rm -rf hashell hashell-*.dist-info && tar -xzf {kept}", "the former release is not put back")
+        self._must(
+            host, f"rm -rf hashell hashell-*.dist-info && tar -xzf {kept}", "cannot restore the previous release"
+        )
         stacks.start(host, HASHELL)
 
     def _place(self, host: Host) -> Path:
@@ -126,14 +128,14 @@ class Install:
         result = stacks.alone(host, _FIND + _NOT_PACKAGED + command, _SECONDS)
         if result.returncode == 9:
             raise failed(
-                f"{host.name}: hashelld there was not installed by pip",
-                "where it is a package: cluster upgrade --run 'apt-get install --yes hashelld'",
+                f"{host.name}: hashelld was not installed by pip",
+                "to upgrade a system package: cluster upgrade --run 'apt-get install --yes hashelld'",
                 reason="different-installer",
             )
         if result.returncode:
             raise failed(
                 f"{host.name}: {problem}: {last_line(result.stdout or result.stderr)}",
-                "see there: pip --version",
+                "check on that host: pip --version",
                 reason="installation-failed",
             )
 

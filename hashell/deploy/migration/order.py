@@ -85,7 +85,7 @@ def held(settings: NodeSettings) -> Iterator[None]:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             raise failed(
-                "the nodes are being changed already, from another terminal of this machine",
+                "a migration or upgrade is already running in another terminal on this host",
                 "wait for it, or interrupt it there with ctrl-c",
                 reason="operation-in-progress",
             ) from None

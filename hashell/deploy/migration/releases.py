@@ -61,10 +61,10 @@ def apart(machines: Sequence[Release]) -> Iterator[Warned]:
         has = "have" if len(having) > 1 else "has"
         yield Warned(
             message=f"{' '.join(having)} {has} hashell {newest}, and {', '.join(former)}",
-            hint=f"on {having[0]}, `cluster upgrade --install` brings its release to the others",
+            hint=f"on {having[0]}, `cluster upgrade --install` upgrades the other nodes",
         )
     if behind := [one.name for one in machines if one.behind]:
         yield Warned(
-            message=f"{' '.join(behind)}: the release that runs is not the one that is installed",
-            hint="`cluster upgrade --restart` changes that, one node after the other",
+            message=f"{' '.join(behind)}: the running release differs from the installed one",
+            hint="`cluster upgrade --restart` restarts them one at a time",
         )

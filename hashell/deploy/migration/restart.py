@@ -12,7 +12,7 @@ from hashell.deploy.migration.stacks import HASHELL, Stack
 class Restart:
     """A node operation that only restarts the node. No rollback exists, so a failed start is retried once."""
 
-    what = "the installed release takes over"
+    what = "the installed release is activated"
 
     def after(self, _host: Host) -> Stack:
         return HASHELL

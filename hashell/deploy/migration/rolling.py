@@ -46,7 +46,7 @@ def _lock(tell: Tell, hosts: Sequence[Host], alone: bool) -> AbstractContextMana
 
 
 def _finish(tell: Tell, cluster: Watched, host: Host, hosts: Sequence[Host], ordered: Order, work: Work) -> None:
-    note(tell, f"{host.name}: its turn was broken off, and is finished first")
+    note(tell, f"{host.name}: finishing its interrupted change first")
     _turn(tell, cluster, host, hosts, ordered, work)
 
 
@@ -77,7 +77,7 @@ def _telling(tell: Tell, hosts: Sequence[Host], ordered: Order) -> Iterator[None
     try:
         yield
     except (HashellError, KeyboardInterrupt):
-        warn(tell, describe(hosts), f"{ordered.words} goes on from there")
+        warn(tell, describe(hosts), f"to resume: {ordered.words}")
         raise
 
 
@@ -87,7 +87,7 @@ def _turn(tell: Tell, cluster: Watched, host: Host, hosts: Sequence[Host], order
     order.write(settings, replace(ordered, turn=host.name))
     carry_out(plan(cluster, host, work, ordered), tell)
     order.write(settings, replace(ordered, turn=""))
-    note(tell, f"{host.name}: {work.what}, and it is back")
+    note(tell, f"{host.name}: {work.what}; the node is back online")
 
 
 async def _marked(cluster: Cluster) -> list[str]:
@@ -118,7 +118,7 @@ def _maintenance(tell: Tell, cluster: Watched, ordered: Order) -> Iterator[None]
 
     if not ordered.standby:
         change(partial(marks.set_maintenance, turn=Turn("", ordered.work, ordered.by)))
-        note(tell, "the cluster is in maintenance: services go on, and nobody recovers them meanwhile")
+        note(tell, "the cluster is in maintenance mode: resources keep running but are not recovered")
     elif cluster.ask(_is_left_in_maintenance):
         change(marks.end_maintenance)
     try:
@@ -126,7 +126,7 @@ def _maintenance(tell: Tell, cluster: Watched, ordered: Order) -> Iterator[None]
     finally:
         if not ordered.standby:
             change(marks.end_maintenance)
-            note(tell, "the maintenance is ended")
+            note(tell, "maintenance mode is off again")
 
 
 async def _is_left_in_maintenance(cluster: Cluster) -> bool:
@@ -140,6 +140,6 @@ def describe(hosts: Sequence[Host]) -> str:
         with suppress(HashellError):
             stack = stacks.look(host).stack
             return f"{host.name} {f'runs {stack.title}' if stack is not None else 'is stopped'}"
-        return f"{host.name} is not reached"
+        return f"{host.name} is unreachable"
 
     return ", ".join(at_once(hosts, one))

@@ -120,9 +120,7 @@ class _Part:
 
 def _stopping(stack: Stack) -> _Part:
     units = " ".join(reversed(stack.units))
-    return _Part(
-        f"systemctl stop {units} 2>&1 || ! systemctl is-active --quiet {units}", f"{stack.title} does not stop"
-    )
+    return _Part(f"systemctl stop {units} 2>&1 || ! systemctl is-active --quiet {units}", f"cannot stop {stack.title}")
 
 
 def _at_boot(host: Host, stack: Stack) -> _Part:
@@ -135,7 +133,7 @@ def _at_boot(host: Host, stack: Stack) -> _Part:
         f"for one in {others}; do ! systemctl cat $one >/dev/null 2>&1 || systemctl disable --quiet $one || exit 1; "
         f"done 2>&1; systemctl enable --quiet {_units(host, stack)} 2>&1 && "
         "{ ! systemctl is-enabled --quiet sbd 2>/dev/null || systemctl enable --quiet sbd 2>&1; }",
-        f"{stack.title} cannot be started at boot",
+        f"cannot enable {stack.title} at boot",
     )
 
 
@@ -145,7 +143,7 @@ def _starting(host: Host, stack: Stack) -> _Part:
     return _Part(
         f"for pause in 1 2 0; do systemctl reset-failed {units} 2>/dev/null; systemctl start {units} 2>&1 && exit 0; "
         "sleep $pause; done; exit 1",
-        f"{stack.title} does not start",
+        f"cannot start {stack.title}",
     )
 
 
@@ -169,7 +167,7 @@ def _do(host: Host, parts: Sequence[_Part]) -> None:
         failing = parts[min(max(result.returncode - _FIRST, 0), len(parts) - 1)]
         raise failed(
             f"{host.name}: {failing.problem}: {last_line(result.stdout)}",
-            "see there: journalctl -e",
+            "check on that host: journalctl -e",
             reason="systemctl-failed",
         )
 

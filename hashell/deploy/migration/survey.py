@@ -33,8 +33,8 @@ _LEAST_FREE = 100  #: MiB
 _OURS = ("fencing-lease", "dc-preference")
 _OCF = PurePath("/usr/lib/ocf/resource.d")
 _INSTALL = (
-    "there, so that it does not start at once: systemctl mask --runtime corosync pacemaker; "
-    "apt-get install corosync pacemaker; systemctl unmask --runtime corosync pacemaker"
+    "on that host (masking prevents an immediate start): systemctl mask --runtime corosync pacemaker; apt-get "
+    "install corosync pacemaker; systemctl unmask --runtime corosync pacemaker"
 )
 
 
@@ -81,14 +81,15 @@ def _agent_paths(agent: Agent, after: Stack) -> tuple[str, ...]:
 def of_machines(machines: Sequence[Facts]) -> Iterator[Diagnostic]:
     for one in machines:
         if not one.root:
-            yield _obstacle(f"{one.name}: services are stopped and started by root", "type it as root")
+            yield _obstacle(f"{one.name}: stopping and starting services requires root", "run as root")
         if one.free < _LEAST_FREE:
             yield _obstacle(
                 f"{one.name} has only {one.free} MiB left for the cluster's files", "free some space in /var"
             )
     if len({one.conf for one in machines}) > 1:
         yield _obstacle(
-            "the nodes have different files corosync.conf", "`corosync diff` shows it, `corosync push` ends it"
+            "corosync.conf differs between the nodes",
+            "`corosync diff` shows the differences; `corosync push` synchronizes the file",
         )
 
 
@@ -99,7 +100,7 @@ def of_boot(machines: Sequence[Facts]) -> Iterator[Diagnostic]:
         if stack is not None and one.services.starting is not stack:
             yield _obstacle(
                 f"{one.name} runs {stack.title}, which is not started at boot",
-                f"there: systemctl enable {' '.join(stack.units)}",
+                f"on that host: systemctl enable {' '.join(stack.units)}",
             )
 
 
@@ -108,11 +109,11 @@ def of_quorum(conf: str) -> Iterator[Diagnostic]:
     text = CorosyncText(conf)
     count = len(text.names())
     if count == 1:
-        yield _obstacle("there is no other node, so services would stop", "with --maintenance they go on meanwhile")
+        yield _obstacle("there is no other node, so services would stop", "use --maintenance to keep them running")
     elif count == 2 and text.value("quorum.two_node") != "1" and not text.value("quorum.device.model"):
         yield _obstacle(
             "one of two nodes has no quorum without the other, so services would stop",
-            "with --maintenance they go on meanwhile",
+            "use --maintenance to keep them running",
         )
 
 
@@ -120,7 +121,7 @@ def of_configuration(cib: Cib) -> Iterator[Diagnostic]:
     """Yield a warning if fencing is disabled, and an error for each standby that a restart would clear."""
     if not is_fencing_enabled(CibQuery(cib.root)):
         yield Warned(
-            message="fencing is disabled: a node that is lost meanwhile can hold its services for ever",
+            message="fencing is disabled: if a node fails during the operation, its resources may never be released",
             hint="help Fencing",
         )
     for state in cib.root.iterfind("status/node_state"):
@@ -128,7 +129,8 @@ def of_configuration(cib: Cib) -> Iterator[Diagnostic]:
         if any(pair.get("name") == "standby" and is_true(pair.get("value")) for pair in pairs):
             name = state.get("uname", "")
             yield _obstacle(
-                f"{name} is in standby until its restart, which this is", f"make it last: node standby {name}"
+                f"{name} is in standby only until its next restart, and this operation restarts it",
+                f"make it permanent: node standby {name}",
             )
 
 
@@ -148,13 +150,15 @@ def of_exchange(cib: Cib, conf: str, machines: Sequence[Facts], after: Stack) ->
         if without and len(without) == len(machines):
             yield _obstacle(what, "install its agent")
         elif without:
-            yield Warned(message=what, hint="no harm if it is not to run there")
+            yield Warned(message=what, hint="ignore this if the resource never runs there")
     yield from _check_action_parameters(CibQuery(cib.root), machines)
     yield from _of_ring(conf, machines, after)
     yield from _to_hashell(cib) if after is HASHELL else _to_pacemaker(cib, machines)
     names = [node.name for node in remote_nodes(cib.configuration)]
     if names:
-        yield Note(message=f"remote nodes and guests keep their daemon, and their services go on: {' '.join(names)}")
+        yield Note(
+            message=f"remote and guest nodes keep their daemon, and their resources keep running: {' '.join(names)}"
+        )
 
 
 def _check_action_parameters(query: CibQuery, machines: Sequence[Facts]) -> Iterator[Diagnostic]:
@@ -181,15 +185,17 @@ def _of_machine(one: Facts, after: Stack) -> Iterator[Diagnostic]:
     name = one.name
     if after is HASHELL and one.hashell != VERSION:
         has = (
-            f"hashell {one.hashell}, and this machine has {VERSION}" if one.hashell else "no hashell in the path of ssh"
+            f"hashell {one.hashell}, but this host has {VERSION}"
+            if one.hashell
+            else "no hashell in the PATH of ssh sessions"
         )
         yield _obstacle(f"{name} has {has}", "install the same release there")
     if after is not HASHELL and not (one.pacemaker and one.corosync):
         yield _obstacle(f"{name} lacks Corosync or Pacemaker", _INSTALL)
     if compare_feature_sets(one.feature_set or FEATURE_SET, kept_feature_set(one.feature_set)) < 0:
         yield _obstacle(
-            f"{name} has Pacemaker {one.pacemaker}, with which a node of hashell forms no cluster",
-            "with all nodes stopped at once, in maintenance, it goes: docs/migrate/back-to-pacemaker.md",
+            f"{name} has Pacemaker {one.pacemaker}, which cannot form a cluster with hashell nodes",
+            "switch all nodes at once in maintenance mode: docs/migrate/back-to-pacemaker.md",
         )
 
 
@@ -206,12 +212,12 @@ def _of_ring(conf: str, machines: Sequence[Facts], after: Stack) -> Iterator[Dia
         return
     if voters := " ".join(text.voters()):
         yield _obstacle(
-            f"Corosync knows no nodes that only vote: {voters}", f"take it out first: cluster remove {voters}"
+            f"Corosync does not support voter nodes: {voters}", f"remove them first: cluster remove {voters}"
         )
     if without := [one.name for one in machines if text.value("quorum.device.model") and not one.qdevice]:
         yield _obstacle(
-            f"Corosync does not reach the quorum device from {', '.join(without)}",
-            "there: apt-get install corosync-qdevice",
+            f"Corosync's quorum device client is not installed on {', '.join(without)}",
+            "on those nodes: apt-get install corosync-qdevice",
         )
 
 
@@ -226,22 +232,24 @@ def _to_pacemaker(cib: Cib, machines: Sequence[Facts]) -> Iterator[Diagnostic]:
     without = [one.name for one in machines if not one.sbd]
     if without and has_watchdog_fencing(query):
         yield _obstacle(
-            f"nodes fence themselves by their watchdogs, and Pacemaker needs sbd for that on {', '.join(without)}",
-            "have a fencing device do it, and: configure property stonith-watchdog-timeout=0",
+            f"watchdog self-fencing is configured, for which Pacemaker needs sbd on {', '.join(without)}",
+            "configure a fence device instead, then: configure property stonith-watchdog-timeout=0",
         )
     used = cib.root.get("crm_feature_set", "")
     for one in machines:
         if one.feature_set and (compare_feature_sets(one.feature_set, used) < 0 or schema_file(cib) in one.lacks):
             yield _obstacle(
-                f"{one.name} has Pacemaker {one.pacemaker}, which is too old for what the cluster uses by now",
-                "install a newer one there; it has to know feature set " + used,
+                f"{one.name} has Pacemaker {one.pacemaker}, which is too old for the cluster's feature set or schema",
+                "install a version that supports feature set " + used,
             )
     for name in _OURS:
         if cib.configuration.find(f".//nvpair[@name='{name}']") is not None:
             yield Warned(message=f"Pacemaker does not know {name}, and ignores it")
     own = [object_id(element) for element in query.primitives() if query.agent(element).provider == PROVIDER]
     if own:
-        yield _obstacle(f"only hashell has the agents of {' '.join(own)}", "give them agents of others first")
+        yield _obstacle(
+            f"only hashell has the agents of {' '.join(own)}", "change them to agents that Pacemaker can run first"
+        )
 
 
 def _obstacle(message: str, hint: str) -> CommandFailed:

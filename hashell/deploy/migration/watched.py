@@ -51,11 +51,11 @@ def wait_well(tell: Tell, cluster: Watched, services: Collection[str]) -> None:
         if waited > _WELL_SECONDS:
             raise failed(
                 f"the cluster is not healthy: {'; '.join(left)}",
-                "`cluster health` tells more",
+                "for details: `cluster health`",
                 reason="cluster-unhealthy",
             )
         if waited > _SILENT_SECONDS and left != told:
-            note(tell, f"waiting until all is well: {'; '.join(left)}")
+            note(tell, f"waiting for the cluster to become healthy: {'; '.join(left)}")
             told = left
         time.sleep(_POLL_SECONDS)
 
@@ -64,7 +64,7 @@ def _left(cluster: Watched, services: Collection[str]) -> list[str]:
     """Return the remaining problems, reconnecting if the connection was lost."""
     try:
         cluster.settle()
-        return [*cluster.troubles(), *(f"{name} does not run" for name in cluster.missing(services))]
+        return [*cluster.troubles(), *(f"{name} is not running" for name in cluster.missing(services))]
     except HashellError as error:
         return [error.diagnostics[0].text()]
 
@@ -83,7 +83,7 @@ def wait_online(cluster: Watched, name: str) -> None:
         if time.monotonic() > deadline:
             raise failed(
                 f"{name} has not rejoined the cluster: {state}",
-                f"there: journalctl -e; why {name}",
+                f"on that node: journalctl -e; why {name}",
                 reason="node-not-online",
             )
         time.sleep(_POLL_SECONDS)

@@ -110,15 +110,16 @@ def look(tell: Tell, running: Running, members: Sequence[Host], options: RemoteO
 def _check_no_member(config: Cib, host: Host, name: str) -> None:
     if name in config.member_names():
         raise failed(
-            f"{name} is a member of the ring, and a remote node needs a name of its own",
-            f"name it: -n NAME; if {name} has left the ring for good: cluster remove {name}",
+            f"{name} is already the name of a cluster node",
+            f"choose another name: -n NAME; if {name} has left the cluster permanently: cluster remove {name}",
             reason="node-exists",
         )
     text = cluster_of(host)
     if text is not None:
         raise failed(
-            f"{host.name} has files of a member of cluster {text.cluster}",
-            f"take it out there first: cluster remove {host.name}; or delete {host.settings.corosync_conf} on it",
+            f"{host.name} is configured as a member of cluster {text.cluster}",
+            f"remove it from that cluster first: cluster remove {host.name}; or delete {host.settings.corosync_conf} "
+            "on it",
             reason="already-in-cluster",
         )
 
@@ -126,22 +127,22 @@ def _check_no_member(config: Cib, host: Host, name: str) -> None:
 def _check_name(config: Cib, known: RemoteNode | None, name: str, address: str, port: str) -> None:
     """Raise HashellError if the name, or the address and port, are already in use."""
     if known is not None and known.kind is not NodeKind.REMOTE:
-        raise failed(f"{name} is a {known.words} already", "take another name: -n NAME", reason="node-exists")
+        raise failed(f"{name} is a {known.words} already", "choose another name: -n NAME", reason="node-exists")
     if known is None and config.find(name) is not None:
         raise failed(
-            f"the configuration has something else called {name}", "take another name: -n NAME", reason="id-in-use"
+            f"the ID {name} is already used in the configuration", "choose another name: -n NAME", reason="id-in-use"
         )
     if known is not None and (resolved(known.address), known.port) != (resolved(address), port):
         raise failed(
             f"{name} is a remote node already, at {known.address}, port {known.port}",
-            f"take another name: -n NAME; or take that one out first: cluster remove-remote {name}",
+            f"choose another name: -n NAME; or remove that node first: cluster remove-remote {name}",
             reason="node-exists",
         )
     for other in remote_nodes(config.configuration):
         if other.name != name and other.address and (resolved(other.address), other.port) == (resolved(address), port):
             raise failed(
                 f"{address}, port {port}, is remote node {other.name} already",
-                f"take that one out first: cluster remove-remote {other.name}; or another machine",
+                f"remove that node first: cluster remove-remote {other.name}; or use another host",
                 reason="node-exists",
             )
 
@@ -150,7 +151,7 @@ def _address(name: str) -> str:
     """Resolve a host name. Raises HashellError."""
     found = resolved(name)
     if not found:
-        raise failed(f"{name} has no address that this machine knows", "name it: -i ADDRESS", reason="no-address")
+        raise failed(f"cannot resolve {name}", "specify its address: -i ADDRESS", reason="no-address")
     return found
 
 
@@ -189,7 +190,7 @@ def plan(running: Running, adding: Adding) -> Plan:
             )
         )
     else:
-        steps.append(Step(f"have the cluster try {name} again", partial(_again, running, name)))
+        steps.append(Step(f"retry the connection to {name}", partial(_again, running, name)))
     steps.append(Step("", partial(_arrive, running, adding)))
     title = f"{host.name} ({adding.address}) becomes remote node {name}:"
     return Plan([], [*steps, Step(adding.fenced.text, lambda _: None)], title)
@@ -211,14 +212,14 @@ def _equip(adding: Adding, tell: Tell) -> None:
     if adding.settings != found.settings:
         host.write(machine.locate_settings(host), encode_text(adding.settings.text))
     if open_firewall(host):
-        note(tell, f"{host.name}: firewalld lets the cluster through")
+        note(tell, f"{host.name}: the cluster's ports are open in firewalld")
     machine.start(host, found)
     deadline = time.monotonic() + _PORT_SECONDS
     while not is_served(adding.address, int(adding.port)):
         if time.monotonic() > deadline:
             raise failed(
-                f"nothing answers at {adding.address}, port {adding.port}",
-                f"on {host.name}: journalctl -u {found.service}; a firewall between may be closed",
+                f"cannot connect to {adding.address}, port {adding.port}",
+                f"on {host.name}: journalctl -u {found.service}; a firewall may be blocking the port",
                 reason="host-unreachable",
             )
         time.sleep(_POLL_SECONDS)
@@ -238,6 +239,6 @@ def _again(running: Running, name: str, _tell: Tell) -> None:
 
 def _arrive(running: Running, adding: Adding, tell: Tell) -> None:
     connection.wait_online(running, adding.name)
-    note(tell, f"{adding.name} is a remote node, and online")
+    note(tell, f"remote node {adding.name} is online")
     if not adding.fenced.sure:
         warn(tell, adding.fenced.text, adding.fenced.remedy)

@@ -40,8 +40,8 @@ def wait_online(running: Running, name: str) -> None:
         reason = running.ask(_fault_of(name))
         if reason or time.monotonic() > deadline:
             raise failed(
-                f"the cluster does not reach {name}: {reason or f'it is {state}'}",
-                f"why {name} tells more",
+                f"the cluster cannot connect to {name}: {reason or f'it is {state}'}",
+                f"for details: why {name}",
                 reason="node-not-online",
             )
         time.sleep(_POLL_SECONDS)
@@ -76,7 +76,7 @@ def stop(running: Running, name: str, *, came: bool = True) -> None:
     running.settle()
     state = running.node_state(name)
     if state not in ("offline", "unknown") and (came or state != "UNCLEAN"):
-        raise failed(f"{name} is still {state}", f"why {name} tells what it waits for", reason="timed-out")
+        raise failed(f"{name} is still {state}", f"for details: why {name}", reason="timed-out")
 
 
 def start(running: Running, name: str) -> None:

@@ -55,8 +55,8 @@ def of_cluster(members: Sequence[Host]) -> Credentials:
     for host, key in having:
         if key != having[0][1]:
             raise failed(
-                f"{path} of {host.name} is another key than that of {having[0][0].name}",
-                f"copy the one that the remote nodes have to all members: cluster copy {path}",
+                f"{path} differs between {host.name} and {having[0][0].name}",
+                f"copy the key that the remote nodes use to all cluster nodes: cluster copy {path}",
                 reason="secret-differs",
             )
     key = having[0][1] if having else os.urandom(_KEY_BYTES)

@@ -30,9 +30,9 @@ def of_node(config: Cib, name: str) -> Fenced:
         return Fenced(f"{name} is fenced by {' '.join(named)}")
     asked = [device for device, nodes in listed.items() if not nodes]
     if asked:
-        return Fenced(f"{name} is fenced by {' '.join(asked)}, if that knows it: `node fence {name}` tries it")
+        return Fenced(f"{name} is fenced by {' '.join(asked)}, if the device lists it; test with `node fence {name}`")
     return Fenced(
-        f"no fence device is for {name}: if it is lost, its services wait until somebody says that it is off",
+        f"no fence device covers {name}: if it fails, its resources are not recovered until you confirm that it is off",
         sure=False,
         remedy=f"configure primitive fence-{name} stonith:AGENT pcmk_host_list={name} …",
     )

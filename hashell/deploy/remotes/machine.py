@@ -103,25 +103,25 @@ def check(machine: Machine, host: Host, port: str, *, connected_to_us: bool) -> 
     if not machine.program:
         raise failed(
             f"{name} has no remote node daemon installed",
-            "there: install hashell, or Debian's daemon: apt install pacemaker-remote",
+            "on that host: install hashell, or Debian's daemon: apt install pacemaker-remote",
             reason="not-installed",
         )
     if machine.ours and not machine.gnutls:
         raise failed(
             f"{name}: GnuTLS is not installed",
-            "there: apt install libgnutls30 (in Debian 13: libgnutls30t64)",
+            "on that host: apt install libgnutls30 (in Debian 13: libgnutls30t64)",
             reason="not-installed",
         )
     if port in machine.listening and not machine.running:
         raise failed(
-            f"{name}: port {port} is in use by something else",
-            "end that, or take another port: -p PORT",
+            f"{name}: port {port} is in use by another program",
+            "stop that program, or choose another port: -p PORT",
             reason="port-unavailable",
         )
     if port in machine.connected and not connected_to_us:
         raise failed(
             f"{name} is a remote node of another cluster, which would fence it if this one connected",
-            "take it out there first: cluster remove-remote, or delete its resource",
+            "remove it from that cluster first: cluster remove-remote, or delete its resource",
             reason="different-cluster",
         )
 
@@ -170,6 +170,6 @@ def _systemctl(host: Host, words: str) -> None:
     if result.returncode:
         raise failed(
             f"{host.name}: systemctl {words}: {last_line(result.stderr)}",
-            "there: journalctl -e",
+            "check on that host: journalctl -e",
             reason="systemctl-failed",
         )

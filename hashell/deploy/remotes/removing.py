@@ -31,11 +31,11 @@ def find(running: Running, name: str) -> RemoteNode:
         way = (
             f"cluster remove {name}" if name in config.member_names() else f"remote nodes: {' '.join(known) or 'none'}"
         )
-        raise failed(f"{name} is no remote node", way, reason="wrong-node-type")
+        raise failed(f"{name} is not a remote node", way, reason="wrong-node-type")
     if node.kind is not NodeKind.REMOTE:
         way = f"resource meta {node.resource} delete remote-node"
         raise failed(
-            f"{name} is a {node.words}, and leaves with it",
+            f"{name} is a {node.words} and can only be removed through its resource",
             way if node.kind is NodeKind.GUEST else f"configure delete {node.resource}",
             reason="wrong-node-type",
         )
@@ -56,7 +56,7 @@ def reach(node: RemoteNode, host: Host, *, force: bool) -> Machine | None:
             return None
         raise failed(
             error.diagnostics[0].text(),
-            f"name its machine: cluster remove-remote {node.name} HOST; with -F its daemon and key stay there",
+            f"specify its host: cluster remove-remote {node.name} HOST; -F leaves its daemon and key in place",
             reason="host-unreachable",
         ) from None
 
@@ -70,8 +70,8 @@ def check_absent(running: Running, node: RemoteNode, services: Sequence[str]) ->
         return
     if not fencing.of_node(configuration(running), node.name).sure:
         raise failed(
-            f"{node.name} is not reached, and nothing can fence it: {' '.join(services)} may still run there, and "
-            "would be started elsewhere",
+            f"{node.name} is unreachable and cannot be fenced: {' '.join(services)} may still run there, and would "
+            "be started elsewhere",
             f"switch it off, then: node clearstate {node.name}",
             reason="node-unclean",
         )
@@ -86,17 +86,21 @@ def plan(running: Running, node: RemoteNode, host: Host, found: Machine | None, 
         lambda _: connection.stop(running, name),
         lambda: connection.start(running, name),
     )
-    endings = [Step(f"delete its resource {node.resource}, and what is only about it", partial(_forget, running, name))]
+    endings = [
+        Step(
+            f"delete its resource {node.resource} and its node-specific configuration", partial(_forget, running, name)
+        )
+    ]
     if found is not None and found.program:
         endings.append(Step(f"stop {found.service} on {host.name}, and delete its key", partial(_clean, host, found)))
     elif found is None:
         endings.append(Step("", partial(_tell_left, host)))
-    return Plan([], [stop], f"{name} out of the cluster:", endings=endings)
+    return Plan([], [stop], f"remove {name} from the cluster:", endings=endings)
 
 
 def _forget(running: Running, name: str, tell: Tell) -> None:
     gone = connection.delete_all(running, name)
-    note(tell, f"remote node {name} is out of the cluster" + (f", and with it {' '.join(gone)}" if gone else ""))
+    note(tell, f"remote node {name} was removed from the cluster" + (f", along with {' '.join(gone)}" if gone else ""))
 
 
 def _clean(host: Host, found: Machine, _tell: Tell) -> None:
@@ -107,4 +111,8 @@ def _clean(host: Host, found: Machine, _tell: Tell) -> None:
 
 
 def _tell_left(host: Host, tell: Tell) -> None:
-    warn(tell, f"{host.name} is not reached: its daemon and its key are still there", f"delete {DEFAULT_KEY} on it")
+    warn(
+        tell,
+        f"{host.name} is unreachable: its daemon was not stopped and its key was not deleted",
+        f"delete {DEFAULT_KEY} on it",
+    )

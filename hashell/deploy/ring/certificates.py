@@ -12,7 +12,7 @@ from hashell.deploy.snapshot import BUNDLE_PATH
 
 _SERVER_STORE = Path("/etc/corosync/qnetd/nssdb")
 _KEY_BITS = 3072
-_WITHOUT = "--qdevice-tls off does without certificates"
+_WITHOUT = "--qdevice-tls off needs no certificates"
 
 
 def issue(server: Host, cluster: str) -> bytes:
@@ -49,7 +49,7 @@ def issue(server: Host, cluster: str) -> bytes:
     own = x509.load_der_x509_certificate(_signed(server, cluster, request.public_bytes(Encoding.DER)))
     if own.public_key() != key.public_key():
         raise failed(
-            f"{server.name} gave a certificate for another key",
+            f"{server.name} returned a certificate for a different key",
             "try again; another request ran at the same time",
             reason="concurrent-change",
         )
@@ -69,9 +69,9 @@ def _signed(server: Host, cluster: str, request: bytes) -> bytes:
         request,
     )
     if result.returncode:
-        lines = result.stderr.decode("utf-8", "replace").strip().splitlines() or ["it gives no reason"]
+        lines = result.stderr.decode("utf-8", "replace").strip().splitlines() or ["no error message"]
         raise failed(
-            f"{server.name} does not sign the cluster's certificate: {lines[-1]}",
+            f"cannot sign the cluster's certificate on {server.name}: {lines[-1]}",
             f"corosync-qnetd has to be installed there; {_WITHOUT}",
             reason="certificate-failed",
         )

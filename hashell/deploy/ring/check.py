@@ -174,7 +174,7 @@ def _missing(
             yield (
                 word,
                 CommandFailed(
-                    message=f"{word} of {node.label} is no address, and no name of one",
+                    message=f"cannot resolve {word}, an address of {node.label}",
                     hint="give a numeric address, or add the name to /etc/hosts",
                     reason="no-address",
                 ),
@@ -197,15 +197,15 @@ def _keys(keys: dict[str, str], hosts: Sequence[Host]) -> Iterator[Diagnostic]:
     for name, key in keys.items():
         if key in ("", _NO_KEY):
             yield CommandFailed(
-                message=f"the ring is to be encrypted, and {name} has no key in {place}",
-                hint=f"make one: (umask 077; head -c 256 /dev/urandom >{place}); then give it to "
-                f"every node: cluster copy {place}",
+                message=f"encryption is enabled, but {name} has no key in {place}",
+                hint=f"create one: (umask 077; head -c 256 /dev/urandom >{place}); then copy it to every node: "
+                f"cluster copy {place}",
                 reason="secret-missing",
             )
     there = {key: name for name, key in keys.items() if key not in ("", _NO_KEY)}
     if len(there) > 1:
         yield CommandFailed(
             message=f"{' and '.join(there.values())} have different keys in {place}",
-            hint=f"copy that of one to all: cluster copy {place}",
+            hint=f"copy one node's key to all: cluster copy {place}",
             reason="secret-differs",
         )

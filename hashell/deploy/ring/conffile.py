@@ -62,19 +62,19 @@ def usable(tell: Tell, hosts: Sequence[Host], own: Host, text: str, where: str =
 
 def next_step(text: str, before: str) -> str:
     """Return a hint on how to apply a corosync.conf change: reload or restart."""
-    return restart_for(kept(before, text)) or "`corosync reload` puts it into force"
+    return restart_for(kept(before, text)) or "`corosync reload` applies it"
 
 
 def restart_for(waiting: Kept) -> str:
     """Return a hint on the restart needed for settings that a reload does not apply, or ''."""
     if waiting.together:
         return (
-            f"the ring takes {' and '.join(waiting.together)} only when it starts, and nodes that differ in it do not "
-            "hear each other. Stop all nodes together, services included: `cluster stop --all`, then "
-            "`cluster start --all`"
+            f"changing {' and '.join(waiting.together)} requires a restart, and nodes with different values cannot "
+            "communicate. Stop all nodes together, services included: `cluster stop --all`, then `cluster start "
+            "--all`"
         )
     if waiting.singly:
-        return f"a node takes {' and '.join(waiting.singly)} only when it starts: `cluster restart NODE`, one by one"
+        return f"changing {' and '.join(waiting.singly)} requires a restart: `cluster restart NODE`, one by one"
     return ""
 
 
@@ -99,12 +99,12 @@ def plan_change(
     new = str(text)
     # An interrupted cluster-wide change may have reached only this host.
     if new == before and all(text_for(host.conf(), host, own) == new for host in (hosts if everywhere else [])):
-        return Plan([], [], endings=[remark("corosync.conf says so already"), *endings])
+        return Plan([], [], endings=[remark("corosync.conf is already up to date"), *endings])
     usable(tell, hosts, own, new, before=before)
     for doubt in doubts(new, before):
         tell(doubt)
     targets = hosts if own.settings.embedded or everywhere else [own]
-    further = "" if len(targets) > 1 else "`corosync push` gives it to the others; "
+    further = "" if len(targets) > 1 else "`corosync push` copies it to the other nodes; "
     then = "" if everywhere else f"; {further}{next_step(new, before)}"
     changed = remark(f"changed on {', '.join(host.name for host in targets)}{then}")
     return replace(copying(new, own, targets), endings=[changed, *endings], difference=_difference(before, new))
@@ -132,13 +132,13 @@ def plan_name(tell: Tell, running: Running, hosts: Sequence[Host], own: Host, na
             idempotent=True,
         ),
         _reload(running),
-        remark(f"the cluster is named {name}; the ring itself takes the name at its next start"),
+        remark(f"the cluster is named {name}; the membership layer uses the new name after its next start"),
     ]
     return plan_change(tell, hosts, own, lambda text: text.set("totem.cluster_name", name), endings, everywhere=True)
 
 
 def _reload(running: Running) -> Step:
-    return Step("have the ring read it", lambda _: running.reload_ring(), idempotent=True)
+    return Step("reload corosync.conf", lambda _: running.reload_ring(), idempotent=True)
 
 
 def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Collection[str] = ()) -> None:
@@ -154,7 +154,7 @@ def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Coll
         if origin in names and origin not in theirs.names():
             raise failed(
                 f"{host.name} is in cluster {theirs.cluster} of {' '.join(theirs.names())}, without {origin}: "
-                f"it gets no files of {origin}",
+                f"refusing to copy files from {origin}",
                 f"if {origin} was removed, use a node of that cluster; if {host.name} has left: "
                 f"cluster remove {host.name}",
                 reason="different-cluster",
@@ -162,8 +162,8 @@ def check_current(text: str, origin: str, targets: Sequence[Host], leaving: Coll
         if lost := [name for name in theirs.names() if name not in (*names, *leaving)]:
             raise failed(
                 f"corosync.conf of {origin} lacks {' '.join(lost)}, which {host.name} has in the cluster",
-                f"on {origin}: corosync pull {host.name}; or on {host.name}: cluster remove {' '.join(lost)}; "
-                "if it is meant so: hashell -F corosync push",
+                f"on {origin}: corosync pull {host.name}; or on {host.name}: cluster remove {' '.join(lost)}; if "
+                "this is intended: hashell -F corosync push",
                 reason="corosync-config-outdated",
             )
 
@@ -237,6 +237,6 @@ def reload(host: Host) -> None:
     if result.returncode:
         raise failed(
             f"{host.name}: cannot reload corosync.conf: {last_line(result.stderr)}",
-            "once that is repaired: corosync reload there, then type the command again",
+            "fix the cause, run `corosync reload` on that node, then repeat the command",
             reason="corosync-config-rejected",
         )

@@ -28,8 +28,8 @@ def removal(hosts: Sequence[Host]) -> Warned | None:
         return None
     rest = sorted({name for text in found for name in text.names()})
     return Warned(
-        message=f"{own.name} was removed from cluster {name}, which goes on without it on {' '.join(rest)}",
-        hint=f"`cluster stop`, then delete {own.settings.corosync_conf}; `cluster join -c {rest[0]}` takes it in again",
+        message=f"{own.name} was removed from cluster {name}, which now consists of {' '.join(rest)}",
+        hint=f"`cluster stop`, then delete {own.settings.corosync_conf}; to rejoin: `cluster join -c {rest[0]}`",
     )
 
 

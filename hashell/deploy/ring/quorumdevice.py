@@ -46,14 +46,14 @@ def remove(tell: Tell, running: Running, hosts: Sequence[Host]) -> ExitCode:
     with locked(tell, _machines(hosts)):
         hosts = machines_of(own_of(hosts).conf(), hosts)
         carry_out(plan(hosts, CorosyncEditor.remove_device), tell)
-    return _put_into_force(tell, running, hosts, "the quorum device is taken out")
+    return _put_into_force(tell, running, hosts, "the quorum device is removed")
 
 
 def _machines(hosts: Sequence[Host]) -> Sequence[Host]:
     if hosts[0].settings.embedded:
         raise failed(
-            "embedded nodes have no quorum device",
-            "make a cluster of machines: cluster init",
+            "an embedded cluster cannot have a quorum device",
+            "create a cluster of real hosts: cluster init",
             reason="unsupported-on-embedded",
         )
     return hosts
@@ -77,7 +77,7 @@ def _put_into_force(tell: Tell, running: Running, hosts: Sequence[Host], done: s
     """Restart the cluster to apply a quorum device change, or only advise a restart if resources are running."""
     names = ", ".join(h.name for h in hosts)
     if not running.is_idle():
-        note(tell, f"{done} on {names}; `cluster restart --all` puts it into force")
+        note(tell, f"{done} on {names}; `cluster restart --all` applies the change")
         return ExitCode.OK
     note(tell, f"{done} on {names}; no resource runs, so the cluster is restarted")
     with uninterrupted():
@@ -106,7 +106,7 @@ def server_status(hosts: Sequence[Host]) -> str:
     if result.returncode:
         raise failed(
             f"{server.name}: {last_line(result.stderr)}",
-            f"see there: systemctl status {_SERVICE}",
+            f"check on that host: systemctl status {_SERVICE}",
             reason="service-start-failed",
         )
     return result.stdout.decode("utf-8", "replace").rstrip("\n")
@@ -133,10 +133,10 @@ def _serve(tell: Tell, server: Host, port: int) -> None:
     while not result.returncode and not is_served(server.name, port) and time.monotonic() < deadline:
         time.sleep(_POLL_SECONDS)
     if not is_served(server.name, port):
-        reason = f": {last_line(result.stderr)}" if result.returncode else f": nobody answers at port {port}"
+        reason = f": {last_line(result.stderr)}" if result.returncode else f": cannot connect to port {port}"
         raise failed(
             f"{_SERVICE} does not run on {server.name}{reason}",
-            f"there: apt-get install {_SERVICE}; systemctl enable --now {_SERVICE}",
+            f"on that host: apt-get install {_SERVICE}; systemctl enable --now {_SERVICE}",
             reason="service-not-running",
         )
     note(tell, f"{server.name}: {_SERVICE} is started, now and at boot")

@@ -25,9 +25,9 @@ def unlike(hosts: Sequence[Host]) -> Warned | None:
     if not others:
         return None
     return Warned(
-        message=f"corosync.conf on {' '.join(others)} is not the one of this machine",
-        hint="`corosync diff` shows how they differ; `corosync push`, where it is right, gives it to all, and "
-        "`corosync reload` puts it into force",
+        message=f"corosync.conf on {' '.join(others)} differs from the local one",
+        hint="`corosync diff` shows how they differ; run `corosync push` on the node with the correct file, then "
+        "`corosync reload`",
     )
 
 

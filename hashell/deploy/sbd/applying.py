@@ -43,9 +43,9 @@ def plan_end(running: Running, hosts: Sequence[Host], devices: Sequence[str]) ->
         [],
         endings=[
             Step("delete the fencing devices that use sbd", lambda tell: fencing.take_out_devices(tell, running)),
-            Step(f"end sbd on {', '.join(names)}", lambda _: _uninstall(hosts)),
+            Step(f"stop and disable sbd on {', '.join(names)}", lambda _: _uninstall(hosts)),
             Step("", free),
-            remark(f"sbd is ended on {', '.join(names)}; its settings are kept as sbd.bak in the same directory"),
+            remark(f"sbd is disabled on {', '.join(names)}; its settings are kept as sbd.bak in the same directory"),
         ],
     )
 
@@ -67,20 +67,20 @@ def _renew(tell: Tell, running: Running, hosts: Sequence[Host], setup: Setup) ->
     delay = start_delay(setup.timeouts, ring_seconds(hosts[0]), race)
     held = fencing.unheld(running)
 
-    def take_back() -> None:
+    def roll_back() -> None:
         broken = _take_back(tell, hosts, before, saved)
         if held and broken:
             names = " ".join(held)
             warn(
                 tell,
-                f"{names} stays stopped, so that nobody is taken for fenced who is not: sbd "
-                f"may not run on {', '.join(broken)}",
-                f"once it does, or the machine is off: resource start {names}",
+                f"{names} stays stopped so that fencing cannot falsely succeed: sbd may not be running on "
+                f"{', '.join(broken)}",
+                f"once sbd is running there, or the host is off: resource start {names}",
             )
         else:
             fencing.release(running, held)
 
-    with all_or_nothing(tell, take_back):
+    with all_or_nothing(tell, roll_back):
         fencing.hold(running, held)
         _start_anew(hosts, setup, delay)
         fencing.configure(running, setup.devices, setup.timeouts, ring_seconds(hosts[0]), race)
@@ -138,8 +138,8 @@ def _take_back(
                 broken[host.name] = None
                 warn(
                     tell,
-                    f"not taken back: {error.diagnostics[0].text()}",
-                    "see there: hashell sbd configure show sysconfig, journalctl -u sbd",
+                    f"rollback incomplete: {error.diagnostics[0].text()}",
+                    "check on that host: hashell sbd configure show sysconfig, journalctl -u sbd",
                 )
 
     def restore(host: Host) -> None:
@@ -151,7 +151,7 @@ def _take_back(
     on_each(lambda host: machine.put_back(host, before[host.name]))
     on_each(lambda host: machine.start(host) if before[host.name].enabled else None)
     if not broken:
-        note(tell, "sbd is as it was before")
+        note(tell, "the previous sbd setup is restored")
     return [*broken]
 
 

@@ -122,7 +122,7 @@ def take_out_devices(tell: Tell, running: Running) -> None:
     if last[0]:
         warn(
             tell,
-            "no fencing device is left, and fencing is off: services may run twice when nodes lose each other",
+            "no fencing device is left, and fencing is off: resources may run twice in a split brain",
             "configure another one, then property stonith-enabled=true",
         )
 

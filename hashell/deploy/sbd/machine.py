@@ -79,8 +79,8 @@ def look(host: Host, path: str) -> Disk:
     result = host.run(_LOOK.format(disk=shlex.quote(path)))
     if result.returncode == 9:
         raise failed(
-            f"{host.name}: {path} is no block device",
-            "name a disk that every node sees, best by /dev/disk/by-id/…",
+            f"{host.name}: {path} is not a block device",
+            "specify a disk that all nodes share, preferably as /dev/disk/by-id/…",
             reason="sbd-disk-unusable",
         )
     text = result.stdout.decode("utf-8", "replace")
@@ -109,13 +109,13 @@ def check_programs(hosts: Sequence[Host]) -> None:
         if missing:
             raise failed(
                 f"{host.name}: {' and '.join(missing)} {'is' if len(missing) == 1 else 'are'} not installed",
-                f"there: apt-get install {' '.join(missing)}"
+                f"on that host: apt-get install {' '.join(missing)}"
                 + "; on Debian 12 the agent is in fence-agents" * (_PACKAGES["fence_sbd"] in missing),
                 reason="not-installed",
             )
         if host.run("test -d /run/systemd/system").returncode:
             raise failed(
-                f"{host.name}: sbd is started by systemd, which does not run there",
+                f"{host.name}: sbd requires systemd, which is not running",
                 "boot it with systemd",
                 reason="systemd-required",
             )
@@ -139,8 +139,8 @@ def check_watchdog(host: Host, device: str, driver: str) -> str:
     what = f"no module {driver}" if driver else f"no watchdog {device}"
     raise failed(
         f"{host.name}: there is {what}",
-        "load the driver of its hardware there, or the kernel's own: "
-        f"modprobe {SOFTDOG}; then name it if it is not {WATCHDOG}: -w DEVICE",
+        f"load the hardware watchdog's driver, or the software watchdog: modprobe {SOFTDOG}; if the device is not "
+        f"{WATCHDOG}, add -w DEVICE",
         reason="no-watchdog",
     )
 
@@ -167,7 +167,7 @@ def create(host: Host, path: str, timeouts: Timeouts) -> str:
     if header is None:
         raise failed(
             f"{host.name}: {path} cannot be initialised: {last_line(result.stderr)}",
-            "see there: journalctl",
+            "check on that host: journalctl",
             reason="sbd-disk-unusable",
         )
     return header.uuid
@@ -245,7 +245,7 @@ def install(host: Host, settings: str, delay: int) -> None:
     if result.returncode:
         raise failed(
             f"{host.name}: systemctl enable sbd: {last_line(result.stderr)}",
-            "see there: journalctl",
+            "check on that host: journalctl",
             reason="systemctl-failed",
         )
 
@@ -294,7 +294,9 @@ def stop(host: Host) -> None:
     deadline = time.monotonic() + _STOP_SECONDS
     while host.run(_ENDED).returncode:
         if time.monotonic() > deadline:
-            raise failed(f"{host.name}: sbd did not stop", "see there: journalctl -u sbd", reason="service-stop-failed")
+            raise failed(
+                f"{host.name}: sbd did not stop", "check on that host: journalctl -u sbd", reason="service-stop-failed"
+            )
         time.sleep(_POLL_SECONDS)
 
 
@@ -315,8 +317,8 @@ def start(host: Host) -> None:
         if time.monotonic() > deadline:
             said = host.run(f"journalctl -q -u sbd -p err -S @{began} -n 1 -o cat").stdout
             raise failed(
-                f"{host.name}: sbd does not start: {last_line(said or result.stderr)}",
-                "see there: journalctl -u sbd",
+                f"{host.name}: cannot start sbd: {last_line(said or result.stderr)}",
+                "check on that host: journalctl -u sbd",
                 reason="service-start-failed",
             )
         time.sleep(1.0)

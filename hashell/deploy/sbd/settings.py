@@ -42,7 +42,7 @@ class Timeouts:
     def fault(self) -> str:
         """Return why these timeouts could let a fenced node keep running or cause a false disk failure, or ''."""
         if min(asdict(self).values()) < 1:
-            return "a timeout of sbd is at least 1 second"
+            return "sbd timeouts must be at least 1 second"
         if self.msgwait <= self.watchdog:
             return (
                 f"msgwait {self.msgwait} s is not longer than watchdog {self.watchdog} s, so that a node would "

@@ -67,7 +67,7 @@ def new_of_running(
     if old and set(old) != set(devices) and not force:
         raise failed(
             f"this cluster uses sbd with {', '.join(old)} already",
-            "sbd device add DEVICE adds one; `hashell -F cluster init sbd -s DEVICE` takes other disks",
+            "sbd device add DEVICE adds one; `hashell -F cluster init sbd -s DEVICE` replaces the disks",
             reason="already-configured",
         )
     return new(tell, hosts, devices, watchdog, quorum_device=has_quorum_device(hosts[0]))
@@ -108,7 +108,7 @@ def look_at(tell: Tell, hosts: Sequence[Host], devices: Sequence[str], setup: Se
             if disk.user:
                 raise failed(
                     f"{name}: {path} is in use by {disk.user}",
-                    "name a disk, or a partition, for sbd alone",
+                    "specify a disk or partition dedicated to sbd",
                     reason="sbd-disk-in-use",
                 )
         if own.content:
@@ -119,7 +119,7 @@ def look_at(tell: Tell, hosts: Sequence[Host], devices: Sequence[str], setup: Se
         elif own.header.timeouts.fault():
             raise failed(
                 f"{path} is in use by {', '.join(others)}, and {own.header.timeouts.fault()}",
-                "name another disk, or set it right where those nodes are: sbd configure watchdog-timeout=15",
+                "specify another disk, or fix the timeouts on those nodes: sbd configure watchdog-timeout=15",
                 reason="sbd-timeouts-invalid",
             )
         else:
@@ -147,7 +147,7 @@ def _check_shared(seen: Mapping[str, machine.Disk]) -> None:
 def not_shared(path: str, one: str, other: str) -> HashellError:
     return failed(
         f"{path} is not the same disk on {one} and {other}",
-        "name it by a path that means the same everywhere: /dev/disk/by-id/…",
+        "use a path that is the same on all nodes: /dev/disk/by-id/…",
         reason="sbd-disk-differs",
     )
 
@@ -210,8 +210,8 @@ def present(hosts: Sequence[Host]) -> Setup:
         if header is not None:
             return Setup(str(settings), header.timeouts)
     raise failed(
-        f"{hosts[0].name}: no disk of sbd can be read: {' '.join(settings.devices)}",
-        "take others: hashell -F cluster init sbd -s DEVICE",
+        f"{hosts[0].name}: cannot read any sbd disk: {' '.join(settings.devices)}",
+        "replace them: hashell -F cluster init sbd -s DEVICE",
         reason="sbd-disk-unusable",
     )
 
@@ -303,7 +303,7 @@ def without_disks(tell: Tell, setup: Setup, removed: Sequence[str]) -> Setup:
 
 def _with_devices(tell: Tell, setup: Setup, devices: Sequence[str]) -> Setup:
     if len(devices) == MAX_DEVICES - 1:
-        warn(tell, "with two disks both must take a message, so that the loss of one ends fencing", "use one, or three")
+        warn(tell, "with two disks, fencing must write to both, so it fails if either is lost", "use one, or three")
     return _with_values(setup, SBD_DEVICE=";".join(devices))
 
 
@@ -319,8 +319,8 @@ def with_crashdump(hosts: Sequence[Host], setup: Setup, seconds: int) -> Setup:
     for host in hosts:
         if host.run("systemctl is-active -q kdump-tools || systemctl is-active -q kdump").returncode:
             raise failed(
-                f"{host.name}: kdump does not run, which would write the dump",
-                "there: apt-get install kdump-tools, and restart the machine",
+                f"{host.name}: crash dumps require kdump, which is not running",
+                "on that host: apt-get install kdump-tools, then reboot",
                 reason="service-not-running",
             )
     options = f"{_other_options(setup)} -C {seconds}".strip()

@@ -59,7 +59,7 @@ def look(hosts: Sequence[Host], settings: Variables, cib: etree._Element) -> Sta
     devices = fencing_devices(cib)
     lost: list[Warned] = []
     disks = [disk for path in settings.devices if (disk := _disk(hosts[0], path, lost)) is not None]
-    again = f"cluster init sbd -s '{';'.join(settings.devices)}' sets it up anew"
+    again = f"cluster init sbd -s '{';'.join(settings.devices)}' sets it up again"
     problems = [*_of_nodes(nodes, disks), *_of_devices(devices)]
     return State(
         nodes,
@@ -99,13 +99,13 @@ def _disk(host: Host, path: str, lost: list[Warned]) -> Disk | None:
 def _of_nodes(nodes: Sequence[Node], disks: Sequence[Disk]) -> list[str]:
     return [
         *(
-            f"{node.name}: sbd does not run, so the node would live on when it is fenced through the disk"
+            f"{node.name}: sbd is not running, so fencing through the disk would not reset the node"
             for node in nodes
             if node.reached and not node.active
         ),
-        *(f"{node.name} is not reached" for node in nodes if not node.reached),
+        *(f"{node.name} is unreachable" for node in nodes if not node.reached),
         *(
-            f"{disk.path} has no slot of {node.name}"
+            f"{disk.path} has no slot for {node.name}"
             for disk in disks
             for node in nodes
             if node.active and disk.slots and node.name.lower() not in map(str.lower, disk.slots)
@@ -117,7 +117,7 @@ def _of_devices(devices: Sequence[etree._Element]) -> list[str]:
     if not devices:
         return ["no fencing device uses the disks"]
     return [
-        f"{device.get('id')} is stopped, so that nobody is fenced by it"
+        f"{device.get('id')} is stopped and cannot fence any node"
         for device in devices
         if CibQuery(device).is_stopped(device)
     ]

@@ -27,7 +27,7 @@ def fetch_cib(member: Host) -> etree._Element:
     except etree.XMLSyntaxError:
         raise failed(
             f"cannot read the CIB of {member.name}: {last_line(result.stderr, 'not XML')}",
-            "see there: cluster status",
+            "check on that node: cluster status",
             reason="program-failed",
         ) from None
 

@@ -37,11 +37,11 @@ class MetadataFailed(Diagnostic):
     problem: str
     path: str = ""  # the agent's file
     advice: str = ""  # a specific remedy, if known
-    says = "agent {agent} did not give its metadata: {problem}"
+    says = "cannot get the metadata of agent {agent}: {problem}"
 
     def remedy(self) -> str:
         if self.advice:
             return self.advice
         if self.path:
             return f"correct {self.path}: with the argument meta-data it must print its metadata and return 0"
-        return "run it by hand with the action meta-data (a fence agent: -o metadata) to see what it says"
+        return "run it manually with the action meta-data (a fence agent: -o metadata) and check its output"

@@ -116,7 +116,7 @@ class OcfClass:
         outcome = process_outcome(result, METADATA_TIMEOUT)
         if outcome.status != ExecStatus.DONE or outcome.rc != 0 or process.stdout.dropped:
             last = result.stderr.strip().rpartition("\n")[2][:200]
-            problem = outcome.reason or f"it returned {outcome.rc}" + (f" and said: {last}" if last else "")
+            problem = outcome.reason or f"it returned {outcome.rc}" + (f" and printed: {last}" if last else "")
             if process.stdout.dropped:
                 problem = "it printed more than 4 MiB"
             raise HashellError(MetadataFailed(agent=str(agent), problem=problem, path=str(path)))

@@ -53,7 +53,7 @@ def resolve(params: Mapping[str, str], resource: str, folder: Path) -> dict[str,
 
 def _read(folder: Path, secret: Secret) -> str:
     if any("/" in part or part in ("", ".", "..") for part in (*secret, *secret.base)):
-        raise SecretMissing(f"there can be no secret {secret.parameter!r} of {secret.resource!r}")
+        raise SecretMissing(f"invalid secret name: parameter {secret.parameter!r} of {secret.resource!r}")
     path = folder.joinpath(*secret)
     try:
         if not path.exists():  # a clone gains instances when nodes join
@@ -65,4 +65,4 @@ def _read(folder: Path, secret: Secret) -> str:
             time.sleep(delay)
     except OSError as error:
         raise SecretMissing(f"secret {secret} cannot be read on this node: {error}") from None
-    raise SecretMissing(f"secret {secret} does not fit its checksum on this node")
+    raise SecretMissing(f"secret {secret} does not match its checksum on this node")

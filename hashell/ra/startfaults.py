@@ -9,16 +9,16 @@ from pathlib import Path
 def start_fault(path: Path, error: OSError) -> tuple[str, str]:
     """Return the cause of an exec failure and its remedy ("" if unknown)."""
     if isinstance(error, PermissionError):
-        return f"{path} may not be executed", f"chmod +x {path}"
+        return f"{path} is not executable", f"chmod +x {path}"
     if isinstance(error, FileNotFoundError):
         interpreter = _interpreter(path)
         if interpreter.endswith("\r"):
-            return f"{path} has the line ends of Windows", f"sed -i 's/\\r$//' {path}"
+            return f"{path} has Windows line endings", f"sed -i 's/\\r$//' {path}"
         if interpreter:
             return f"its interpreter {interpreter} does not exist", f"correct the first line of {path}"
         return "it does not exist any more", ""
     if error.errno == errno.ENOEXEC:
-        return f"{path} does not say what runs it ({error.strerror})", "begin it with a line such as #!/bin/sh"
+        return f"{path} has no interpreter line ({error.strerror})", "begin it with a line such as #!/bin/sh"
     return f"{path} cannot be started: {error.strerror}", ""
 
 

@@ -25,7 +25,7 @@ from hashell.ra.agent import AgentJob
 log = logging.getLogger(__name__)
 
 # IPv6 duplicate address detection (DAD) takes up to two seconds.
-_ASKING, _LOOK = 5.0, 0.05
+_ASKING, _POLL_SECONDS = 5.0, 0.05
 # A host that has the address answers DAD within this time; the address is then not announced.
 _OBJECTION = 0.02
 _LONGEST_LABEL = 15
@@ -113,7 +113,7 @@ class AddressActions:
                 announced = True
             if certain:
                 return True
-            await asyncio.sleep(_LOOK)
+            await asyncio.sleep(_POLL_SECONDS)
         return False
 
     async def _is_there(self, placed: Placed) -> bool:
@@ -163,7 +163,7 @@ def _take_back(view: _View | None, wanted: Wanted) -> None:
     try:
         _stop(wanted, view.wanted)
     except OSError as error:
-        log.warning("%s cannot be taken off %s again: %s", wanted.address, view.card.name, error)
+        log.warning("cannot remove %s from %s: %s", wanted.address, view.card.name, error)
 
 
 def _stop(wanted: Wanted, started: Placed | None) -> OperationResult | None:

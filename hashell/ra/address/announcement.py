@@ -25,13 +25,13 @@ def frames(address: Address, hardware: bytes) -> list[tuple[int, bytes]]:
         request = start + struct.pack("!H", 1) + hardware + ip + bytes(6) + ip
         reply = start + struct.pack("!H", 2) + hardware + ip + hardware + ip
         return [(_ARP, request), (_ARP, reply)]
-    everybody = bytes.fromhex("ff02000000000000 0000000000000001")
+    all_nodes = bytes.fromhex("ff02000000000000 0000000000000001")
     # Neighbour advertisement with the override flag and the "target link-layer address" option (RFC 4861).
-    told = struct.pack("!BBHI", 136, 0, 0, 0x20000000) + ip + b"\x02\x01" + hardware
-    pseudo_header = ip + everybody + struct.pack("!II", len(told), socket.IPPROTO_ICMPV6)
-    told = told[:2] + struct.pack("!H", _checksum(pseudo_header + told)) + told[4:]
-    header = struct.pack("!IHBB", 6 << 28, len(told), socket.IPPROTO_ICMPV6, 255) + ip + everybody
-    return [(_IPV6, bytes.fromhex("333300000001") + hardware + struct.pack("!H", _IPV6) + header + told)]
+    advert = struct.pack("!BBHI", 136, 0, 0, 0x20000000) + ip + b"\x02\x01" + hardware
+    pseudo_header = ip + all_nodes + struct.pack("!II", len(advert), socket.IPPROTO_ICMPV6)
+    advert = advert[:2] + struct.pack("!H", _checksum(pseudo_header + advert)) + advert[4:]
+    header = struct.pack("!IHBB", 6 << 28, len(advert), socket.IPPROTO_ICMPV6, 255) + ip + all_nodes
+    return [(_IPV6, bytes.fromhex("333300000001") + hardware + struct.pack("!H", _IPV6) + header + advert)]
 
 
 def _checksum(data: bytes) -> int:

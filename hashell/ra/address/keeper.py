@@ -86,7 +86,7 @@ class AddressKeeper:
 
 def _too_late(job: AgentJob) -> OperationResult:
     limit = readable_interval(round(job.timeout * 1000))
-    reason = f"The kernel did not answer within {limit}: something holds its lock for network cards"
+    reason = f"The kernel did not answer within {limit}: another task holds the network configuration (RTNL) lock"
     return OperationResult(OcfCode.UNKNOWN_ERROR, ExecStatus.TIMEOUT, reason)
 
 

@@ -269,7 +269,7 @@ class Daemon(Generic[Core]):
     def link_lost(self) -> None:
         """Exit because the membership daemon has gone or this daemon was dropped from its group."""
         if not self.stop.is_set():
-            self.log.error("lost the connection to the membership daemon: ending")
+            self.log.error("lost the connection to the membership daemon; exiting")
         self.end(ExitCode.OK if self.stop.is_set() else ExitCode.DISCONNECT)
 
     # -- clients ---------------------------------------------------------------------------------------------

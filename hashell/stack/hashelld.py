@@ -44,7 +44,7 @@ class DaemonMissing(Diagnostic):
 
     module: str = ""
     says = "this installation has no {module}"
-    helps = "install hashell again"
+    helps = "reinstall hashell"
 
 
 class StartFailed(Diagnostic):
@@ -60,7 +60,7 @@ class StartFailed(Diagnostic):
 class NoCorosync(Diagnostic):
     code: ClassVar[str] = "H527"
     exit_code: ClassVar[ExitCode] = ExitCode.UNAVAILABLE
-    says = "no Corosync runs on this machine"
+    says = "Corosync is not running on this host"
     helps = "start it first (systemctl start corosync), or use --ring bundled"
 
 
@@ -69,12 +69,12 @@ class StaySilent(Diagnostic):
     exit_code: ClassVar[ExitCode] = ExitCode.ERROR
 
     reason: str = ""
-    says = "the floating addresses of this machine stay silent: {reason}"
+    says = "cannot unblock this host's virtual IPs: {reason}"
 
 
 class NotForgotten(StaySilent):
     address: str = ""
-    says = "{address} is not forgotten: {reason}"
+    says = "cannot remove {address} from the lease filter: {reason}"
 
 
 class _Parser(argparse.ArgumentParser):
@@ -86,16 +86,17 @@ def build_parser() -> argparse.ArgumentParser:
     parser = _Parser(
         prog="hashelld",
         description="Run one cluster node: membership and the resource manager.",
-        epilog="SIGTERM stops the node in order, moving its resources away; SIGQUIT stops it at once.",
+        epilog="SIGTERM stops the node gracefully, moving its resources away; SIGQUIT stops it immediately.",
     )
     parser.add_argument("-f", "--foreground", action="store_true", help="stay in the foreground")
     parser.add_argument("--settings", type=Path, metavar="FILE", help="settings of an embedded node (JSON)")
-    parser.add_argument("--corosync-conf", type=Path, metavar="FILE", help="configuration of the ring")
+    parser.add_argument("--corosync-conf", type=Path, metavar="FILE", help="path of corosync.conf")
     parts = parser.add_mutually_exclusive_group()
     parts.add_argument(
         "--ring",
         choices=("bundled", "corosync"),
-        help="run our own membership, or use the Corosync of this machine (default: the Corosync that runs, else ours)",
+        help="use hashell's membership daemon or this host's Corosync (default: corosync if it is running, else "
+        "bundled)",
     )
     parts.add_argument(
         "--only-ring",
@@ -105,18 +106,19 @@ def build_parser() -> argparse.ArgumentParser:
     parts.add_argument(
         "--release",
         action="store_true",
-        help="when hashell is not to run here any more: no longer keep the cluster's addresses silent, and end",
+        help="remove the lease filter that blocks the cluster's virtual IPs and exit; use when retiring hashell on "
+        "this host",
     )
     parts.add_argument(
         "--forget",
         type=ipaddress.ip_interface,
         metavar="ADDRESS",
-        help="an address that no resource has any more stays on this machine: never keep it silent again, and end",
+        help="remove ADDRESS from the lease filter and exit; use for an IP the cluster no longer manages",
     )
     parts.add_argument(
         "--remote",
         action="store_true",
-        help="run a remote node, which the cluster uses and is not a member of it (as hashell-remoted does)",
+        help="run as a remote node, which hosts resources without being a member (same as hashell-remoted)",
     )
     return parser
 
@@ -141,7 +143,7 @@ def uses_corosync(settings: NodeSettings, arguments: argparse.Namespace) -> bool
     if not found and arguments.ring == "corosync":
         raise HashellError(NoCorosync())
     if found and not arguments.ring:
-        print(f"hashelld: using the Corosync that runs here (process {found})", file=sys.stderr)
+        print(f"hashelld: using the running Corosync (process {found})", file=sys.stderr)
     return bool(found)
 
 
@@ -167,7 +169,7 @@ def release_addresses(settings: NodeSettings) -> None:
     except OSError as error:
         raise HashellError(StaySilent(reason=error.strerror or str(error))) from None
     if here:
-        text = "still on a card, and another machine may have them by now; take them away first (ip address delete)"
+        text = "still assigned here and may be in use on another node; remove them first (ip address delete)"
         raise HashellError(StaySilent(reason=f"{', '.join(here)} {'is' if len(here) == 1 else 'are'} {text}"))
 
 
@@ -182,7 +184,7 @@ def forget_address(settings: NodeSettings, address: str) -> None:
     except OSError as error:
         reason = f"{error.strerror or error}" + ("; this needs root" if isinstance(error, PermissionError) else "")
         raise HashellError(NotForgotten(address=address, reason=reason)) from None
-    print(f"hashelld: {address} is an address like any other now")
+    print(f"hashelld: {address} was removed from the lease filter")
 
 
 def load_daemons(specs: tuple[DaemonSpec, ...]) -> None:
@@ -268,10 +270,10 @@ def serve(settings: NodeSettings, specs: tuple[DaemonSpec, ...], report: Callabl
     log = setup_logging(settings, "hashelld")
     node = NodeProcess(settings, specs, on_ready=lambda: report(0, ""), lock=lock)
     log.info("this is hashell %s with Python %s", VERSION, platform.python_version())
-    log.info("node starts: %s", ", ".join(spec.name for spec in specs))
+    log.info("starting node: %s", ", ".join(spec.name for spec in specs))
     try:
         code = node.run()
-        log.info("node has ended with exit code %d", code)
+        log.info("node stopped with exit code %d", code)
     finally:
         lock.release()
     report(code or ExitCode.ERROR, node.last_words)
@@ -307,12 +309,12 @@ def _become_daemon(logfile: Path) -> None:
 
 
 def _serve_reporting(run: Callable[[Callable[[int, str], None]], int], write: int) -> int:
-    told = False
+    reported = False
 
     def report(code: int, words: str) -> None:
-        nonlocal told
-        if not told:
-            told = True
+        nonlocal reported
+        if not reported:
+            reported = True
             with contextlib.suppress(OSError):
                 os.write(write, json.dumps([code, words]).encode())
             os.close(write)
@@ -333,12 +335,15 @@ def _await_start(read: int, logfile: Path) -> int:
     data = os.read(read, 65536) if ready else b""
     os.close(read)
     if not data:
-        late = f"the ring does not answer after {_START_SECONDS} s; it goes on trying until it is stopped"
-        reason = "it ended without a word" if ready else late
+        late = (
+            f"the membership daemon has not responded after {_START_SECONDS} s; the node keeps trying until it is "
+            "stopped"
+        )
+        reason = "it exited without a message" if ready else late
         raise HashellError(StartFailed(reason=reason, log=f"{log} and {logfile}"))
     code, words = json.loads(data)
     if code:
-        reason = words.removeprefix("error: ") or f"a daemon gave up with exit code {code}"
+        reason = words.removeprefix("error: ") or f"a daemon failed with exit code {code}"
         raise HashellError(StartFailed(reason=reason, log=log), exit_code=ExitCode(code))
     return ExitCode.OK
 

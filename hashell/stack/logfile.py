@@ -54,7 +54,7 @@ def open_log(path: Path) -> int:
             os.rename(path, path.with_name(path.name + ".not-ours"))
         with contextlib.suppress(FileExistsError):
             return _make(path, (folder.st_uid, folder.st_gid) if as_root else None)
-    raise FileExistsError(errno.EEXIST, "it is made and taken away again and again", str(path))
+    raise FileExistsError(errno.EEXIST, "the file keeps being created and removed", str(path))
 
 
 def _open_there(path: Path, wanted: int) -> int:
@@ -120,7 +120,7 @@ class LogFile(logging.Handler):
             if self._mirror:
                 self._mirror(record)
         except Exception as error:
-            line = f"a line that cannot be told ({error!r}): {record.msg!r}"
+            line = f"cannot format log message ({error!r}): {record.msg!r}"
         if len(line) > 2 * _HALF_LINE:
             line = f"{line[:_HALF_LINE]} ({len(line) - 2 * _HALF_LINE} characters left out) {line[-_HALF_LINE:]}"
         self._put(line.encode("utf-8", "backslashreplace") + b"\n")
@@ -185,7 +185,7 @@ class LogFile(logging.Handler):
                 self._lines.clear()
                 dropped, self._lost, self._waiting, self._writing = self._lost, 0, 0, True
                 left_out, self._left_out = self._left_out, 0
-            text = _gap(missing, reason) + _gap(left_out, "there were too many")
+            text = _gap(missing, reason) + _gap(left_out, "the rate limit was exceeded")
             text += b"".join(lines) + _gap(dropped, "the disk was too slow")
             try:
                 self._write(text)

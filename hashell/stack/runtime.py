@@ -68,7 +68,7 @@ def setup_logging(settings: NodeSettings, daemon: str) -> logging.Logger:
 
 
 def _log_unraisable(failure: sys.UnraisableHookArgs) -> None:
-    logging.getLogger().error("ignored in %r: %r", failure.object, failure.exc_value)
+    logging.getLogger().error("exception ignored in %r: %r", failure.object, failure.exc_value)
 
 
 def allow_many_files() -> None:
@@ -97,7 +97,7 @@ def started_threads(count: int = _THREADS) -> ThreadPoolExecutor:
         except RuntimeError as error:
             together.abort()
             pool.shutdown(wait=False)
-            logging.getLogger().error("waiting for threads to be had: %s", error)
+            logging.getLogger().error("cannot start worker threads, retrying: %s", error)
             time.sleep(_THREADS_AGAIN_SECONDS)
 
 
@@ -119,7 +119,7 @@ def run_daemon(
         if error is None or any(words in text for words in _HARMLESS):
             log.warning("%s", text, exc_info=error)
             return
-        log.critical("internal error, the daemon ends to be started anew: %s", text, exc_info=error)
+        log.critical("internal error, exiting so that the daemon is restarted: %s", text, exc_info=error)
         if context.get(BLAMED) is not None:
             for name in blames(context[BLAMED]):
                 on_blame(name)

@@ -22,12 +22,12 @@ _OFF = 2
 
 def _parse(argv: list[str]) -> argparse.Namespace:
     common = argparse.ArgumentParser(add_help=False)
-    common.add_argument("--base", type=Path, metavar="FOLDER", default=None, help="folder of the cluster")
+    common.add_argument("--base", type=Path, metavar="FOLDER", default=None, help="directory of the cluster")
     parser = argparse.ArgumentParser(
-        prog="python -m hashell.stack.embedded", description="Nodes of an embedded cluster."
+        prog="python -m hashell.stack.embedded", description="Control the nodes of an embedded cluster."
     )
     verbs = parser.add_subparsers(dest="verb", required=True)
-    verbs.add_parser("list", parents=[common], help="names of the nodes")
+    verbs.add_parser("list", parents=[common], help="list the node names")
     for verb, what in (
         ("on", "start a node"),
         ("off", "kill a node"),
@@ -35,11 +35,11 @@ def _parse(argv: list[str]) -> argparse.Namespace:
         ("reboot", "kill a node and start it again"),
     ):
         verbs.add_parser(verb, parents=[common], help=what).add_argument("node")
-    status = verbs.add_parser("status", parents=[common], help="is a node on? exit code 0 or 2")
+    status = verbs.add_parser("status", parents=[common], help="show whether a node is on (exit code 0) or off (2)")
     status.add_argument("node", nargs="?")
     start = verbs.add_parser("start", parents=[common], help="start a cluster")
     start.add_argument("--nodes", type=int, default=None)
-    verbs.add_parser("stop", parents=[common], help="stop the cluster in order")
+    verbs.add_parser("stop", parents=[common], help="stop the cluster gracefully")
     return parser.parse_args(argv)
 
 

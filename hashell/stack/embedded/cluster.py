@@ -81,7 +81,7 @@ class BadRemoteCount(Diagnostic):
     says = "this embedded cluster cannot have {remotes} remote nodes"
 
     def remedy(self) -> str:
-        fewer = "; for fewer, begin anew: hashell cluster destroy" if self.least else ""
+        fewer = "; for fewer, start over: hashell cluster destroy" if self.least else ""
         return f"choose from {self.least} to {layout.REMOTES_MAX}{fewer}"
 
 
@@ -102,7 +102,7 @@ class StateUnwritable(Diagnostic):
     path: str = ""
     reason: str = ""
     says = "{path} cannot be written: {reason}"
-    helps = "make room for it, or name another folder with HASHELL_EMBEDDED_DIR"
+    helps = "free some space, or choose another directory with HASHELL_EMBEDDED_DIR"
 
 
 class NoFreePort(Diagnostic):

@@ -80,12 +80,12 @@ class Plan:
             plan = cls(int(data["nodes"]), int(data["port"]), str(data["prefix"]), str(data["name"]))
             plan = replace(plan, remotes=int(data.get("remotes", 0)))  # absent in older files
         except (KeyError, TypeError, OverflowError) as error:
-            raise ValueError(f"no {error} in it") from None
+            raise ValueError(f"missing or invalid field: {error}") from None
         if not (plan.prefix.isprintable() and plan.name.isprintable()):
-            raise ValueError("its names cannot be written")
+            raise ValueError("a name contains unprintable characters")
         numbers = 1 <= plan.nodes <= NODES_MAX and 0 <= plan.remotes <= REMOTES_MAX
         if not numbers or not 1024 <= plan.port <= 65535:
-            raise ValueError("its numbers are out of range")
+            raise ValueError("the node count or port is out of range")
         return plan
 
 

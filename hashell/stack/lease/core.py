@@ -192,7 +192,7 @@ class Lease:
 
     def end(self) -> None:
         """Expire the lease immediately and permanently, before the leave message is sent."""
-        self.obstacle = "the ring daemon ends"
+        self.obstacle = "the membership daemon is stopping"
         self.told.clear()
         self._since = self._before = None
 
@@ -276,6 +276,6 @@ class Lease:
         assert self.me not in self.others and self.me not in self._lost
         assert not set(self._lost).intersection(self.members), "a member cannot be lost"
         assert not self.doubt or self._before is None, "no lease can begin in doubt"
-        assert self.closed or not any(terms.lease for terms in self.told), "a lease was told that nothing enforces"
+        assert self.closed or not any(terms.lease for terms in self.told), "a lease was announced but is not enforced"
         numbers = [terms.number for terms in self.told]
         assert numbers == sorted(set(numbers))

@@ -96,7 +96,9 @@ class Filter:
             raise
         if found._words[_LAYOUT_PLACE] != _LAYOUT:
             found.close()
-            raise OSError(errno.EPROTO, "another release has left its filter in the kernel; it goes with the next boot")
+            raise OSError(
+                errno.EPROTO, "an incompatible release left its lease filter in the kernel; a reboot removes it"
+            )
         return found
 
     @classmethod

@@ -44,27 +44,32 @@ def present_cib(settings: NodeSettings) -> etree._Element:
     try:
         return asyncio.run(ask())
     except (IpcError, CibError, TimeoutError):
-        raise Kept("no node here tells whether a resource has it; as root, start the node first") from None
+        raise Kept(
+            "cannot query the CIB to check whether a resource uses it; start the node and retry as root"
+        ) from None
 
 
 def forget(address: str, cib: etree._Element, notes: Path) -> None:
     """Remove an address from the lease filter, unless the cluster may run it elsewhere. Raises Kept and OSError."""
     if _is_configured(address, cib):
-        raise Kept("a resource has it, and another machine may answer for it; delete that resource first")
+        raise Kept("a resource uses it, so it may be active on another node; delete that resource first")
     note = notes / address
     known = note.exists()
     if known and _is_remembered(resource := read_note(note)[1], cib, note.stat().st_mtime):
         remedy = f"`hashell resource refresh {resource}` first"
-        raise Kept(f"the cluster still remembers {resource}, and stops it when the maintenance ends; {remedy}")
+        raise Kept(f"the cluster still has the history of {resource} and will stop it when maintenance ends; {remedy}")
     if (found := Filter.find(own_folder())) is not None:
         with closing(found):
             if found.deadline <= time.clock_gettime_ns(time.CLOCK_BOOTTIME):
-                raise Kept("this node is without the others, who may have it by now; bring it back to them first")
+                raise Kept(
+                    "this node's lease has expired, so another node may have the address; reconnect it to the "
+                    "cluster first"
+                )
             if found.knows(address):
                 known = True
                 found.drop_address(address)
     if not known:
-        raise Kept("the cluster has not started it on this machine; `hashell cluster health` names the silent ones")
+        raise Kept("the cluster has not started it on this host; `hashell cluster health` lists the blocked addresses")
     note.unlink(missing_ok=True)
 
 

@@ -33,7 +33,7 @@ class CardKeeper:
 
     def __init__(self, found: Filter, notes: Path) -> None:
         self._notes: Path | None = notes  # None once read
-        self.failure = "its cards have no filter yet"
+        self.failure = "the lease filter is not attached to its interfaces yet"
         self._filter = found
         self._news: socket.socket | None = None
         self._listed: ListedAddresses | None = None
@@ -101,7 +101,7 @@ class CardKeeper:
         try:
             self._moves += read_news(self._news)
         except OSError as error:
-            log.warning("news of this machine's cards got lost: %s", error.strerror)
+            log.warning("cannot read netlink interface events: %s", error.strerror)
             self._lost = True
 
     def _begin(self) -> None:
@@ -137,7 +137,7 @@ class CardKeeper:
 
     def _do(self, listed: ListedAddresses, wanted: tuple[str, ...], moves: list[tuple[str, bool]], lost: bool) -> None:
         if not self._filter.is_named():
-            log.warning("somebody has taken the names of this node's lease from %s: giving them anew", HOME)
+            log.warning("the lease filter's pins were removed from %s; pinning it again", HOME)
             self._filter.name_again()
         if self._notes is not None:
             adopt(self._filter, self._notes)

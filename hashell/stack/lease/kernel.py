@@ -26,7 +26,7 @@ def _call(command: int, arguments: bytes) -> int:
     """Invoke bpf() and return its result. Raises OSError."""
     number = _NUMBERS.get(platform.machine())
     if number is None or sys.byteorder != "little":
-        raise OSError(errno.ENOSYS, f"no lease on {platform.machine()} machines")
+        raise OSError(errno.ENOSYS, f"the fencing lease is not supported on {platform.machine()}")
     buffer = ctypes.create_string_buffer(arguments, _SIZE)
     result = int(_libc.syscall(number, command, buffer, _SIZE))
     if result < 0:
@@ -142,4 +142,6 @@ def linked_card(link: int) -> int:
 def mount_bpf(folder: Path) -> None:
     """Mount a BPF file system on `folder`."""
     if _libc.mount(b"bpf", os.fsencode(folder), b"bpf", 0, b"mode=0700") < 0:
-        raise OSError(ctypes.get_errno(), f"no BPF file system on {folder}: {os.strerror(ctypes.get_errno())}")
+        raise OSError(
+            ctypes.get_errno(), f"cannot mount a BPF file system on {folder}: {os.strerror(ctypes.get_errno())}"
+        )

@@ -18,7 +18,7 @@ NEXT, DROP = -1, 2
 
 _LOOKUP, _LOAD_BYTES, _LOAD_RELATIVE, _BOOT_TIME = 1, 26, 68, 125
 _NETWORK_HEADER = 1
-_PROTOCOL, _CAME_BY = 16, 36  # offsets of protocol and ingress_ifindex in __sk_buff
+_PROTOCOL, _INGRESS_IFINDEX = 16, 36  # offsets of protocol and ingress_ifindex in __sk_buff
 
 # Special start epochs. STOPPED: stopped here. HIDDEN: active on another node, so only ARP and neighbour messages for it
 # are dropped.
@@ -72,7 +72,7 @@ def lease_program(words: int, addresses: int, *, ethernet: bool, bridged: bool =
     if bridged:
         a.label("drop")
     a.label("stopped")
-    a.load(R1, R6, _CAME_BY, 4)
+    a.load(R1, R6, _INGRESS_IFINDEX, 4)
     a.jump_if(R1, "!=", 0, "pass")
     if not bridged:
         a.label("drop")

@@ -185,7 +185,7 @@ class Executor:
         agent = messages.read_agent(rsc) if rsc is not None else None
         name = (rsc.get("lrmd_rsc_id") or "") if rsc is not None else ""
         if agent is None or not name:
-            text = "a resource to register has no id, class or type"
+            text = "cannot register a resource without an id, class and type"
             return [LogLine("warning", text), self._reply(request, -messages.EINVAL)]
         effects: list[Effect] = []
         old = self._resources.get(name)
@@ -290,7 +290,7 @@ class Executor:
         if alert is not None:
             return self._alert_finished(alert, result, now, wall)
         effects = self._queues.finished(run, result, now, wall)
-        return [LogLine("debug", f"end of the unknown run {run} ignored")] if effects is None else effects
+        return [LogLine("debug", f"ignoring the result of unknown run {run}")] if effects is None else effects
 
     def _tell(self, op: QueuedOperation, kind: str = "lrmd_rsc_exec") -> list[Effect]:
         """Send an operation's result to its client, or to all privileged clients."""
@@ -313,7 +313,10 @@ class Executor:
         alert = messages.find(request.element, "lrmd_alert")
         path = (alert.get("lrmd_alert_path") or "") if alert is not None else ""
         if alert is None or not path.startswith("/"):
-            return [LogLine("warning", "an alert has no absolute path"), self._reply(request, -messages.EINVAL)]
+            return [
+                LogLine("warning", "cannot run an alert agent whose path is not absolute"),
+                self._reply(request, -messages.EINVAL),
+            ]
         parameters, timeout = messages.read_parameters(alert), integer(alert.get("lrmd_timeout"), 30000)
         name = alert.get("lrmd_alert_id") or ""
         op = self._asked(request, Operation(name, "alert", parameters=parameters, timeout_ms=timeout))

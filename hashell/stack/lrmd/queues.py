@@ -1,4 +1,4 @@
-"""The queues of the resources: which operation runs, which waits for its turn or its interval, and how they end.
+"""Per-resource operation queues: ordering, start delays, recurrence and cancellation.
 
 Rules (docs/reference/daemons.md 6.1):
 
@@ -6,12 +6,12 @@ Rules (docs/reference/daemons.md 6.1):
   other. An operation with a start delay holds the head of its queue until the delay is over.
 - A `stop` first cancels all recurring operations of the resource.
 - Asking for a recurring operation that exists gives that one the new call id and runs it at once.
-- A recurring operation waits its whole interval after each end. Its result is told the first time, and then, with the
-  option notify-changes-only, when return code or status differ from the last ones.
+- A recurring operation waits its whole interval after each run. Its first result is reported; later ones, with the
+  option notify-changes-only, only when return code or status differ from the last ones.
 - Cancelling: queued or waiting ones are reported cancelled at once, with the return code of their last run; a running
   recurring one is killed and reported cancelled; a running one that is not recurring cannot be cancelled.
 
-Run numbers are the serial numbers of operations, so a late end finds its operation even when the resource is gone.
+Run numbers are the serial numbers of operations, so a late result finds its operation even if the resource is gone.
 """
 
 from __future__ import annotations

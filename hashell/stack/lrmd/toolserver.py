@@ -34,10 +34,12 @@ async def serve_tools(settings: NodeSettings) -> None:
                 while not failure:
                     await _called(listener)
                     failure = await _run_server(listener)
-            log.warning("the server of the agents' tools has failed, and they are slow for a while: %s", failure)
+            log.warning(
+                "the agent tool server failed; calls such as crm_attribute will be slower for a while: %s", failure
+            )
             await asyncio.sleep(_PAUSE_SECONDS)
     except OSError as error:
-        log.warning("no server for the agents' tools, which are slow without: %s", error)
+        log.warning("cannot start the agent tool server; calls such as crm_attribute will be slower: %s", error)
     finally:
         path.unlink(missing_ok=True)
 

@@ -46,8 +46,10 @@ class CannotListen(Diagnostic):
     address: str = ""
     port: int = PORT
     reason: str = ""
-    says = "the port {port} for the cluster cannot be opened{address}: {reason}"
-    helps = "end what uses it (ss -ltnp), or set PCMK_remote_port here and `port` of the connection's resource"
+    says = "cannot listen on port {port}{address}: {reason}"
+    helps = (
+        "stop the program that uses it (ss -ltnp), or set PCMK_remote_port here and `port` on the connection resource"
+    )
 
 
 class BadPort(Diagnostic):
@@ -55,7 +57,7 @@ class BadPort(Diagnostic):
     exit_code: ClassVar[ExitCode] = ExitCode.CONFIG
 
     value: str = ""
-    says = "PCMK_remote_port is {value}, which is no port"
+    says = "PCMK_remote_port is {value}, which is not a valid port"
     helps = "set a number between 1 and 65535, or unset it for 3121"
 
 
@@ -118,7 +120,7 @@ class RemoteNodeDaemon(ExecutorFrame):
             self.end(ExitCode.OK)
         elif not self._leaving:
             self._leaving = True
-            log.info("asking the cluster to move everything away")
+            log.info("asking the cluster to move all resources away")
             self._service.stopping()
             self._notify(host, from_remote("shutdown_req", "0"))
 
@@ -166,16 +168,18 @@ class RemoteNodeDaemon(ExecutorFrame):
             if element.get("lrmd_protocol_version") not in ("1.0", "1.1"):
                 self._ask_for_schemas()
         elif op == "lrmd_check" and not guards(element, self._environment):
-            log.critical("the cluster relies on a watchdog that this node has not: see sbd(8). Ending")
+            log.critical(
+                "the cluster relies on watchdog fencing, but this node has no suitable watchdog; exiting (see sbd(8))"
+            )
             self.end(ExitCode.FATAL)
 
     def _relayed(self, host: _Host, element: etree._Element) -> None:
         op = element.get("lrmd_ipc_op")
         if op == "shutdown_nack" and self._leaving:
-            log.info("the cluster leaves everything here as it is: maintenance")
+            log.info("the cluster leaves the resources running because of maintenance mode")
             self.end(ExitCode.OK)
         elif op == "shutdown_ack":
-            log.info("the cluster moves everything away")
+            log.info("the cluster is moving all resources away")
         else:
             self._relay.heard(host.id, element)
 

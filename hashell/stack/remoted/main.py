@@ -10,12 +10,12 @@ from hashell.stack.remoted import firstprocess
 _NAME = "hashell-remoted"
 HELP = f"""usage: {_NAME} [-p PORT] [--settings FILE]
 
-Run this machine as a remote node: a cluster runs resources here that is not a member of it.
+Run this host as a remote node, which hosts resources without being a cluster member.
 
-  -p, --port PORT   listen there, as PCMK_remote_port=PORT does (3121)
+  -p, --port PORT   port to listen on; overrides PCMK_remote_port (default: 3121)
   --settings FILE   settings of an embedded node (JSON)
 
-SIGTERM asks the cluster to move everything away, and ends it then.
+On SIGTERM, the daemon asks the cluster to move all resources away and then exits.
 """
 _OPTIONS = {"-p": "port", "--port": "port", "--settings": "settings"}
 
@@ -30,7 +30,7 @@ def main(argv: list[str] | None = None) -> int:
     while words:
         name, sign, value = words.pop(0).partition("=")
         if name not in _OPTIONS or not (sign or words):
-            print(f"{_NAME}: error: {name} is no option with a value (`{_NAME} --help` lists them)", file=sys.stderr)
+            print(f"{_NAME}: error: unknown option or missing value: {name} (see `{_NAME} --help`)", file=sys.stderr)
             return 64
         given[_OPTIONS[name]] = value if sign else words.pop(0)
     first = firstprocess.prepare(os.environ, os.getpid())

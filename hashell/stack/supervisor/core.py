@@ -196,10 +196,13 @@ class Supervisor:
         """Handle a Spawn that failed for lack of processes, memory or descriptors."""
         if self.phase is Phase.STOPPING:
             self.children[name].connecting = False
-            return [LogLine("error", f"{name} cannot be started for the stop: {reason}"), *self._stop_next()]
+            return [
+                LogLine("error", f"cannot start {name}, which is needed to stop the node: {reason}"),
+                *self._stop_next(),
+            ]
         self.children[name].waiting = True
         return [
-            LogLine("error", f"{name} cannot be started now and is tried again: {reason}"),
+            LogLine("error", f"cannot start {name}, retrying: {reason}"),
             SetTimer(f"respawn {name}", _FORK_AGAIN_SECONDS),
         ]
 
@@ -241,7 +244,7 @@ class Supervisor:
         self.abandoned |= name == CONTROLLER and (code != ExitCode.OK or self.phase is Phase.RUNNING)
         effects: list[Effect] = [self._log_exit(name, code, words)]
         if code == ExitCode.PANIC:
-            effects.append(Panic(f"{name} asks for it"))
+            effects.append(Panic(f"requested by {name}"))
         if self.phase is Phase.STOPPING:
             return effects + self._exited_in_stop(child, code, now)
         if code == ExitCode.PANIC:
@@ -258,11 +261,11 @@ class Supervisor:
         quick = now - child.started < QUICK_DEATH_SECONDS
         child.quick_deaths = child.quick_deaths + 1 if quick else 0
         if child.quick_deaths > RESPAWN_LIMIT:
-            effects.append(LogLine("critical", f"{name} cannot be kept alive: the node is given up"))
+            effects.append(LogLine("critical", f"{name} keeps exiting; stopping the node"))
             return effects + self.stop(exit_code=ExitCode.FATAL)
         if name == MEMBERSHIP and not self.ring_lost:
             self.ring_lost = True
-            effects.append(LogLine("error", "membership is lost: the daemons on the ring start again with it"))
+            effects.append(LogLine("error", "membership is lost: restarting it and the daemons that depend on it"))
             effects += [CancelTimer(f"respawn {c.spec.name}") for c in self._on_ring() if c.waiting]
             effects.append(SetTimer("ring grace", RING_GRACE_SECONDS))
         if self.ring_lost and (child.spec.on_ring or name == MEMBERSHIP):
@@ -286,7 +289,7 @@ class Supervisor:
             return self._stop_next() if self.phase is Phase.STOPPING else []
         if verb == "kill" and child.pid:
             self.stop_respawns = 0
-            return [LogLine("warning", f"{rest} does not end and is killed"), Kill(rest)]
+            return [LogLine("warning", f"{rest} did not stop in time; killing it"), Kill(rest)]
         return []
 
     def stop(self, exit_code: int = ExitCode.OK) -> list[Effect]:
@@ -322,7 +325,7 @@ class Supervisor:
         child = self.children.get(name)
         if child is None or not child.pid or self.phase is not Phase.RUNNING:
             return []
-        return [LogLine("error", f"{name} hangs: it does not answer, and is ended and started anew"), Kill(name)]
+        return [LogLine("error", f"{name} hangs: it is not responding; killing and restarting it"), Kill(name)]
 
     def resumes(self, name: str) -> bool:
         """Return whether a daemon started now joins a node that kept running without it."""
@@ -344,7 +347,9 @@ class Supervisor:
             return [*effects, TellState(COMPLETE), *self._stop_next()]
         if code not in (ExitCode.FATAL, ExitCode.PANIC) and (controller := self._controller_for_stop()):
             return effects + controller
-        warning = LogLine("error", "the node ends without a controller: its resources may go on until it is fenced")
+        warning = LogLine(
+            "error", "the node is stopping without a controller: its resources may keep running until it is fenced"
+        )
         return [*effects, warning, *self._stop_next()]
 
     def _controller_for_stop(self) -> list[Effect]:
@@ -426,7 +431,7 @@ class Supervisor:
         return [Exit(self.exit_code)]
 
     def _log_exit(self, name: str, code: int, words: str) -> LogLine:
-        how = f"was ended by signal {-code}" if code < 0 else f"ended with exit code {code}"
+        how = f"was terminated by signal {-code}" if code < 0 else f"exited with code {code}"
         expected = (self.phase is Phase.STOPPING and code <= 0) or (name == QDEVICE.name and code == ExitCode.OK)
         event = EventId.DAEMON_EXITED.create(daemon=name, code=code)
         return LogLine("info" if expected else "error", f"{name} {how}" + (f": {words}" if words else ""), event)

@@ -26,7 +26,7 @@ class FolderUnusable(Diagnostic):
 
     path: str = ""
     reason: str = ""
-    says = "the folder {path} cannot be used: {reason}"
+    says = "cannot use directory {path}: {reason}"
     helps = "make it writable for the user that runs the node, or remove it"
 
 
@@ -67,7 +67,7 @@ def _make_usable(path: Path, mode: int, owner: tuple[int, int]) -> None:
         _make(path, mode, owner)
     except OSError as error:
         no_folder = isinstance(error, FileExistsError | NotADirectoryError)
-        reason = "it is not a folder" if no_folder else error.strerror or str(error)
+        reason = "it is not a directory" if no_folder else error.strerror or str(error)
         raise HashellError(FolderUnusable(path=str(path), reason=reason)) from None
 
 

@@ -29,7 +29,7 @@ class AlreadyRunning(Diagnostic):
     helps = "stop it first: hashell cluster stop"
 
     def text(self) -> str:
-        return "this node runs already" + (f" (process {self.pid})" if self.pid else "")
+        return "this node is already running" + (f" (process {self.pid})" if self.pid else "")
 
 
 def pid_file(settings: NodeSettings) -> Path:

@@ -77,7 +77,7 @@ class PacemakerdService(Daemon[None]):
             try:
                 self._control.send(json.dumps(note).encode())
             except OSError as error:
-                self.log.error("the supervisor does not listen: %s", error)
+                self.log.error("cannot send to the supervisor: %s", error)
 
     def heard(self) -> None:
         """Process a state update from the supervisor."""

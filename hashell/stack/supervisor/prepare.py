@@ -59,8 +59,8 @@ class NoUser(Diagnostic):
 class NoSbd(Diagnostic):
     code: ClassVar[str] = "H533"
     exit_code: ClassVar[ExitCode] = ExitCode.UNAVAILABLE
-    says = "sbd does not run, so the others would take this node for fenced while it lives"
-    helps = "start both: systemctl start hashelld; or end the use of sbd: hashell sbd purge on a node that runs"
+    says = "sbd is not running, so other nodes could consider this node fenced while it is still active"
+    helps = "start both: systemctl start hashelld; or stop using sbd: hashell sbd purge on a running node"
 
 
 def check_sbd(settings: NodeSettings, needed: Path = WITH_SBD, pid_file: Path = sbd.PID_FILE) -> None:

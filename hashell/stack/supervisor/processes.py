@@ -129,7 +129,7 @@ class NodeProcess:
             work()
         except Exception:
             with contextlib.suppress(Exception):
-                log.exception("internal error of the supervisor, which goes on")
+                log.exception("internal error in the supervisor; continuing")
             self._timers[_MEND] = time.monotonic() + _MEND_SECONDS
             time.sleep(_ERROR_PAUSE_SECONDS)
 
@@ -166,7 +166,7 @@ class NodeProcess:
         try:
             self._lock.keep()
         except (HashellError, OSError, KeyError) as error:
-            log.error("the files of this node that were removed cannot be made anew: %s", error)
+            log.error("cannot recreate this node's removed directories or lock file: %s", error)
 
     def _ask_daemons(self, now: float, late: float) -> None:
         self._timers[_ASK] = now + PERIOD
@@ -191,7 +191,7 @@ class NodeProcess:
             self._ready = True
             self._apply(self._core.ready())
             self._on_ready()
-            self._service.ready("the ring answers, the node takes part in the cluster")
+            self._service.ready("membership is up; the node is running")
 
     def _signalled(self) -> None:
         for number in self._wake_read.recv(4096):
@@ -304,7 +304,7 @@ class NodeProcess:
             try:
                 self._control.send(json.dumps(note).encode())
             except OSError as error:
-                log.debug("the pacemakerd service does not listen: %s", error)
+                log.debug("cannot send to the pacemakerd service: %s", error)
 
     def _close_control(self) -> None:
         if self._control is not None:

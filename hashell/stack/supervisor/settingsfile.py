@@ -17,7 +17,7 @@ class BadSettings(Diagnostic):
     path: str = ""
     reason: str = ""
     says = "the settings file {path} cannot be used: {reason}"
-    helps = "name a JSON file as an embedded cluster writes it"
+    helps = "specify a settings.json written by an embedded cluster"
 
 
 def read_settings(path: Path) -> NodeSettings:

@@ -72,7 +72,7 @@ def obstacle(settings: NodeSettings) -> str:
         return "stonith-watchdog-timeout needs sbd or a watchdog on every node, and this one has none"
     with_disk = found.there and not found.resets_in
     if not with_disk and _is_pair(settings):
-        return "stonith-watchdog-timeout needs a third vote: of two nodes that lose each other, each has the majority"
+        return "stonith-watchdog-timeout needs a third vote: in a two-node split, both nodes keep quorum"
     return ""
 
 

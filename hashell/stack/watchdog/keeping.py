@@ -139,7 +139,7 @@ class WatchdogKeeping:
             async with asyncio.timeout(self._keeper.seconds * WATCHDOG_CHECK_SHARE):
                 well = await self._is_well()
         except _FAILURES as error:
-            log.debug("no sign of life: %s", error or "no answer in time")
+            log.debug("cannot check the node's health: %s", error or "no answer in time")
             well = False
             await self._disconnect()
         if self._watchdog is not watchdog or not self._keeper.looked(well=well, asked=asked, now=time.monotonic()):
@@ -160,12 +160,12 @@ class WatchdogKeeping:
         except OSError as error:
             self._keeper.armed = False
             own_file(self._settings).unlink(missing_ok=True)
-            self._refuse(f"{watchdog.path} cannot be kept: {error.strerror or error}")
+            self._refuse(f"cannot feed {watchdog.path}: {error.strerror or error}")
             return
         if not armed:
             self._refusal, seconds = "", watchdog.resets_in
             self._keeper.seconds = seconds
-            log.info("%s resets this machine if it hangs or has no majority for %d s", watchdog.path, seconds)
+            log.info("%s resets this host if it hangs or has no majority for %d s", watchdog.path, seconds)
             say(self._settings, seconds * 1000)
 
     def _refuse(self, reason: str) -> None:
@@ -184,7 +184,7 @@ class WatchdogKeeping:
         info = await self._votes.info(self._node)
         if info.flags & INFO_TWONODE:
             self._put_away()
-            self._refuse("of two nodes that lose each other each has the majority: watchdogs need a third that votes")
+            self._refuse("watchdog fencing needs a third vote: in a two-node split, both nodes keep quorum")
         members = [member.nodeid for member in await self._groups.members(_GROUP)]
         return self._node in members and bool(info.flags & INFO_QUORATE)
 

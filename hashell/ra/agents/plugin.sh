@@ -13,7 +13,7 @@ while IFS= read -r _line; do
 done
 case $action in
 metadata)
-    # What every plugin can be asked for and its own description leaves out.
+    # Add the actions that every plugin supports but does not advertise.
     stonith -t "$plugin" -m |
         sed 's|<actions>|&<action name="reboot"/><action name="off"/><action name="on"/><action name="list"/>|'
     ;;

@@ -1,6 +1,6 @@
 # Shared by HealthCPU and HealthIOWait: where the processors spend their time. Sourced after _nodeattribute.sh.
 
-# share FIELD: percent of one second that all processors together spend so; 4 is idle, 5 is waiting for disks
+# share FIELD: percentage of CPU time in a /proc/stat field over one second; 4 is idle, 5 is iowait
 share() {
 	{ head -n 1 /proc/stat; sleep 1; head -n 1 /proc/stat; } | awk -v field="$1" '
 		{ all = 0; for (i = 2; i <= 9; i++) all += $i; part = $(field + 1) }

@@ -9,7 +9,7 @@ run=${run%/}
 instance=${OCF_RESOURCE_INSTANCE:-default}
 instance=$(printf %s "${instance%%:*}" | tr / _)
 
-# Programs of ours beside the agents.
+# hashell's bundled tools.
 tools=$(dirname -- "$0")/../../../agenttools/bin
 
 reason() { echo "${OCF_EXIT_REASON_PREFIX:-ocf-exit-reason:}$*" >&2; }
@@ -54,7 +54,7 @@ end_metadata() {
 	echo "</resource-agent>"
 }
 
-# Ends the process `pid`, and returns when `running` finds it no more. One that is left after five seconds hangs.
+# Terminates process `pid` and waits until `running` no longer finds it. After five seconds it counts as hung.
 end_process() {
 	kill "$pid"
 	looks=0
@@ -67,7 +67,7 @@ end_process() {
 
 number() { case "$1" in "" | *[!0-9]*) return 1 ;; esac; }
 
-# whole_number NAME VALUE: refuse a parameter that is none
+# whole_number NAME VALUE: reject a parameter that is not a whole number
 whole_number() {
 	number "${2#-}" && return $OK
 	reason "$1 must be a whole number, not '$2'"

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 @dataclass
 class Schedule:
-    """What one run decided. `decided` is False when the input was refused (see `messages`)."""
+    """The result of one scheduler run. `decided` is False if the input was rejected (see `messages`)."""
 
     working_set: WorkingSet
     decided: bool = False
@@ -50,7 +50,7 @@ class Schedule:
 
     @cached_property
     def graph(self) -> _Element | None:
-        """The transition graph, made when it is first asked for; None when nothing was decided."""
+        """The transition graph, built on first access, or None if the run scheduled nothing."""
         if not self.decided:
             return None
         from hashell.stack.pengine.graph.build import graph_element
@@ -71,9 +71,9 @@ def new_working_set(
     show_utilization: bool = False,
     sanitized: bool = False,
 ) -> WorkingSet:
-    """An empty model over a CIB in the newest schema series. The CIB tree is modified by the run: hand in a copy.
+    """Create an empty working set for a CIB in the newest schema series. The run modifies the CIB, so pass a copy.
 
-    now: the effective date; see `unpack.effective_now` for the `execution-date` of stored inputs.
+    `now` is the effective date; `unpack.effective_now` reads it from the `execution-date` of a saved input.
     """
     from hashell.stack.pengine.workingset import WorkingSet
 
@@ -85,7 +85,7 @@ def new_working_set(
 
 
 def run(ws: WorkingSet, *, transition_id: int = 1) -> Schedule:
-    """All stages after `unpack.unpack_cluster(ws)`, which is done here when it has not been done before."""
+    """Run all scheduler stages on the working set, unpacking the CIB first if necessary."""
     from hashell.stack.pengine.unpack import apply_criteria, unpack_cluster, unpack_constraints
 
     if not ws.unpacked:
@@ -105,6 +105,6 @@ def run(ws: WorkingSet, *, transition_id: int = 1) -> Schedule:
 def schedule(
     cib: _Element, *, now: DateTime, output_scores: bool = False, show_utilization: bool = False, transition_id: int = 1
 ) -> Schedule:
-    """One complete run over a CIB already in the newest schema series (`unpack.upgrade.upgrade`)."""
+    """Run the scheduler on a CIB that is already in the newest schema series (see `unpack.upgrade.upgrade`)."""
     ws = new_working_set(cib, now=now, output_scores=output_scores, show_utilization=show_utilization)
     return run(ws, transition_id=transition_id)

@@ -1,9 +1,7 @@
-"""What is going to change for each resource, and why: the steps of the graph as users count them.
+"""The transition summary: each resource's scheduled change (start, stop, move, ...) and its reason.
 
-See docs/reference/scheduler-actions.md 17.2.
-
-Looking for the actions of a resource on its node gives that node to actions which had none yet; so this runs before
-the graph is built, as the reference does for its log.
+Looking up a resource's actions on a node assigns that node to actions that had none. The summary is therefore computed
+before the graph is built, as Pacemaker does for its log. See docs/reference/scheduler-actions.md 17.2.
 """
 
 from __future__ import annotations
@@ -20,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class ResourceChange(NamedTuple):
-    """One change of one resource, from one node to another; "" for no node, or none but the one where it is."""
+    """One scheduled change of a resource. `origin` and `target` are node names, or "" where they do not apply."""
 
     kind: str  #: Start, Stop, Move, Migrate, Restart, Recover, Reload, Promote, Demote or Re-promote
     id: str
@@ -28,14 +26,14 @@ class ResourceChange(NamedTuple):
     reason: str
     origin: str
     target: str
-    blocked: bool  #: it would be done, and something keeps the cluster from it, such as a lack of quorum
+    blocked: bool  # the change is needed but cannot run, for example without quorum
 
     def __str__(self) -> str:
         return f"{self.kind.lower():<8} {self.id}  ({self.details.strip()}){f'  {self.reason}' if self.reason else ''}"
 
 
 def resource_changes(ws: WorkingSet) -> list[ResourceChange]:
-    """All changes, in the order of the resources."""
+    """Return all scheduled resource changes, in resource order."""
     changes: list[ResourceChange] = []
     for rsc in ws.resources:
         _collect(rsc, changes)
@@ -60,7 +58,7 @@ def _required(action: Action | None) -> bool:
 
 
 class _Leaf:
-    """The change of one primitive."""
+    """Derives a primitive's change from its roles, nodes and scheduled actions."""
 
     def __init__(self, rsc: Resource, changes: list[ResourceChange]) -> None:
         self.rsc = rsc

@@ -1,4 +1,4 @@
-"""The stages that decide, in their order: from an unpacked cluster to the steps of the transition."""
+"""The sequence of scheduler stages that turns an unpacked cluster into a transition."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ if TYPE_CHECKING:
 
 
 def decide(ws: WorkingSet) -> None:
-    """Each stage visits all resources before the next one begins."""
+    """Place the resources, create and order their actions, and store the transition in `ws.steps`.
+
+    Each stage processes all resources before the next one begins.
+    """
     with recursion_room(sum(1 for top in ws.resources for _ in top.walk())):
         add_internal_constraints(ws)
         check_definitions(ws)

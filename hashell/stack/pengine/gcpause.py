@@ -1,7 +1,7 @@
-"""The garbage collector held still while a cluster is worked on.
+"""Suspension of the garbage collector during a scheduler run.
 
-One run makes hundreds of thousands of objects that refer to each other and are all needed until its end: every look of
-the collector at them is in vain, and each is longer than the one before.
+A run creates hundreds of thousands of interlinked objects that all live until it ends, so collections free nothing and
+each takes longer than the last.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from contextlib import contextmanager
 
 @contextmanager
 def collector_paused() -> Iterator[None]:
-    """No cyclic garbage is looked for inside the block."""
+    """Disable cyclic garbage collection inside the block."""
     before = gc.isenabled()
     gc.disable()
     try:

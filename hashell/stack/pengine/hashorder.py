@@ -1,4 +1,4 @@
-"""Iteration order of a GLib string hash table, where the original lets it leak.
+"""Emulation of GLib's string hash table order, for cases where it affects Pacemaker's output.
 
 See docs/reference/scheduler-actions.md 0.2.
 """
@@ -12,7 +12,7 @@ _MASK = 0xFFFFFFFF
 
 
 def string_hash(key: str) -> int:
-    """Pacemaker's hash of a string: signed bytes, base 31, 32 bits wide, never 0 or 1."""
+    """Return Pacemaker's hash of a string: signed bytes, base 31, 32 bits wide, never 0 or 1."""
     value = 0
     for byte in key.encode():
         value = (value * 31 + (byte - 256 if byte > 127 else byte)) & _MASK
@@ -24,7 +24,7 @@ def _bucket(hash_: int, shift: int) -> int:
 
 
 def _resized(slots: list[str | None], hashes: dict[str, int], shift: int) -> list[str | None]:
-    """The slots after the table's own in-place resize to 2**shift."""
+    """Return the slots as GLib arranges them after resizing the table in place to 2**shift."""
     size = 1 << shift
     slots = slots + [None] * max(0, size - len(slots))
     settled = [False] * len(slots)
@@ -45,7 +45,7 @@ def _resized(slots: list[str | None], hashes: dict[str, int], shift: int) -> lis
 
 
 def iteration_order(keys: Iterable[str]) -> list[str]:
-    """The order in which a table walks over `keys` after they were inserted in the given order, none removed."""
+    """Return `keys` in the order GLib iterates over them, given this insertion order and no removals."""
     shift = 3
     slots: list[str | None] = [None] * 8
     hashes: dict[str, int] = {}

@@ -1,4 +1,4 @@
-"""What must hold after every run of the policy engine, whatever the input: for tests and for debugging."""
+"""Consistency checks that every scheduler result must pass, for tests and debugging."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def check_invariants(ws: WorkingSet, graph: _Element) -> None:
-    """Raises AssertionError when the decisions of a finished run contradict each other."""
+    """Raise AssertionError if the decisions of a finished run contradict each other."""
     _check_actions(ws)
     _check_assignments(ws)
     _check_graph(ws, graph)
@@ -43,7 +43,7 @@ def _check_assignments(ws: WorkingSet) -> None:
 
 
 def _check_graph(ws: WorkingSet, graph: _Element) -> None:
-    """Every trigger is an action of the graph, and the actions can be carried out in some order."""
+    """Assert that every trigger is an action in the graph and that the graph has no cycle."""
     inputs: dict[str, list[str]] = {}
     for synapse in graph.iterchildren("synapse"):
         action = synapse[0][0]

@@ -1,8 +1,7 @@
-"""The enumerations of the policy engine: numeric order is significant, code compares with `<`.
+"""The scheduler's enumerations and flag bits. Numeric order matters, because code compares them with `<`.
 
-See docs/reference/scheduler-model.md 1.1.
-
-Plain integer constants on classes: they are compared millions of times in a large cluster.
+They are plain class constants for speed: a large cluster compares them millions of times. See
+docs/reference/scheduler-model.md 1.1.
 """
 
 from __future__ import annotations
@@ -31,12 +30,12 @@ _ROLES = {
 
 
 def parse_role(text: str | None) -> int:
-    """The role of a text, ignoring case; Role.UNKNOWN for anything else."""
+    """Parse a role name, ignoring case. Return Role.UNKNOWN if it is not valid."""
     return _ROLES.get(text.lower(), Role.UNKNOWN) if text else Role.UNKNOWN
 
 
 class OnFail:
-    """What to do after a failure; greater is worse."""
+    """Responses to a failed operation (`on-fail`), in increasing severity."""
 
     IGNORE = 0
     DEMOTE = 1
@@ -87,7 +86,7 @@ class NodeVariant:
 
 
 class Needs:
-    """What an action needs before it may run."""
+    """The prerequisite of an action (`requires`)."""
 
     NOTHING = 0
     QUORUM = 1

@@ -1,7 +1,7 @@
-"""The ledger of one run: what changed a score, banned, blocked or ordered something, each with its cause.
+"""An optional record of the cause of every score change, ban, block and ordering in a scheduler run.
 
-Who is going to ask sets `ws.ledger = Ledger()` before the working set is unpacked. Otherwise it is None, and each place
-that decides pays one look at that attribute. Nothing in the engine reads the ledger: it cannot change a decision.
+To enable it, set `ws.ledger = Ledger()` before unpacking. When disabled, it costs one attribute check per decision. The
+scheduler never reads the ledger, so it cannot affect a decision.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class Kind:
-    """What made a score, a ban or a block. The texts are stable: they are part of the JSON form of explanations."""
+    """Causes of a score, ban or block. The values are stable because explanations include them in JSON output."""
 
     LOCATION = "location"  #: a location constraint or its rule
     HEALTH = "health"  #: node health
@@ -25,22 +25,22 @@ class Kind:
     THRESHOLD = "failures"  #: migration-threshold reached
     FAILED_STOP = "failed-stop"
     FAILURE_BAN = "failure-ban"  #: a failure that bans the resource from the node
-    FATAL_FAILURE = "fatal-failure"  #: a failure that bans the resource from everywhere
+    FATAL_FAILURE = "fatal-failure"  # a failure that bans the resource from all nodes
     TICKET = "ticket"
-    ORPHAN = "orphan"  #: active, but configured no more
+    ORPHAN = "orphan"  # active but no longer configured
     LOCK = "shutdown-lock"
     EXCLUSIVE = "exclusive-discovery"
     COLOCATION = "colocation"
-    DEPENDENT = "dependent"  #: the wishes of what must or should run with the resource
+    DEPENDENT = "dependent"  # the node preferences of resources colocated with this one
     PARAMETERS = "parameters"  #: the parameters changed since the last operation
-    ORDERING = "ordering"  #: an interleaved clone has no instance there that could be first
+    ORDERING = "ordering"  # the interleaved clone that must start first has no instance on the node
     CAPACITY = "utilization"
     CLONE_MAX = "clone-max"
     CLONE_NODE_MAX = "clone-node-max"
     UNMANAGED_HERE = "unmanaged-here"  #: an unmanaged resource stays where it is
-    STOPPED = "stopped"  #: the wanted role is Stopped
+    STOPPED = "stopped"  # the target role is Stopped
     MULTIPLE = "multiply-active"
-    CONNECTION = "remote-connection"  #: connections, fence devices and guests have nodes they cannot use
+    CONNECTION = "remote-connection"  # placement restrictions of remote connections, fence devices and guest nodes
     PROMOTION_SCORE = "promotion-score"
     PROMOTED_WITH = "promotion-colocation"  #: a colocation of the promoted role, in the promotion score
     ON_FAIL_BLOCK = "on-fail-block"
@@ -52,7 +52,7 @@ class Kind:
 
 
 class Entry:
-    """One contribution. `node` None means every node, `value` None that no score is meant (a block or a fact)."""
+    """One factor in a resource's placement. `node` is None for all nodes; `value` is None if no score applies."""
 
     __slots__ = ("kind", "rsc", "node", "value", "id", "other", "after")
 
@@ -70,9 +70,9 @@ class Entry:
         self.rsc = rsc
         self.node = node
         self.value = value
-        self.id = id  #: of the CIB element: constraint, rule, ticket constraint, operation record
-        self.other = other  #: the resource that is to blame, if it is another one
-        self.after = after  #: the score after the change, when the change was seen as a difference
+        self.id = id  # CIB id of the constraint, rule or history entry
+        self.other = other  # the other resource that caused this entry, if any
+        self.after = after  # the resulting score, if `value` was computed as a difference
 
     def __repr__(self) -> str:
         where = self.node.name if self.node is not None else "*"
@@ -80,7 +80,7 @@ class Entry:
 
 
 class Loss:
-    """An action that is not runnable, not optional or not migratable any more because of another one."""
+    """A record that an action's runnable, optional or migratable flag was cleared, and why."""
 
     __slots__ = ("action", "flag", "cause", "id")
 
@@ -88,11 +88,11 @@ class Loss:
         self.action = action
         self.flag = flag  #: the bit of Act that was cleared
         self.cause = cause
-        self.id = id  #: of the colocation, when that is the cause
+        self.id = id  # colocation id, if a colocation is the cause
 
 
 class Ledger:
-    """Entries in the order in which they were decided."""
+    """The recorded causes of one scheduler run's decisions, in chronological order."""
 
     def __init__(self) -> None:
         self.entries: list[Entry] = []
@@ -109,17 +109,17 @@ class Ledger:
         id: str = "",
         other: Resource | None = None,
     ) -> None:
-        """One contribution to the resource on the node."""
+        """Record a factor in the resource's placement on `node`, or on all nodes if None."""
         self.entries.append(Entry(kind, rsc, node, value, id, other))
 
     def location(self, rsc: Resource, location: Location, health: str) -> None:
-        """The scores of a location constraint; `health` is the id that stands for node health."""
+        """Record the scores of a location constraint. `health` is the id of the implicit node health constraints."""
         kind = Kind.HEALTH if health and location.id == health else Kind.LOCATION
         for copy in location.nodes:
             self.entries.append(Entry(kind, rsc, copy.node, copy.score, location.id))
 
     def colocation(self, kind: str, rsc: Resource, before: Mapping[str, int], coloc: Colocation) -> None:
-        """What a colocation made of the table that had the scores `before` (by node id)."""
+        """Record how a colocation changed the resource's node scores from `before` (keyed by node id)."""
         other = coloc.primary if kind == Kind.COLOCATION else coloc.dependent
         for id, entry in rsc.allowed_nodes.items():
             old = before.get(id)
@@ -128,31 +128,33 @@ class Ledger:
                 self.entries.append(Entry(kind, rsc, entry.node, change, coloc.id, other, entry.score))
 
     def promotion(self, instance: Resource, node: Node, before: int, coloc: Colocation) -> None:
-        """What a colocation made of the promotion score of an instance; what ends at infinity counts as infinite."""
+        """Record how a colocation changed an instance's promotion score. An infinite result counts as an infinite
+        change.
+        """
         change = instance.priority - before
         if abs(instance.priority) >= INF:
             change = instance.priority
         self.add(Kind.PROMOTED_WITH, instance, node, change, coloc.id, coloc.primary)
 
     def ordering(self, order: Ordering) -> None:
-        """A relation that comes from the rsc_order being unpacked."""
+        """Record that `order` comes from the rsc_order being unpacked, if there is one."""
         if self.order_id:
             self.orders.append((self.order_id, order))
 
     def lost(self, action: Action, flag: int, cause: Action | None, id: str = "") -> None:
-        """The action lost a flag because of another one, or because of the colocation `id`."""
+        """Record that the action's `flag` was cleared because of the action `cause` or the colocation `id`."""
         self.losses.append(Loss(action, flag, cause, id))
 
     def mark(self) -> int:
-        """A place to go back to with `forget`."""
+        """Return the current position in the ledger, for a later call to `forget`."""
         return len(self.entries)
 
     def forget(self, mark: int, rsc: Resource) -> None:
-        """Drop what was written since the mark about the resource and its parts: a trial that is taken back."""
+        """Drop the entries added since `mark` for the resource and its descendants, to undo a trial assignment."""
         parts = list(rsc.walk())
         self.entries[mark:] = [entry for entry in self.entries[mark:] if entry.rsc not in parts]
 
 
 def scores_of(table: Mapping[str, ScoredNode]) -> dict[str, int]:
-    """Node id -> score, as `Ledger.colocation` wants it."""
+    """Return a snapshot of the scores by node id, for `Ledger.colocation`."""
     return {id: entry.score for id, entry in table.items()}

@@ -1,4 +1,6 @@
-"""Sorting as the reference does: its comparisons are not always transitive, so that the way of sorting shows."""
+"""A merge sort that matches Pacemaker's. Its comparisons are not always transitive, so the algorithm affects the
+result.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +11,7 @@ T = TypeVar("T")
 
 
 def merge_sort(items: list[T], compare: Callable[[T, T], int]) -> list[T]:
-    """A stable merge sort that splits where the reference does: the comparison need not be transitive."""
+    """Return the items in stable sorted order, matching Pacemaker even if `compare` is not transitive."""
     if len(items) < 2:
         return items
     half = len(items) // 2

@@ -1,4 +1,4 @@
-"""What is wrong with a configuration, as data: errors and warnings found while a CIB is unpacked."""
+"""The scheduler's errors, warnings and notes about the configuration and cluster status."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ _WORDING: dict[str, tuple[str, str]] = {
 
 
 class ConfigProblem(Diagnostic):
-    """One problem of the configuration or status; `kind` selects the wording."""
+    """The scheduler found an error in the configuration or cluster status."""
 
     code: ClassVar[str] = "H701"
     exit_code: ClassVar[ExitCode] = ExitCode.CONFIG
@@ -79,21 +79,21 @@ class ConfigProblem(Diagnostic):
 
 
 class ConfigWarning(ConfigProblem):
-    """A problem with which the cluster can do its work, or that is part of it."""
+    """The scheduler found a problem that the cluster can tolerate or is already handling."""
 
     code: ClassVar[str] = "H702"
     severity: ClassVar[Severity] = Severity.WARNING
 
 
 class ConfigNote(ConfigProblem):
-    """Something that is no problem, but good to know."""
+    """The scheduler reports information that needs no action."""
 
     code: ClassVar[str] = "H703"
     severity: ClassVar[Severity] = Severity.NOTE
 
 
 def place_of(element: _Element | None) -> Place | None:
-    """The line of an element in its file, if it came from one."""
+    """Return the element's source line, or None if it was not parsed from a file."""
     line = getattr(element, "sourceline", None)
     return Place(line=line) if isinstance(line, int) else None
 
@@ -101,7 +101,7 @@ def place_of(element: _Element | None) -> Place | None:
 def config_error(
     ws: WorkingSet, kind: str, element: _Element | None = None, *, id: str = "", name: str = "", value: str = ""
 ) -> None:
-    """Record an error of the configuration; the run goes on without what is wrong."""
+    """Record a configuration error. The run continues without the invalid part."""
     ws.messages.append(ConfigProblem(kind=kind, place=place_of(element), id=id, name=name, value=value))
 
 
@@ -115,5 +115,5 @@ def config_warning(
 def config_note(
     ws: WorkingSet, kind: str, element: _Element | None = None, *, id: str = "", name: str = "", value: str = ""
 ) -> None:
-    """Record what is no problem, but good to know."""
+    """Record an informational note about the configuration."""
     ws.messages.append(ConfigNote(kind=kind, place=place_of(element), id=id, name=name, value=value))

@@ -1,4 +1,4 @@
-"""Nodes in comparison: availability, score arithmetic, sort order and capacity.
+"""Node availability, capacity and ranking for resource placement.
 
 See docs/reference/scheduler-actions.md 0.3, 0.4, 6.3.
 """
@@ -25,12 +25,12 @@ _INTEGER = re.compile(r"\s*[+-]?\d+")
 
 
 def single(value: float) -> float:
-    """The value as a single-precision float, which the original computes colocation factors in."""
+    """Round to single precision, which Pacemaker uses for colocation factors."""
     return float(_FLOAT.unpack(_FLOAT.pack(value))[0])
 
 
 def node_ok(node: Node, guest: bool = False) -> bool:
-    """Whether the node may run resources at all; with `guest` a guest also needs a launcher that has a place."""
+    """Return whether the node can run resources. With `guest`, a guest node's launcher must also be assigned."""
     if not node.online or node.shutdown or node.unclean or node.standby or node.maintenance:
         return False
     if guest and node.is_guest():
@@ -40,7 +40,7 @@ def node_ok(node: Node, guest: bool = False) -> bool:
 
 
 def usable(entry: ScoredNode | None, guest: bool = False) -> bool:
-    """As node_ok, and the entry's score is not negative."""
+    """Return whether the entry's node can run resources and its score is not negative."""
     return entry is not None and entry.score >= 0 and node_ok(entry.node, guest)
 
 
@@ -49,12 +49,12 @@ def any_usable(table: dict[str, ScoredNode]) -> bool:
 
 
 def copy_table(table: dict[str, ScoredNode]) -> dict[str, ScoredNode]:
-    """A table with entries of its own; colocations in chains copy hundreds of thousands of them."""
+    """Copy a node score table and its entries. This is a hot path: colocation chains copy hundreds of thousands."""
     return {key: ScoredNode(old.node, old.score, old.probe_mode, old.count) for key, old in table.items()}
 
 
 def name_key(name: str) -> list[tuple[int, int, int]]:
-    """Sort key of the numeric, case-insensitive name order: node2 before node10, shorter digit runs first."""
+    """Return a natural, case-insensitive sort key: node2 before node10, and shorter digit runs first."""
     key: list[tuple[int, int, int]] = []
     for index, part in enumerate(_DIGITS.split(name)):
         if index % 2:
@@ -69,7 +69,7 @@ def sorted_by_name(nodes: Iterable[Node]) -> list[Node]:
 
 
 def amount(table: dict[str, str], name: str) -> int:
-    """A utilization value: nothing counts as 0, text without a number as less than any number."""
+    """Return a utilization value as an integer: 0 if unset, and the lowest 32-bit integer if not numeric."""
     text = table.get(name)
     if text is None:
         return 0
@@ -78,7 +78,7 @@ def amount(table: dict[str, str], name: str) -> int:
 
 
 def compare_capacity(one: Node, two: Node) -> int:
-    """Negative when `one` has more of the attributes to offer."""
+    """Compare two nodes' free capacity. The result is negative if `one` leads in more utilization attributes."""
     result = 0
     for name in one.utilization:
         a, b = amount(one.utilization, name), amount(two.utilization, name)
@@ -91,7 +91,7 @@ def compare_capacity(one: Node, two: Node) -> int:
 
 
 def compare_nodes(ws: WorkingSet, one: ScoredNode, two: ScoredNode, active: Node | None) -> int:
-    """Negative when `one` is the better place (section 6.3)."""
+    """Compare two nodes for placement. The result is negative if `one` is preferred (section 6.3)."""
     a = one.score if node_ok(one.node) else -INF
     b = two.score if node_ok(two.node) else -INF
     if a != b:
@@ -114,7 +114,7 @@ def compare_nodes(ws: WorkingSet, one: ScoredNode, two: ScoredNode, active: Node
 
 
 def best_entry(ws: WorkingSet, entries: Iterable[ScoredNode], active: Node | None = None) -> ScoredNode | None:
-    """The first of `sort_entries`, without sorting all: among hundreds of nodes most are out of the question."""
+    """Return the best node for placement, or None if there is none. For speed, only the top scorers are sorted."""
     highest = 0
     best: list[ScoredNode] = []
     for entry in entries:
@@ -127,7 +127,10 @@ def best_entry(ws: WorkingSet, entries: Iterable[ScoredNode], active: Node | Non
 
 
 def sort_entries(ws: WorkingSet, entries: Iterable[ScoredNode], active: Node | None = None) -> list[ScoredNode]:
-    """Best place first. A key serves but for the balanced strategy, whose comparison is not a simple order."""
+    """Return the nodes sorted for placement, best first.
+
+    The balanced strategy cannot use a sort key because its comparison is not transitive.
+    """
     if ws.placement_strategy == "balanced":
 
         def compare(one: ScoredNode, two: ScoredNode) -> int:

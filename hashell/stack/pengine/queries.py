@@ -1,4 +1,4 @@
-"""What resources of every variant are and where: role, location, activity.
+"""Queries for the role, location and activity of primitives, groups, clones and bundles.
 
 See docs/reference/scheduler-actions.md 10.4, 21.
 """
@@ -18,14 +18,14 @@ PENDING = 4
 
 
 def instances_of(rsc: Resource) -> list[Resource]:
-    """The instances of a clone, the containers of a bundle."""
+    """Return a clone's instances or a bundle's containers."""
     if rsc.variant == Variant.BUNDLE:
         return [replica.container for replica in rsc.bundle.replicas]
     return rsc.children
 
 
 def instance_number(rsc: Resource) -> int:
-    """What follows the last colon of an instance's id, or else the last dash."""
+    """Return the number after the last colon (or else the last dash) in an instance's id, or 0."""
     for separator in ":-":
         head, found, tail = rsc.id.rpartition(separator)
         if found:
@@ -35,7 +35,7 @@ def instance_number(rsc: Resource) -> int:
 
 
 def role_of(rsc: Resource, current: bool) -> int:
-    """The current or next role; for collectives the highest of the children, for bundles always unknown."""
+    """Return the current or next role: the highest child role for a group or clone, and UNKNOWN for a bundle."""
     if rsc.variant == Variant.PRIMITIVE:
         return rsc.orig_role if current else rsc.next_role
     if rsc.variant == Variant.BUNDLE:
@@ -44,7 +44,7 @@ def role_of(rsc: Resource, current: bool) -> int:
 
 
 def location_nodes(rsc: Resource, which: int) -> list[Node]:
-    """Distinct nodes of all leaves, as wanted by the ACTIVE, ASSIGNED and PENDING bits."""
+    """Return the distinct nodes where the resource's primitives are ACTIVE, ASSIGNED or PENDING, as `which` selects."""
     found: dict[str, Node] = {}
     _collect_nodes(rsc, which, found)
     return list(found.values())
@@ -65,7 +65,7 @@ def _collect_nodes(rsc: Resource, which: int, found: dict[str, Node]) -> None:
 
 
 def single_location(rsc: Resource, which: int) -> Node | None:
-    """The node, if there is exactly one."""
+    """Return the resource's node if `location_nodes` finds exactly one, otherwise None."""
     if rsc.variant == Variant.PRIMITIVE and which == ASSIGNED:
         return rsc.next_node
     nodes = location_nodes(rsc, which)
@@ -73,7 +73,10 @@ def single_location(rsc: Resource, which: int) -> Node | None:
 
 
 def is_active(rsc: Resource, all_parts: bool = False) -> bool:
-    """Whether any part, or all parts, of the resource run on a node where that can be so."""
+    """Return whether any of the resource's primitives is active, or with `all_parts`, all of them.
+
+    A managed primitive does not count as active on a node that is cleanly offline.
+    """
     if rsc.variant == Variant.PRIMITIVE:
         return any(node.unclean or node.online or not rsc.managed for node in rsc.active_nodes)
     if rsc.variant == Variant.BUNDLE:
@@ -91,7 +94,7 @@ def _bundle_active(rsc: Resource, all_parts: bool) -> bool:
 
 
 def active_node(rsc: Resource) -> tuple[Node | None, int, int]:
-    """The node that counts as the current one, the number of active nodes and of clean ones among them."""
+    """Return the resource's current node, the number of nodes it is active on, and how many are online and clean."""
     if rsc.variant == Variant.BUNDLE:
         return _select(rsc, _bundle_nodes(rsc))
     return _select(rsc, rsc.active_nodes)
@@ -126,7 +129,7 @@ def current_node(rsc: Resource) -> Node | None:
 
 
 def any_leaf(rsc: Resource, name: str) -> bool:
-    """Whether the flag of that name is set on the resource or anything below it."""
+    """Return whether the flag `name` is set on the resource or any descendant."""
     return bool(getattr(rsc, name)) or any(any_leaf(child, name) for child in rsc.children)
 
 
@@ -136,14 +139,14 @@ def is_multiply_active(rsc: Resource) -> bool:
 
 
 def is_known_on(rsc: Resource, node: Node) -> bool:
-    """Whether the state of every leaf, or of any for clones, has been learnt on the node."""
+    """Return whether any of the resource's primitives has been probed on the node."""
     if rsc.children and rsc.variant != Variant.PRIMITIVE:
         return any(is_known_on(child, node) for child in rsc.children)
     return node.id in rsc.probed_nodes
 
 
 def matches(rsc: Resource, node: Node, role: int, current: bool) -> bool:
-    """Whether the instance is in the role (UNKNOWN = any) and has its single location on the node (section 7.5)."""
+    """Return whether the instance is unblocked, has `role` (UNKNOWN for any) and is only on `node` (section 7.5)."""
     if role != Role.UNKNOWN and role != role_of(rsc, current):
         return False
     if any_leaf(rsc, "blocked"):
@@ -152,7 +155,10 @@ def matches(rsc: Resource, node: Node, role: int, current: bool) -> bool:
 
 
 def node_attribute(node: Node, name: str, target: str | None, assigned: bool = False) -> str | None:
-    """An attribute of the node; of a guest with the target `host` that of its host, now or as assigned (model 7.6)."""
+    """Return a node attribute's value, or None if unset.
+
+    For a guest node with `target` "host", read it from the current or `assigned` host (scheduler-model.md 7.6).
+    """
     if target is None or target.lower() != "host" or not node.is_guest():
         return node.attrs.get(name)
     assert node.remote is not None and node.remote.launcher is not None

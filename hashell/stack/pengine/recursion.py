@@ -1,4 +1,4 @@
-"""Room for recursion: assignment and propagation call themselves as deep as constraints are chained."""
+"""The scheduler's recursion limit. Assignment and propagation recurse as deep as the longest constraint chain."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ _PER_RESOURCE = 60  #: frames that one link of a chain of orderings or colocatio
 
 @contextmanager
 def recursion_room(resources: int) -> Iterator[None]:
-    """Allow chains through all of that many resources for the time of the block.
+    """Raise the recursion limit inside the block to fit a constraint chain through this many resources.
 
-    Frames of Python functions live on the heap, so that the limit guards against endless recursion only.
+    This is safe because Python frames live on the heap; the limit only guards against infinite recursion.
     """
     before = sys.getrecursionlimit()
     sys.setrecursionlimit(max(before, _BASE + _PER_RESOURCE * resources))

@@ -1,11 +1,11 @@
-"""What the policy engine reasons about: nodes, resources, constraints, actions and relations.
+"""The scheduler's data model: nodes, resources, constraints, actions and relations.
 
-See docs/reference/scheduler-model.md 1.
+The classes share one module because they all refer to each other; `workingset` holds the instances of one run. See
+docs/reference/scheduler-model.md 1.
 
-They refer to each other in all directions, so they are one file; what a run has of them is in `workingset`. Order is
-part of the meaning. A list that the specification prepends to is kept here in creation order and walked with
-`reversed()`, except Location.nodes, which stands as it is walked. Tables are dicts in insertion order and are never
-walked where that order could reach an output unless the specification sorts first.
+List order affects results. A list that the specification prepends to is stored in creation order and iterated with
+`reversed()`, except Location.nodes, which is stored in iteration order. Tables are dicts in insertion order. They are
+never iterated where that order could affect the output, unless the specification sorts first.
 """
 
 from __future__ import annotations
@@ -20,14 +20,14 @@ if TYPE_CHECKING:
 
 
 class Node:
-    """The shared part of a node: one object a node, compared with `is`. Score tables hold ScoredNode."""
+    """A node and its state. There is one object per node, compared with `is`; per-resource scores are in ScoredNode."""
 
     def __init__(self, id: str, name: str, variant: str = NodeVariant.CLUSTER, score: int = 0) -> None:
         self.id = id
         self.name = name
         self.variant = variant
-        self.score = score  #: of the entry in WorkingSet.nodes; copies start with it
-        self.probe_mode = ProbeMode.ALWAYS  #: of the entry in WorkingSet.nodes
+        self.score = score  # initial score of this node's ScoredNode entries
+        self.probe_mode = ProbeMode.ALWAYS  # initial probe mode of this node's ScoredNode entries
         self.count = 0  #: instances assigned here while clones are distributed (entry in WorkingSet.nodes)
         self.online = False
         self.unclean = False
@@ -52,19 +52,19 @@ class Node:
         self.num_resources = 0  #: resources assigned here in this run
 
     def copy(self) -> ScoredNode:
-        """A table entry with the node's own score and probe mode."""
+        """Return a new ScoredNode with this node's score and probe mode."""
         return ScoredNode(self, self.score, self.probe_mode)
 
     def is_guest(self) -> bool:
-        """Guest or bundle node: its connection has a launcher."""
+        """Return whether this is a guest or bundle node, meaning that its connection has a launcher."""
         return self.remote is not None and self.variant == NodeVariant.REMOTE and self.remote.launcher is not None
 
     def is_remote(self) -> bool:
-        """Pacemaker Remote node that is not a guest."""
+        """Return whether this is a Pacemaker Remote node other than a guest or bundle node."""
         return self.variant == NodeVariant.REMOTE and (self.remote is None or self.remote.launcher is None)
 
     def is_pacemaker_remote(self) -> bool:
-        """Remote, guest or bundle node."""
+        """Return whether this is a remote, guest or bundle node."""
         return self.variant == NodeVariant.REMOTE
 
     def __repr__(self) -> str:
@@ -199,15 +199,15 @@ class Resource:
 
     @property
     def next_node(self) -> Node | None:
-        """Where the resource is going to be, as far as it has been assigned."""
+        """The node the resource is assigned to, or None."""
         return self.assigned_node.node if self.assigned_node is not None else None
 
     def fail(self) -> None:
-        """The resource has to be recovered by a stop."""
+        """Mark the resource as failed and needing a stop to recover."""
         self.failed = self.stop_if_failed = True
 
     def top(self, include_bundle: bool = False) -> Resource:
-        """The highest ancestor; without bundles the climb stops below a bundle ("uber parent")."""
+        """Return the top-level ancestor ("uber parent"), stopping below a bundle unless `include_bundle`."""
         rsc = self
         while rsc.parent is not None and (include_bundle or rsc.parent.variant != Variant.BUNDLE):
             rsc = rsc.parent
@@ -217,14 +217,14 @@ class Resource:
         return self.variant == Variant.CLONE and not self.unique
 
     def is_bundled(self) -> bool:
-        """Below a bundle, and not the bundle itself."""
+        """Return whether the resource is inside a bundle."""
         if self.child_of_bundle is None:
             top = self.top(include_bundle=True)
             self.child_of_bundle = top is not self and top.variant == Variant.BUNDLE
         return self.child_of_bundle
 
     def bundle_replica(self) -> Replica | None:
-        """The replica that has this resource as container, ip, child or remote."""
+        """Return the bundle replica whose container, IP, child or connection is this resource, or None."""
         rsc: Resource | None = self
         while rsc is not None and rsc.variant != Variant.BUNDLE:
             rsc = rsc.parent
@@ -236,7 +236,7 @@ class Resource:
         return None
 
     def leaves(self) -> Iterator[Resource]:
-        """All resources without children below this one (or itself), in order."""
+        """Yield the descendants that have no children, in order, or the resource itself if it has none."""
         if not self.children:
             yield self
         else:
@@ -244,7 +244,7 @@ class Resource:
                 yield from child.leaves()
 
     def walk(self) -> Iterator[Resource]:
-        """This resource and its descendants, depth first."""
+        """Yield this resource and its descendants, depth first."""
         yield self
         for child in self.children:
             yield from child.walk()
@@ -261,7 +261,7 @@ class Resource:
         return self.xml.get("id") or self.id
 
     def display_id(self) -> str:
-        """The id as shown: without instance number when instances are anonymous."""
+        """Return the id to display, which omits the instance number for anonymous clones."""
         return self.id if self.unique else self.xml_id()
 
     def agent_class(self) -> str:
@@ -291,7 +291,7 @@ class CloneData:
 
 
 class Replica:
-    """One container of a bundle with what goes with it."""
+    """One bundle replica: a container with its optional IP address, remote connection and inner resource."""
 
     def __init__(self, offset: int, child: Resource | None = None) -> None:
         self.offset = offset
@@ -310,7 +310,7 @@ class BundleData:
         self.nreplicas_per_host = 1
         self.replicas: list[Replica] = []
         self.child: Resource | None = None  #: the implicit clone
-        self.nesting = 0  #: calls under way that assign this bundle
+        self.nesting = 0  # depth of the recursive calls currently assigning this bundle
 
 
 class Location:
@@ -397,7 +397,7 @@ class Action:
 
     def __init__(self, id: int, key: str, task: str, rsc: Resource | None, node: Node | None) -> None:
         self.id = id
-        self.key = key  #: operation key, the "uuid" of the reference
+        self.key = key  # operation key (Pacemaker's "uuid")
         self.task = task
         self.node = node
         self.rsc = rsc
@@ -407,10 +407,10 @@ class Action:
         self.needs = Needs.NOTHING
         self.reason: str | None = None
         self.priority = 0
-        self.before: list[Relation] = []  #: what this waits for, in creation order
-        self.after: list[Relation] = []  #: what waits for this, in creation order
+        self.before: list[Relation] = []  # actions that this one waits for, in creation order
+        self.after: list[Relation] = []  # actions that wait for this one, in creation order
         self.after_flags: dict[int, int] = {}  #: id of a later action -> flags of all relations to it
-        self.required_runnable_before = 0  #: how many firsts must be runnable (min_runnable)
+        self.required_runnable_before = 0  # how many preceding actions must be runnable (min_runnable)
         self.runnable_before = 0
         self.cancel_task: str | None = None  #: task of the cancelled recurring operation
         self.op_xml: _Element | None = None

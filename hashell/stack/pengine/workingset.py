@@ -1,4 +1,4 @@
-"""Everything that one run of the policy engine knows, from the options of the cluster to the steps of the graph."""
+"""The working set: all data of one scheduler run, from cluster options to the transition graph."""
 
 from __future__ import annotations
 
@@ -36,11 +36,11 @@ class WorkingSet:
     """All data of one scheduler run."""
 
     def __init__(self, cib: _Element, now: DateTime) -> None:
-        self.cib = cib  #: is modified: uname and rsc_id on failed history, appended connections
+        self.cib = cib  # the run adds remote connections, and uname and rsc_id to failed history entries
         self.now = now
         self.recheck_by = 0  #: epoch seconds, 0 = none
         self.unpacked = False  #: configuration and status are in the model
-        self.accepted = True  #: False: the CIB needs a newer engine, nothing was unpacked
+        self.accepted = True  # False if the CIB needs a newer scheduler and was not unpacked
         self._init_flags()
         self._init_options()
         self.nodes: list[Node] = []  #: sorted by name (docs/reference/scheduler-model.md 7.1)
@@ -53,12 +53,12 @@ class WorkingSet:
         self.ordering_constraints: list[Ordering] = []  #: in creation order
         self.actions: list[Action] = []  #: in creation order
         self.next_action_id = 1
-        self.steps: list[Step] = []  #: of the transition graph, in its order
-        self.graph_recheck_by = 0  #: recheck_by when the graph was begun
+        self.steps: list[Step] = []  # the transition graph, in output order
+        self.graph_recheck_by = 0  # value of recheck_by when graph building started
         self.assignment_version = 0  #: grows with every assignment and every change of the order of instances
         self.singletons: dict[str, Action] = {}
         self.failed: list[_Element] = []
-        self.deferred_checks: list[Callable[[], None]] = []  #: of history, until containers have nodes, in order
+        self.deferred_checks: list[Callable[[], None]] = []  # history checks that wait until containers are assigned
         self.stop_needed: list[Resource] = []  #: in creation order
         self.dc_node: Node | None = None
         self.rsc_defaults: _Element | None = None
@@ -67,16 +67,16 @@ class WorkingSet:
         self.disabled_resources = 0
         self.blocked_resources = 0
         self.messages: list[Diagnostic] = []  #: configuration errors and warnings, in order
-        self.notes: list[str] = []  #: remarks on sanitized inputs, for the reader of a simulation
+        self.notes: list[str] = []  # notes about sanitized input, shown in simulation output
         self.scores: list[str] = []  #: lines of the score listing, filled when output_scores
         self.node_by_name: dict[str, Node] = {}  #: lower-cased name
         self.node_by_id: dict[str, Node] = {}  #: exact id
-        self.caches: dict[str, Any] = {}  #: lookups of single stages, by stage name
+        self.caches: dict[str, Any] = {}  # per-stage lookup caches, by stage name
         self.ledger: Ledger | None = None  #: causes of decisions, kept only when asked for
 
     def _init_flags(self) -> None:
         self.quorate = False
-        self.renamed = False  #: the cluster's feature set is one with the new names of fencing options
+        self.renamed = False  # the cluster's feature set uses the new fencing option names
         self.symmetric_cluster = True
         self.in_maintenance = False
         self.fencing_enabled = False
@@ -109,11 +109,11 @@ class WorkingSet:
         self.health_scores: dict[str, int] = {"red": 0, "yellow": 0, "green": 0}
 
     def find_node(self, name: str | None) -> Node | None:
-        """The node of that name, ignoring case."""
+        """Return the node with this name, ignoring case, or None."""
         return self.node_by_name.get(name.lower()) if name else None
 
     def find_node_any(self, id: str | None, name: str | None) -> Node | None:
-        """By id (ignoring case), else by name."""
+        """Find a node by id (ignoring case), falling back to its name."""
         if id:
             node = self.node_by_id.get(id.lower())
             if node is not None:
@@ -121,10 +121,10 @@ class WorkingSet:
         return self.find_node(name)
 
     def now_s(self) -> int:
-        """Effective time in epoch seconds."""
+        """Return the effective time in epoch seconds."""
         return self.now.epoch()
 
     def note_change(self, epoch: int | None) -> None:
-        """Remember a moment at which the schedule has to be computed again, if it is the earliest in the future."""
+        """Request a scheduler rerun at `epoch`, if that is in the future and earlier than any requested so far."""
         if epoch is not None and epoch > self.now_s() and (self.recheck_by == 0 or epoch < self.recheck_by):
             self.recheck_by = epoch

@@ -1,4 +1,4 @@
-"""What has to be done: probes, operations, notifications, fencing and shutdown.
+"""The scheduler stage that creates actions: probes, operations, notifications, fencing and shutdown.
 
 See docs/reference/scheduler-actions.md 10 and 13 to 15.
 """

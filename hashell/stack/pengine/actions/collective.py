@@ -1,4 +1,4 @@
-"""Actions of groups, clones and bundles: those of the parts, then the steps of the whole.
+"""Actions of groups, clones and bundles: the members' actions, then the parent's pseudo-actions.
 
 See docs/reference/scheduler-actions.md 10.9.
 """
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def create_resource_actions(ws: WorkingSet, rsc: Resource) -> None:
-    """Create the actions of the resource as its variant demands."""
+    """Create the actions of a primitive, group, clone or bundle."""
     if rsc.variant == Variant.PRIMITIVE:
         create_primitive_actions(ws, rsc)
     elif rsc.variant == Variant.GROUP:
@@ -44,7 +44,7 @@ def _group(ws: WorkingSet, group: Resource) -> None:
 
 
 class _State:
-    """What the instances of a collective are about to do."""
+    """Tracks whether any instance of a clone or bundle is active, starting, stopping or restarting."""
 
     __slots__ = ("active", "starting", "stopping", "restarting")
 

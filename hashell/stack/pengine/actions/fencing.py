@@ -1,4 +1,4 @@
-"""Fencing and shutdown of nodes, and what that means for the resources on them.
+"""Scheduling of node fencing and shutdown, and the ordering of resource actions around them.
 
 See docs/reference/scheduler-actions.md 13.
 """
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def schedule_fencing_and_shutdowns(ws: WorkingSet) -> None:
-    """Fence what is unclean, shut down what wants to leave; the DC goes last."""
+    """Schedule fencing of unclean nodes and any requested node shutdowns, with the DC last."""
     dc_down: Action | None = None
     have_managed = any(leaf.managed for top in ws.resources for leaf in top.walk())
     fencings: list[Action] = []
@@ -104,12 +104,12 @@ def _order_starts(rsc: Resource, fencing: Action) -> None:
 
 
 def _known_on(rsc: Resource, node: Node) -> bool:
-    """Whether it is known what the resource, or its clone when anonymous, did on the node."""
+    """Return whether the resource, or its anonymous clone parent, has been probed on the node."""
     if node.id in rsc.probed_nodes:
         return True
     parent = rsc.parent
     if parent is None or parent.variant != Variant.CLONE or parent.unique:
-        return False  # of an instance that is a group, no more than one member may be known
+        return False  # in a cloned group, probing one member does not reveal the state of the others
     return node.id in parent.probed_nodes
 
 
@@ -143,7 +143,7 @@ def _order_stops(ws: WorkingSet, rsc: Resource, fencing: Action) -> None:
 
 
 def _fence_guest(ws: WorkingSet, node: Node) -> None:
-    """A guest goes down with what launches it; a pseudo-fencing stands for that."""
+    """Schedule pseudo-fencing of a guest node, which is fenced by stopping its launcher."""
     connection = node.remote
     assert connection is not None
     launcher = connection.launcher

@@ -27,7 +27,7 @@ def can_migrate(rsc: Resource, current: Node | None) -> bool:
 
 
 def create_migration(ws: WorkingSet, rsc: Resource, current: Node, target: Node) -> None:
-    """Replace stop and start by a migration, as long as nothing on the way forbids it."""
+    """Schedule a live migration in place of a stop and start. Ordering constraints may still rule it out later."""
     start = rsc_op(ws, rsc, "start", target, True)
     stop = rsc_op(ws, rsc, "stop", current, True)
     migrate_to: Action | None = None

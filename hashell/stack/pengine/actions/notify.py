@@ -1,4 +1,4 @@
-"""Notifications of clone instances around every change of their siblings (docs/reference/scheduler-actions.md 15)."""
+"""Clone notifications before and after start, stop, promote and demote (docs/reference/scheduler-actions.md 15)."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _TASKS = ("start", "stop", "promote", "demote")
 
 
 class Notification:
-    """The steps around one operation of a clone, and who is affected by it."""
+    """The pre- and post-notification pseudo-actions of one clone operation, and the affected instances."""
 
     __slots__ = ("task", "pre", "pre_done", "post", "post_done", "lists", "keys")
 
@@ -34,7 +34,7 @@ class Notification:
 def order_notifications(
     ws: WorkingSet, clone: Resource, task: str, action: Action | None, complete: Action | None
 ) -> None:
-    """Create the notification steps of one operation of the clone, and order those of different operations."""
+    """Create the notification pseudo-actions of one clone operation and order them against those of the others."""
     if not clone.notify:
         return
     table: dict[str, Notification] = clone.scratch.setdefault("notify", {})
@@ -58,7 +58,7 @@ def order_notifications(
 
 
 def _note_op(ws: WorkingSet, rsc: Resource, kind: str, task: str, operation: str, about: str, optional: bool) -> Action:
-    """A pseudo-action of the notification; `about` is the task in its key."""
+    """Create a notification pseudo-action. `about` is the task name used in its operation key."""
     action = new_action(ws, rsc, f"{rsc.id}_{kind}_notify_{about}_0", task, None, optional)
     action.flags |= Act.PSEUDO
     action.meta["notify_key_type"] = kind
@@ -71,7 +71,7 @@ def _note_op(ws: WorkingSet, rsc: Resource, kind: str, task: str, operation: str
 def notification(
     ws: WorkingSet, rsc: Resource, task: str, action: Action | None, complete: Action | None
 ) -> Notification:
-    """The pre and post steps (section 15.1)."""
+    """Create the notification pseudo-actions that run before `action` and after `complete` (section 15.1)."""
     note = Notification(task)
     if action is not None:
         note.pre = _note_op(ws, rsc, "pre", "notify", task, action.task, action.optional)
@@ -95,7 +95,7 @@ def notification(
 
 
 def create_notifications(ws: WorkingSet, clone: Resource) -> None:
-    """The notify operations of all instances, once it is known what happens (section 15.2)."""
+    """Create the notify operations of all clone instances, once their other actions are final (section 15.2)."""
     if not clone.notify:
         return
     table: dict[str, Notification] = clone.scratch.get("notify", {})
@@ -137,7 +137,7 @@ def _collect(note: Notification, rsc: Resource, activity: bool) -> None:
 
 
 def _texts(entries: list[tuple[Resource, Node | None]] | None) -> tuple[str, str]:
-    """Resource ids and node names, sorted, the first entry of each resource only; a single space for none."""
+    """Return space-separated resource ids and node names, sorted, one entry per resource. An empty list gives " "."""
     if not entries:
         return " ", " "
     ordered = sorted(entries, key=lambda e: (e[0].id.encode(), e[1].id.encode() if e[1] is not None else b""))
@@ -165,7 +165,7 @@ _KEYS = (
 
 
 def _add_keys(ws: WorkingSet, rsc: Resource, note: Notification) -> None:
-    """Say who is where in the notification's environment, and require it when there is news."""
+    """Build the `notify_*` variables, and make the notification required if any instance performs its task."""
     for name, labels in _KEYS:
         resources, nodes = _texts(note.lists.get(name))
         for label in labels:
@@ -241,7 +241,7 @@ def _notify_coming(ws: WorkingSet, rsc: Resource, note: Notification) -> None:
 def _notify_one(
     ws: WorkingSet, rsc: Resource, node: Node, op: Action | None, done: Action | None, note: Notification
 ) -> None:
-    """One notify operation on one node, between a step and its completion."""
+    """Schedule a notify operation on `node` between the pseudo-actions `op` and `done`."""
     if op is None or done is None:
         return
     if node.online and op.runnable:
@@ -264,14 +264,14 @@ def _notify_action(ws: WorkingSet, rsc: Resource, node: Node, op: Action, done: 
 
 
 def _hold_monitors(rsc: Resource, done: Action) -> None:
-    """Recurring operations start after everyone has been told."""
+    """Order the resource's recurring operations after the post-notifications complete."""
     for other in reversed(rsc.actions):
         if other.interval_ms and other.task != "cancel":
             relate(done, other, Rel.ORDERED)
 
 
 def notify_after_fencing(ws: WorkingSet, rsc: Resource, stop: Action, fencing: Action) -> None:
-    """Tell the siblings of what was on a fenced node (section 15.4)."""
+    """Schedule post-stop notifications to the peers of an instance whose node is fenced (section 15.4)."""
     note = notification(ws, rsc, "stop", None, fencing)
     top = rsc.top()
     _collect(note, top, False)

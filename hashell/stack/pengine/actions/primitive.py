@@ -1,4 +1,4 @@
-"""The steps that bring a primitive from its current role and node to the next.
+"""The actions that take a primitive from its current role and node to its next ones.
 
 See docs/reference/scheduler-actions.md 10.4, 10.5.
 """
@@ -31,7 +31,7 @@ _STEP = {
     _P: {_S: _U, _ST: _U, _U: _U, _P: _P},
 }
 
-#: What a single step between two roles takes; None ends the walk.
+# The operation for each single role change. A missing pair ends the sequence.
 _OPERATION = {
     (Role.UNKNOWN, _S): "stop",
     (_S, _ST): "start",
@@ -48,7 +48,7 @@ _OPERATION = {
 
 
 def create_primitive_actions(ws: WorkingSet, rsc: Resource) -> None:
-    """Everything the primitive needs done, required or optional."""
+    """Create all required and optional actions of a primitive."""
     if rsc.next_role == Role.UNKNOWN:
         rsc.next_role = Role.STOPPED if rsc.assigned_node is None else Role.STARTED
     current = current_node(rsc)
@@ -87,7 +87,7 @@ def create_primitive_actions(ws: WorkingSet, rsc: Resource) -> None:
 def _check_activity(
     ws: WorkingSet, rsc: Resource, current: Node | None, target: Node | None, migrate: bool, moving: bool
 ) -> tuple[bool, bool]:
-    """Whether a full stop is needed, and whether a migration still is possible, given all nodes it is active on."""
+    """Return (needs a stop, can still migrate), accounting for partial migrations and the multiple-active policy."""
     need_stop = moving
     source, destination = rsc.partial_migration_source, rsc.partial_migration_target
     multiply_active = False
@@ -119,7 +119,7 @@ def _check_activity(
 
 
 def _restart(ws: WorkingSet, rsc: Resource, need_stop: bool, need_promote: bool, target: Node | None) -> None:
-    """Down to stopped and up to the current role again; optional unless something requires it."""
+    """Schedule a stop and a return to the current role. The actions are optional unless recovery needs them."""
     role = rsc.orig_role
     while role != Role.STOPPED:
         following = _STEP[role][Role.STOPPED]
@@ -144,7 +144,7 @@ def _transition(ws: WorkingSet, rsc: Resource, target: Node | None) -> None:
 
 
 def _step(ws: WorkingSet, rsc: Resource, role: int, following: int, node: Node | None, optional: bool) -> bool:
-    """Create the actions of one step; False when there are none for it."""
+    """Create the actions for a single role change. Return False if no operation performs that change."""
     task = _OPERATION.get((role, following))
     if task is None:
         return False
@@ -160,7 +160,7 @@ def _step(ws: WorkingSet, rsc: Resource, role: int, following: int, node: Node |
 
 
 def _expected(rsc: Resource, node: Node | None) -> bool:
-    """Whether a multiply active resource may stay on the node while it is stopped on the others."""
+    """Return whether `node` is where a multiply active resource keeps running under `stop_unexpected`."""
     return (
         rsc.stop_unexpected
         and rsc.restarting

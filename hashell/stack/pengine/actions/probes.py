@@ -1,4 +1,4 @@
-"""One-time monitors that find out what runs where (docs/reference/scheduler-actions.md 10.10)."""
+"""Probes: one-time monitors that detect where resources are active (docs/reference/scheduler-actions.md 10.10)."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def _failed_remote(node: Node) -> bool:
 
 
 def create_probe(ws: WorkingSet, rsc: Resource, node: Node) -> bool:
-    """Create the probe, or those of the parts; whether there is any."""
+    """Create the probes that the resource or its members need on the node. Return whether any were created."""
     if rsc.variant == Variant.CLONE:
         return _clone_probe(ws, rsc, node)
     if rsc.variant == Variant.BUNDLE:
@@ -59,7 +59,7 @@ def _not_probed_on_remote(rsc: Resource, node: Node) -> bool:
 
 
 def _exclusive_elsewhere(rsc: Resource, node: Node) -> bool:
-    """Whether discovery is limited to nodes that this one does not belong to."""
+    """Return whether `resource-discovery=exclusive` restricts the resource's probes to other nodes."""
     if not rsc.exclusive_probes and not rsc.top().exclusive_probes:
         return False
     entry = rsc.allowed_nodes.get(node.id)
@@ -82,7 +82,10 @@ def _leaf_probe(ws: WorkingSet, rsc: Resource, node: Node) -> bool:
 
 
 def _guest_prevents(ws: WorkingSet, node: Node, top: Resource) -> bool:
-    """A guest that is down or will go down is not probed; what it might have found is ordered around that."""
+    """Return whether a guest node cannot be probed because it is down or about to stop.
+
+    If so, order the start of `top` after the launcher's probe or stop, since the resource may be active in the guest.
+    """
     assert node.remote is not None and node.remote.launcher is not None
     guest = node.remote.launcher
     where = guest.next_node

@@ -31,12 +31,12 @@ class RecurringOp:
         self.role = role
 
     def is_for(self, role: int) -> bool:
-        """Whether it is run while the resource has that role; without one of its own, in all but the promoted one."""
+        """Return whether the operation runs in `role`. An operation with no role runs in every role except Promoted."""
         return role != Role.PROMOTED if self.role == Role.UNKNOWN else role == self.role
 
 
 def recurring_ops(ws: WorkingSet, rsc: Resource) -> list[RecurringOp]:
-    """The valid recurring operations in configuration order; of duplicates none is valid."""
+    """Return the enabled, valid recurring operations in configuration order. All copies of a duplicate are rejected."""
     ops = configured_ops(rsc)
     seen: dict[tuple[str | None, int], int] = {}
     for name, interval, _ in ops:
@@ -56,7 +56,7 @@ def recurring_ops(ws: WorkingSet, rsc: Resource) -> list[RecurringOp]:
 
 
 def _running_on(rsc: Resource, op: RecurringOp, node: Node) -> list[Action]:
-    """The known actions of that operation on exactly that node."""
+    """Return the existing actions for this recurring operation on the node."""
     return [action for action in rsc.actions_by_key.get(op.key.lower(), ()) if action.node is node]
 
 
@@ -100,7 +100,7 @@ def _create_active(ws: WorkingSet, rsc: Resource, start: Action, node: Node | No
 
 
 def _cancel_wrong_role(ws: WorkingSet, rsc: Resource, node: Node, op: RecurringOp) -> None:
-    """An operation for another role ends before the role changes."""
+    """Cancel a recurring operation that does not apply to the next role, before the role changes."""
     cancel = new_cancel(ws, rsc, op.name, op.interval_ms, node)
     after: str | None = None
     if rsc.orig_role in (Role.UNPROMOTED, Role.STARTED):
@@ -112,7 +112,7 @@ def _cancel_wrong_role(ws: WorkingSet, rsc: Resource, node: Node, op: RecurringO
 
 
 def _create_inactive(ws: WorkingSet, rsc: Resource, target: Node | None, op: RecurringOp) -> None:
-    """Operations that watch that the resource stays stopped where it should be."""
+    """Schedule a `role=Stopped` monitor on every node except `target`, and cancel it on `target`."""
     for node in ws.nodes:
         if node is target:
             if _running_on(rsc, op, node):

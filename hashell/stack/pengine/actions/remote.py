@@ -1,4 +1,4 @@
-"""Actions on remote and guest nodes in relation to the connection that carries them.
+"""Ordering and routing of actions on remote and guest nodes relative to their connection resource.
 
 See docs/reference/scheduler-actions.md 14.
 """
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def remote_state(node: Node) -> str:
-    """What becomes of the connection: unknown, alive, resting (still to be established), failed or stopped."""
+    """Return a remote connection's state: "unknown", "alive", "resting" (must reconnect), "failed" or "stopped"."""
     connection = node.remote
     assert connection is not None
     current = current_node(connection)
@@ -53,7 +53,7 @@ def _shutdown_requested(node: Node) -> bool:
 
 
 def order_remote_connections(ws: WorkingSet) -> None:
-    """Order every action on a remote node with its connection."""
+    """Order every action on a remote node relative to the start or stop of its connection."""
     if not ws.have_remote_nodes:
         return
     for action in reversed(list(ws.actions)):
@@ -139,7 +139,7 @@ _BEGAN_TASKS = frozenset({"cancel", "stop", "demote", "migrate_to", "migrate_fro
 
 
 def router_of(action: Action) -> Node | None:
-    """The cluster node that carries an action on a remote node; None when the action needs none."""
+    """Return the cluster node that relays an action to a remote node, or None if no relay is needed."""
     node = action.node
     if node is None or not node.is_pacemaker_remote() or action.task == "stonith" or node.remote is None:
         return None

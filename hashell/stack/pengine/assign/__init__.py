@@ -1,4 +1,4 @@
-"""Where each resource is to run: colocations, capacity and the choice of the node.
+"""The scheduler stage that assigns resources to nodes by score, colocation and capacity.
 
 See docs/reference/scheduler-actions.md 4 to 8.
 """
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def assign(ws: WorkingSet) -> None:
-    """Give every resource its node: remote connections first, because they bring nodes up."""
+    """Assign every resource to a node. Remote connections go first because they bring their nodes online."""
     if ws.placement_strategy != "default":
         sort_for_placement(ws)
     show_capacity(ws, "Original")

@@ -1,4 +1,4 @@
-"""The chosen node is noted in the resource, and its load in the node; and both taken back.
+"""Recording and undoing a resource's node assignment, including the node's load and utilization.
 
 See docs/reference/scheduler-actions.md 6.8.
 """
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 def assign_resource(
     ws: WorkingSet, rsc: Resource, entry: ScoredNode | None, *, force: bool, stop_if_fail: bool
 ) -> bool:
-    """Assign the resource and all below it to the node, or to none; whether that changed anything."""
+    """Assign the resource and its descendants to `entry`, or to no node if None. Return whether anything changed."""
     if rsc.variant != Variant.PRIMITIVE or rsc.children:
         changed = False
         for child in rsc.children:
@@ -63,7 +63,7 @@ def _cancel_actions(rsc: Resource) -> None:
 
 
 def unassign(ws: WorkingSet, rsc: Resource) -> None:
-    """Take the assignment back; a collective's parts are treated one by one."""
+    """Undo the assignment of the resource and its descendants, and release the node capacity they used."""
     rsc.unassigned = True
     ws.assignment_version += 1
     if rsc.children:

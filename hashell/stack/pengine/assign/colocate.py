@@ -1,4 +1,4 @@
-"""A colocation applied to its dependent: location scores and promotion priority.
+"""The effect of a colocation on its dependent's node scores and promotion priority.
 
 See docs/reference/scheduler-actions.md 4.6 to 4.9.
 """
@@ -27,7 +27,7 @@ AFFECTS_ROLE = 2
 
 
 def role_resource(rsc: Resource) -> Resource:
-    """Whose role counts: for a bundle's container that of the resource within."""
+    """Return the resource whose role a colocation tests: the inner resource of a bundle container, otherwise `rsc`."""
     if rsc.replica_container:
         replica = rsc.bundle_replica()
         if replica is not None and replica.child is not None:
@@ -36,7 +36,7 @@ def role_resource(rsc: Resource) -> Resource:
 
 
 def affects(dependent: Resource, primary: Resource, coloc: Colocation, preview: bool = False) -> int:
-    """What the colocation decides for the dependent at this point."""
+    """Return whether the colocation currently affects the dependent's location, its role or nothing (`AFFECTS_*`)."""
     if not preview and primary.unassigned:
         return AFFECTS_NOTHING
     actor = role_resource(dependent)
@@ -59,7 +59,7 @@ def affects(dependent: Resource, primary: Resource, coloc: Colocation, preview: 
 def apply_colocation(
     ws: WorkingSet, dependent: Resource, primary: Resource, coloc: Colocation, for_dependent: bool
 ) -> int:
-    """Apply the constraint; returns what was added to the dependent's priority."""
+    """Apply a colocation to the dependent, and return the amount added to its priority."""
     if for_dependent and dependent.variant == Variant.GROUP:
         return _group_dependent(ws, dependent, primary, coloc)
     if primary.variant == Variant.PRIMITIVE:
@@ -197,7 +197,7 @@ def _clone_primary(ws: WorkingSet, dependent: Resource, clone: Resource, coloc: 
 
 
 def restrict(rsc: Resource, nodes: list[Node]) -> None:
-    """Forbid every node that is not in the list."""
+    """Ban the resource from every node that is not in `nodes`."""
     ids = {node.id for node in nodes}
     for key, entry in rsc.allowed_nodes.items():
         if key not in ids:
@@ -235,7 +235,7 @@ def _bundle_primary(
 
 
 def host_of(node: Node) -> Node | None:
-    """Where the container of a bundle node is to run, the node itself for others."""
+    """Return the assigned host of a bundle node's container. Any other node is returned unchanged."""
     if (
         node.remote is not None
         and node.is_guest()
@@ -274,7 +274,7 @@ def _assigned_entry(rsc: Resource) -> ScoredNode | None:
 
 
 def _attract(dependent: Resource, clone: Resource, coloc: Colocation) -> None:
-    """Draw an unassigned dependent to where instances will be in the primary's role (section 8.5)."""
+    """Score an unassigned dependent's nodes by where clone instances will have the primary role (section 8.5)."""
     found: list[ScoredNode] = []
     for instance in clone.children:
         entry = _assigned_entry(instance)
@@ -294,7 +294,10 @@ def _attract(dependent: Resource, clone: Resource, coloc: Colocation) -> None:
 
 
 def _promote_along(ws: WorkingSet, dependent: Resource, clone: Resource, coloc: Colocation) -> int:
-    """Promote the dependent where an instance is in the primary's role (section 8.5)."""
+    """Adjust the dependent's promotion priority by whether a matching clone instance has the primary role.
+
+    Return the adjustment (section 8.5).
+    """
     instance = compatible_instance(ws, dependent, clone, coloc.primary_role)
     if instance is not None:
         dependent.priority = add_scores(dependent.priority, coloc.score)

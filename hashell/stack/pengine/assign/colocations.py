@@ -1,4 +1,4 @@
-"""The colocations of a resource, with those of its group, clone or bundle.
+"""Lookup of a resource's colocations, including those inherited from its group, clone or bundle.
 
 See docs/reference/scheduler-actions.md 4.2, 4.3.
 """
@@ -12,21 +12,21 @@ from hashell.stack.pengine.state import Colocation, Node, Resource
 
 
 def this_with(rsc: Resource) -> list[Colocation]:
-    """Colocations in which `rsc` is the dependent, with those its ancestors and relatives contribute."""
+    """Return the colocations in which `rsc` is the dependent, including those from ancestors and group members."""
     items: list[Colocation] = []
     _collect(rsc, rsc, items, True)
     return items
 
 
 def with_this(rsc: Resource) -> list[Colocation]:
-    """Colocations in which `rsc` is the primary, with those its ancestors and relatives contribute."""
+    """Return the colocations in which `rsc` is the primary, including those from ancestors and group members."""
     items: list[Colocation] = []
     _collect(rsc, rsc, items, False)
     return items
 
 
 def _collect(rsc: Resource, orig: Resource, items: list[Colocation], dependent: bool) -> None:
-    """Add what `rsc` contributes to the colocations in which `orig` is the dependent, or else the primary."""
+    """Add to `items` the colocations of `rsc` that apply to `orig` as dependent, or as primary if not `dependent`."""
     own = rsc.this_with_colocations if dependent else rsc.with_this_colocations
     if rsc.variant == Variant.PRIMITIVE and rsc is not orig:
         insert = insert_by_primary if dependent else insert_by_dependent
@@ -44,7 +44,10 @@ def _collect(rsc: Resource, orig: Resource, items: list[Colocation], dependent: 
 
 
 def _add(items: list[Colocation], added: list[Colocation], dependent: bool) -> None:
-    """An empty list takes all; a filled one takes the first as often as there are added ones, as the original does."""
+    """Merge `added` into the sorted colocation list `items`.
+
+    This reproduces a Pacemaker quirk: unless `items` is empty, `added[0]` is inserted `len(added)` times instead.
+    """
     if not items:
         items.extend(added)
         return
@@ -54,7 +57,7 @@ def _add(items: list[Colocation], added: list[Colocation], dependent: bool) -> N
 
 
 def _collect_from_group(group: Resource, orig: Resource, items: list[Colocation], dependent: bool) -> None:
-    """The first member stands for a group that follows others, the last one for a group that others follow."""
+    """Add a group's colocations to `items`. Its first member inherits them as dependent, and its last as primary."""
     if not group.children:
         return
     if orig is group or orig is group.children[0 if dependent else -1]:
@@ -70,7 +73,7 @@ def _collect_from_group(group: Resource, orig: Resource, items: list[Colocation]
 
 
 def _collect_behind_unmanaged(group: Resource, orig: Resource, items: list[Colocation]) -> None:
-    """A member behind an unmanaged one cannot rely on it, and follows what the group has to be with itself."""
+    """Apply the group's mandatory colocations directly to `orig` if an earlier member is unmanaged and cannot move."""
     for member in group.children:
         if member is orig:
             return
@@ -82,7 +85,7 @@ def _collect_behind_unmanaged(group: Resource, orig: Resource, items: list[Coloc
 
 
 def _bundle_speaks_for(bundle: Resource, orig: Resource) -> bool:
-    """Whether the bundle's own constraints concern `orig`, a part of it."""
+    """Return whether the bundle's colocations apply to `orig`, which is the bundle or a resource inside it."""
     if orig is bundle or orig.replica_container:
         return True
     child = bundle.bundle.child
@@ -94,7 +97,7 @@ def _bundle_speaks_for(bundle: Resource, orig: Resource) -> bool:
 
 
 def has_influence(coloc: Colocation, primary: Resource | None = None) -> bool:
-    """Whether the dependent's preferences may affect where the primary goes (section 4.5)."""
+    """Return whether the dependent's preferences may affect the primary's placement (section 4.5)."""
     rsc = primary or coloc.primary
     if coloc.dependent.remote_nesting_allowed and not rsc.failed and len(rsc.active_nodes) == 1:
         return False
@@ -102,7 +105,7 @@ def has_influence(coloc: Colocation, primary: Resource | None = None) -> bool:
 
 
 def colocation_value(node: Node | None, name: str, rsc: Resource) -> str | None:
-    """The value, in lower case for comparison, that the node has on behalf of the resource."""
+    """Return the lower-cased node attribute that a colocation compares. Bundled resources use the host's value."""
     if node is None:
         return None
     target = rsc.meta.get("container-attribute-target")

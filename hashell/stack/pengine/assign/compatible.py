@@ -1,4 +1,4 @@
-"""Which instance of one collective belongs to an instance of another (docs/reference/scheduler-actions.md 7.6)."""
+"""Matching of instances between interleaved clones or bundles (docs/reference/scheduler-actions.md 7.6)."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ if TYPE_CHECKING:
 def compatible_instance(
     ws: WorkingSet, rsc: Resource, collective: Resource, role: int = Role.UNKNOWN, current: bool = False
 ) -> Resource | None:
-    """The first instance of the collective in that role (UNKNOWN = any) where `rsc` is, or would best be."""
+    """Return the first instance of `collective` with `role` (UNKNOWN matches any) on the same node as `rsc`.
+
+    If `rsc` has no single node, try its allowed nodes, best first. Return None if nothing matches.
+    """
     node = single_location(rsc, ACTIVE if current else ASSIGNED)
     if node is not None:
         return _on_node(ws, collective, node, role, current)
@@ -35,7 +38,7 @@ def _on_node(ws: WorkingSet, collective: Resource, node: Node, role: int, curren
 
 
 def _by_location(ws: WorkingSet, collective: Resource, current: bool) -> dict[str, list[Resource]]:
-    """Node id -> the instances with their single location there, in order; kept until an assignment changes."""
+    """Index the instances that are on exactly one node by node id. The index is cached until an assignment changes."""
     cache: dict[tuple[str, bool], tuple[int, dict[str, list[Resource]]]] = ws.caches.setdefault("locations", {})
     version, index = cache.get((collective.id, current), (-1, {}))
     if version != ws.assignment_version:

@@ -1,4 +1,4 @@
-"""Lines of the score listing (docs/reference/scheduler-actions.md 6.9)."""
+"""Score and utilization output in crm_simulate's format (docs/reference/scheduler-actions.md 6.9)."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def show_scores(ws: WorkingSet, tag: str, rsc: Resource) -> None:
-    """The table of the resource and of everything below it; nothing for removed resources."""
+    """Append the node scores of the resource and its descendants to the score listing, skipping orphans."""
     if not ws.output_scores or rsc.removed:
         return
     for entry in sorted(rsc.allowed_nodes.values(), key=lambda item: name_key(item.node.name)):
@@ -30,7 +30,7 @@ def show_promotion(ws: WorkingSet, rsc: Resource, node: Node | None, score: int)
 
 
 def show_capacity(ws: WorkingSet, when: str) -> None:
-    """What each node has to offer: "Original" before, "Remaining" after assignment."""
+    """Append each node's capacity to the score listing. `when` is "Original" before assignment, "Remaining" after."""
     if not ws.show_utilization:
         return
     for node in ws.nodes:

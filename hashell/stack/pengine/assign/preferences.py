@@ -1,4 +1,4 @@
-"""The preferences of a resource also count for what it is colocated with (docs/reference/scheduler-actions.md 4.10)."""
+"""Propagation of node preferences between colocated resources (docs/reference/scheduler-actions.md 4.10)."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 _THIS_WITH = 1  #: follow the source's primaries instead of its dependents
 NONNEGATIVE = 2  #: do not let positive scores become negative
-ACTIVE = 4  #: give the change up when it leaves no usable node
+ACTIVE = 4  # discard the change if it leaves no usable node
 
 _UNUSABLE = INF * -100
 
@@ -26,14 +26,14 @@ Table = dict[str, "ScoredNode"]
 def with_preferences(
     ws: WorkingSet, source: Resource, target: Resource, table: Table, coloc: Colocation, flags: int
 ) -> Table:
-    """The target's table after the preferences of the colocated source were merged into it."""
+    """Return the target's node scores (`table`) merged with the preferences of the colocated `source`."""
     result = _propagate(ws, source, target, table, coloc, single(coloc.score / INF), flags)
     assert result is not None
     return result
 
 
 def preferences(ws: WorkingSet, rsc: Resource) -> Table:
-    """Where the resource and what it has to be with would like to be."""
+    """Return the resource's node scores merged with those of its colocation primaries."""
     return _propagate(ws, rsc, None, None, None, 1.0, _THIS_WITH) or {}
 
 
@@ -46,7 +46,7 @@ def _propagate(
     factor: float,
     flags: int,
 ) -> Table | None:
-    """The table after `source`'s preferences, weighted by `factor`, were merged into it; None asks for a new one."""
+    """Return `table` merged with the node scores of `source`, weighted by `factor`. Start a new table if it is None."""
     if source.updating_nodes:
         return table
     source.updating_nodes = True
@@ -92,9 +92,9 @@ def _follow(ws: WorkingSet, source: Resource, target: Resource | None, work: Tab
 
 
 def _best_scores(ws: WorkingSet, source: Resource, coloc: Colocation, by_name: bool) -> dict[str | None, int]:
-    """Attribute value -> best score that the source has on available nodes with it.
+    """Map each value of the colocation's node attribute to the source's best score on available nodes with it.
 
-    With `by_name` node ids stand for the values: without guests each node is the only one of its name.
+    With `by_name`, the keys are node ids instead, which is equivalent when there are no guest nodes.
     """
     allowed = source.allowed_nodes
     parent = source.parent
@@ -122,7 +122,7 @@ def _best_scores(ws: WorkingSet, source: Resource, coloc: Colocation, by_name: b
 
 
 def _moves_primary(coloc: Colocation, score: int) -> bool:
-    """Whether a dependent that is kept away may push the primary off its node nevertheless."""
+    """Return whether an anti-colocated dependent may displace the primary, because it has only one allowed node."""
     if coloc.primary.stickiness >= -score or not has_influence(coloc):
         return False
     return sum(1 for entry in coloc.dependent.allowed_nodes.values() if entry.score >= 0) == 1

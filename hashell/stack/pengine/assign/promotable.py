@@ -1,4 +1,4 @@
-"""Which instances of a promotable clone are promoted (docs/reference/scheduler-actions.md 8)."""
+"""Selection of the clone instances to promote (docs/reference/scheduler-actions.md 8)."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 def add_promotion_scores(ws: WorkingSet, clone: Resource) -> None:
-    """Promotion scores make nodes more attractive for the instances (section 8.1); done once a clone."""
+    """Add positive promotion scores to the instances' node scores, once per clone (section 8.1)."""
     if clone.clone.added_promotion_scores:
         return
     clone.clone.added_promotion_scores = True
@@ -42,7 +42,7 @@ def add_promotion_scores(ws: WorkingSet, clone: Resource) -> None:
 
 
 def promotion_score(rsc: Resource, node: Node) -> tuple[int, bool]:
-    """The score its agent gave the resource on the node, and whether it gave any."""
+    """Return the resource's promotion score on the node, and whether one is set."""
     if rsc.children:
         parts = [promotion_score(child, node) for child in rsc.children]
         return sum(score for score, _ in parts), any(given for _, given in parts)
@@ -64,7 +64,7 @@ def _promotion_attribute(rsc: Resource, node: Node, name: str) -> str | None:
 
 
 def _anonymous_index(clone: Resource) -> dict[tuple[str, str], tuple[Resource | None, bool]]:
-    """(id without instance number, node id) -> the first instance active there, and whether any was probed there."""
+    """Map (base resource id, node id) to the first instance active there and whether any was probed there."""
     index: dict[tuple[str, str], tuple[Resource | None, bool]] | None = clone.scratch.get("anonymous")
     if index is None:
         index = clone.scratch["anonymous"] = {}
@@ -93,7 +93,7 @@ def _score_applies(rsc: Resource, node: Node) -> bool:
 
 
 def set_instance_roles(ws: WorkingSet, clone: Resource) -> None:
-    """Sort the instances by how much they should be promoted, and promote the first ones (sections 8.2 to 8.4)."""
+    """Sort the instances by promotion priority and promote the best ones (sections 8.2 to 8.4)."""
     for entry in clone.allowed_nodes.values():
         entry.count = 0
     for instance in clone.children:
@@ -109,7 +109,7 @@ def set_instance_roles(ws: WorkingSet, clone: Resource) -> None:
 
 
 def _rests_promoted(instance: Resource) -> bool:
-    """A group of which something has the role on a node in maintenance."""
+    """Return whether the instance is a group with a promoted member on a node in maintenance mode."""
     members = (member for member in instance.children if member.orig_role == Role.PROMOTED)
     return any(node.maintenance for member in members for node in member.active_nodes)
 
@@ -211,7 +211,7 @@ def _set_role(ws: WorkingSet, clone: Resource, instance: Resource, promoted: int
 
 
 def _promotion_node(rsc: Resource) -> ScoredNode | None:
-    """The clone's entry of the node where the instance can be promoted."""
+    """Return the clone's score entry for the instance's node, or None if the instance cannot be promoted there."""
     for child in rsc.children:
         if _promotion_node(child) is None:
             return None

@@ -1,4 +1,4 @@
-"""Which instances of a clone, or containers of a bundle, are assigned first.
+"""The order in which clone instances and bundle containers are assigned to nodes.
 
 See docs/reference/scheduler-actions.md 7.4.
 """
@@ -20,19 +20,19 @@ if TYPE_CHECKING:
 
 
 def parent_entry(instance: Resource, node: Node) -> ScoredNode | None:
-    """The node as the collective's own table has it."""
+    """Return the node's entry in the allowed nodes of the instance's parent, or None."""
     owner = instance.parent or instance
     return owner.allowed_nodes.get(node.id)
 
 
 def sort_instances(ws: WorkingSet, instances: list[Resource]) -> None:
-    """Sort in place: those to be assigned first come first (section 7.4)."""
+    """Sort the instances in place into assignment order (section 7.4)."""
     instances[:] = merge_sort(instances, instance_comparison(ws))
     ws.assignment_version += 1
 
 
 def instance_comparison(ws: WorkingSet) -> Callable[[Resource, Resource], int]:
-    """The comparison for one sort: what it has to compute for an instance is computed once."""
+    """Return a comparison function for instances. It caches colocation scores, so use it for one sort only."""
     scores: dict[str, int] = {}
 
     def colocation_score(instance: Resource) -> int:
@@ -47,7 +47,7 @@ def instance_comparison(ws: WorkingSet) -> Callable[[Resource, Resource], int]:
 
 
 def _colocation_score(ws: WorkingSet, instance: Resource) -> int:
-    """What the instance's colocations make of its current node."""
+    """Return the score of the instance's current node after applying its colocations."""
     current = current_node(instance)
     assert current is not None
     table: Table = {current.id: current.copy()}
@@ -60,7 +60,7 @@ def _colocation_score(ws: WorkingSet, instance: Resource) -> int:
 
 
 def _place(instance: Resource) -> tuple[Node | None, int, bool]:
-    """Current node (none if it is not allowed), number of active nodes, and whether the current one is allowed."""
+    """Return the instance's current node (None if banned), its number of active nodes, and whether it may stay."""
     node, count, _ = active_node(instance)
     if node is not None:
         entry = instance.allowed_nodes.get(node.id)

@@ -1,4 +1,7 @@
-"""Which resources are assigned first when placement depends on capacity (docs/reference/scheduler-actions.md 6.2)."""
+"""The order in which resources are assigned under a utilization-based placement strategy.
+
+See docs/reference/scheduler-actions.md 6.2.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def sort_for_placement(ws: WorkingSet) -> None:
-    """Sort the top-level resources: by priority, then by the scores that their colocations lead to."""
+    """Sort the top-level resources by priority, then by their node scores including colocations."""
     nodes = [entry.node for entry in sort_entries(ws, [node.copy() for node in ws.nodes])]
     tables: dict[str, Table] = {}
 

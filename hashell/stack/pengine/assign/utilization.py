@@ -1,4 +1,4 @@
-"""Capacity of nodes and demand of resources (docs/reference/scheduler-actions.md 6.4)."""
+"""Placement limits from node capacity and resource utilization (docs/reference/scheduler-actions.md 6.4)."""
 
 from __future__ import annotations
 
@@ -18,7 +18,11 @@ if TYPE_CHECKING:
 
 
 def limit_by_utilization(ws: WorkingSet, rsc: Resource) -> Node | None:
-    """Ban nodes without room for the resource and what must be with it; the roomiest node when no node has enough."""
+    """Ban the resource from nodes that lack capacity for it and the resources that must run with it.
+
+    If no node fits them all, ban only nodes too small for the resource itself, and return the node with the most
+    capacity. Otherwise return None.
+    """
     if ws.placement_strategy == "default":
         return None
     together = colocated_resources(rsc, rsc)
@@ -52,7 +56,7 @@ def has_room(node: Node, needed: dict[str, int]) -> bool:
 
 
 def colocated_resources(rsc: Resource, orig: Resource) -> list[Resource]:
-    """Everything that must be where the resource is, the last found first."""
+    """Return all resources that must run on the same node as `rsc`, in reverse order of discovery."""
     found: list[Resource] = []
     _collect(rsc, orig, found)
     found.reverse()

@@ -1,9 +1,9 @@
-"""The assignment of primitives, groups, clones and bundles.
+"""Node assignment for primitives, groups, clones and bundles.
+
+The functions share one module because they are mutually recursive: a resource is assigned after its colocation
+primaries, a parent assigns its children, and a child may assign its parent first.
 
 See docs/reference/scheduler-actions.md 6.5 to 6.7 and 7.1 to 7.3.
-
-A resource is assigned after what it depends on, a collective by assigning its parts, and a part may ask for its
-collective first: these functions call each other in a circle, which is why they are one file.
 """
 
 from __future__ import annotations
@@ -30,12 +30,12 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.state import Colocation, Node, Replica, Resource, ScoredNode
     from hashell.stack.pengine.workingset import WorkingSet
 
-#: How often the assignment of a bundle may be entered again from within, which colocations in a circle do.
+# Maximum recursion depth when assigning one bundle. Circular colocations re-enter the assignment.
 _NESTING = 4
 
 
 def assign_any(ws: WorkingSet, rsc: Resource, prefer: Node | None, stop_if_fail: bool) -> ScoredNode | None:
-    """Choose a node for the resource, whatever its variant; the chosen entry, None for none or several."""
+    """Assign a resource of any variant. Return the chosen node's entry, or None if there is no single node."""
     if rsc.variant == Variant.PRIMITIVE:
         return _assign_primitive(ws, rsc, prefer, stop_if_fail)
     if rsc.variant == Variant.GROUP:
@@ -48,7 +48,7 @@ def assign_any(ws: WorkingSet, rsc: Resource, prefer: Node | None, stop_if_fail:
 
 
 def _assign_primitive(ws: WorkingSet, rsc: Resource, prefer: Node | None, stop_if_fail: bool) -> ScoredNode | None:
-    """Choose a node for a primitive; what it depends on is assigned first."""
+    """Choose a node for a primitive, after assigning its parent and its colocation primaries."""
     if rsc.parent is not None and not rsc.parent.assigning:
         assign_any(ws, rsc.parent, prefer, stop_if_fail)
     if not rsc.unassigned:
@@ -84,7 +84,7 @@ def _assign_primitive(ws: WorkingSet, rsc: Resource, prefer: Node | None, stop_i
 
 
 def _connection_assigned(ws: WorkingSet, rsc: Resource) -> None:
-    """The remote node behind the connection comes up with it, or goes down."""
+    """Mark a remote node as online if its connection will run, or as shutting down if not."""
     node = ws.find_node(rsc.id)
     if node is None:
         return
@@ -122,7 +122,7 @@ def _apply_this_with(ws: WorkingSet, rsc: Resource, coloc: Colocation) -> None:
 
 
 def _apply_with_this(ws: WorkingSet, primary: Resource, coloc: Colocation) -> None:
-    """Let the preferences of a dependent weigh in while its primary is being assigned (end of section 4.10)."""
+    """Merge a dependent's node preferences into those of the primary being assigned (end of section 4.10)."""
     if not has_influence(coloc):
         return
     flags = ACTIVE | (NONNEGATIVE if primary.variant == Variant.CLONE else 0)
@@ -133,7 +133,7 @@ def _apply_with_this(ws: WorkingSet, primary: Resource, coloc: Colocation) -> No
 
 
 def _assign_best(ws: WorkingSet, rsc: Resource, prefer: Node | None, stop_if_fail: bool) -> None:
-    """Assign to the best node of the table (section 6.6)."""
+    """Assign the resource to its best allowed node (section 6.6)."""
     most_free = limit_by_utilization(ws, rsc)
     prefer = prefer or most_free
     if not rsc.unassigned:
@@ -151,7 +151,7 @@ def _assign_best(ws: WorkingSet, rsc: Resource, prefer: Node | None, stop_if_fai
 
 
 def _prefer_current(rsc: Resource, chosen: ScoredNode, current: Node | None) -> ScoredNode:
-    """The best entry, or that of the current node when its score is the same."""
+    """Return the current node's entry if it ties with a positive-scoring `chosen`, otherwise `chosen`."""
     parent = rsc.parent
     if parent is not None and parent.variant == Variant.CLONE and parent.unique:
         return chosen
@@ -164,7 +164,7 @@ def _prefer_current(rsc: Resource, chosen: ScoredNode, current: Node | None) -> 
 
 
 def _assign_group(ws: WorkingSet, group: Resource, prefer: Node | None, stop_if_fail: bool) -> ScoredNode | None:
-    """Assign the members in order (section 6.7)."""
+    """Assign a group's members to nodes, first to last (section 6.7)."""
     if not group.unassigned:
         return group.assigned_node
     if group.assigning:
@@ -186,7 +186,7 @@ def _assign_group(ws: WorkingSet, group: Resource, prefer: Node | None, stop_if_
 
 
 def _assign_clone(ws: WorkingSet, clone: Resource, prefer: Node | None, stop_if_fail: bool) -> None:
-    """Assign the instances, and promote those that are to be."""
+    """Assign a clone's instances to nodes and, if it is promotable, choose which to promote."""
     if not clone.unassigned or clone.assigning:
         return
     clone.assigning = True
@@ -206,7 +206,7 @@ def _assign_clone(ws: WorkingSet, clone: Resource, prefer: Node | None, stop_if_
 
 
 def _assign_bundle(ws: WorkingSet, bundle: Resource, prefer: Node | None, stop_if_fail: bool) -> None:
-    """Assign the containers, what belongs to each, and then the bundled clone."""
+    """Assign a bundle's containers, then each replica's other resources, then the bundled clone."""
     data = bundle.bundle
     if data.nesting >= _NESTING:
         return
@@ -253,7 +253,7 @@ def _assign_replica(ws: WorkingSet, replica: Replica, prefer: Node | None, stop_
 def _distribute(
     ws: WorkingSet, collective: Resource, instances: list[Resource], max_total: int, max_per_node: int
 ) -> None:
-    """Assign up to `max_total` instances, where possible where they are."""
+    """Assign up to `max_total` instances, keeping them on their current nodes where possible."""
     available = 0
     for entry in collective.allowed_nodes.values():
         entry.count = 0
@@ -321,7 +321,10 @@ def _count(instance: Resource, chosen: ScoredNode | None) -> None:
 
 
 def _assign_early(ws: WorkingSet, instance: Resource, current: Node, max_per_node: int, budget: int) -> bool:
-    """Try to keep the instance where it is; places that it would rather take are left to others."""
+    """Try to assign the instance to its current node, and return whether that succeeded.
+
+    Better-scoring nodes are reserved for other instances, up to `budget` of them.
+    """
     if not usable(instance.allowed_nodes.get(current.id)):
         return False
     saved = _save_tables(instance)

@@ -1,1 +1,1 @@
-"""The constructors: every stage adds its actions, orderings, relations and colocations through them."""
+"""Constructors for actions, orderings, relations and colocations, shared by all scheduler stages."""

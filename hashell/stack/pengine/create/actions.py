@@ -1,4 +1,4 @@
-"""New actions of resources, and finding those that exist (docs/reference/scheduler-actions.md 10.1, 10.3, 10.7)."""
+"""Creation and lookup of resource actions (docs/reference/scheduler-actions.md 10.1, 10.3, 10.7)."""
 
 from __future__ import annotations
 
@@ -20,7 +20,10 @@ def op_key(rsc: Resource, task: str, interval_ms: int = 0) -> str:
 
 
 def find_actions(rsc: Resource, key: str, node: Node | None = None) -> list[Action]:
-    """Actions with that key, oldest first. With a node, actions without one match as well and adopt the node."""
+    """Return the resource's actions with this key, oldest first, optionally only those on `node`.
+
+    Actions that have no node yet also match, and are assigned `node` as a side effect.
+    """
     found = rsc.actions_by_key.get(key.lower())
     if not found:
         return []
@@ -38,7 +41,7 @@ def find_actions(rsc: Resource, key: str, node: Node | None = None) -> list[Acti
 def newest_action(
     rsc: Resource, key: str | None = None, task: str | None = None, node: Node | None = None
 ) -> Action | None:
-    """The action created last with that key or task; with a node, only one that is on it."""
+    """Return the resource's most recently created action with this key or task, optionally limited to `node`."""
     candidates = rsc.actions_by_key.get(key.lower()) if key is not None else rsc.actions_by_task.get(task or "")
     if not candidates:
         return None
@@ -51,7 +54,7 @@ def newest_action(
 
 
 def new_action(ws: WorkingSet, rsc: Resource, key: str, task: str, node: Node | None, optional: bool) -> Action:
-    """The action of that key on the node, made if it does not exist, and required unless `optional`."""
+    """Find or create the action with this key on the node, and make it required unless `optional`."""
     found = find_actions(rsc, key, node)
     action = found[0] if found else _create(ws, rsc, key, task, node, optional)
     if action.node is not None and not action.flags & Act.PSEUDO and not rsc.managed and not action.interval_ms:
@@ -80,7 +83,7 @@ def _create(ws: WorkingSet, rsc: Resource, key: str, task: str, node: Node | Non
 
 
 def _update_runnable(ws: WorkingSet, rsc: Resource, action: Action) -> None:
-    """Decide again whether the action can run on its node (section 10.3)."""
+    """Update the action's runnable flag from its node's state and quorum (section 10.3)."""
     if action.flags & Act.PSEUDO:
         return
     node = action.node
@@ -129,12 +132,12 @@ def effective_quorum_policy(ws: WorkingSet, rsc: Resource) -> str:
 
 
 def rsc_op(ws: WorkingSet, rsc: Resource, task: str, node: Node | None, optional: bool, interval_ms: int = 0) -> Action:
-    """A plain operation of a resource."""
+    """Find or create the action that runs `task` for the resource on the node."""
     return new_action(ws, rsc, f"{rsc.id}_{task}_{interval_ms}", task, node, optional)
 
 
 def pseudo_op(ws: WorkingSet, rsc: Resource, task: str, optional: bool, runnable: bool) -> Action:
-    """A step of a collective as a whole."""
+    """Find or create a pseudo-action of a group, clone or bundle."""
     action = rsc_op(ws, rsc, task, None, optional)
     action.flags |= Act.PSEUDO
     if runnable:
@@ -143,7 +146,7 @@ def pseudo_op(ws: WorkingSet, rsc: Resource, task: str, optional: bool, runnable
 
 
 def new_cancel(ws: WorkingSet, rsc: Resource, task: str, interval_ms: int, node: Node | None) -> Action:
-    """The cancellation of a recurring operation; it takes the place of an action of that key."""
+    """Create an action that cancels a recurring operation, replacing any action with the same key."""
     cancel = new_action(ws, rsc, op_key(rsc, task, interval_ms), "cancel", node, False)
     if cancel.task != "cancel":
         rsc.actions_by_task[cancel.task].remove(cancel)
@@ -158,7 +161,7 @@ def new_cancel(ws: WorkingSet, rsc: Resource, task: str, interval_ms: int, node:
 
 
 def clear_failcount_op(ws: WorkingSet, rsc: Resource, node: Node) -> Action:
-    """Make the controller forget the failures of the resource on the node."""
+    """Create an action that clears the resource's fail count on the node."""
     action = rsc_op(ws, rsc, "clear_failcount", node, False)
     action.meta["op_no_wait"] = "true"
     return action

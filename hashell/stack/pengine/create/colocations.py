@@ -1,4 +1,4 @@
-"""New colocations, each in its place of the lists of both resources (docs/reference/scheduler-actions.md 4.1)."""
+"""Creation of colocations, kept in sorted lists on both resources (docs/reference/scheduler-actions.md 4.1)."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def _precedes(new: Resource, old: Resource) -> bool:
-    """Whether `new` goes before `old` in a sorted list; among equals the new one does."""
+    """Return whether `new` sorts before `old` in a colocation list. On a tie, `new` goes first."""
     if new.priority != old.priority:
         return new.priority > old.priority
     if new.variant != old.variant:
@@ -52,7 +52,7 @@ def new_colocation(
     influence: bool,
     explicit: bool = False,
 ) -> None:
-    """Put `dependent` with, or with a negative score away from, `primary`."""
+    """Create a colocation of `dependent` with `primary`. A negative score keeps them apart."""
     coloc = Colocation(id, dependent, primary, score)
     coloc.dependent_role = dependent_role
     coloc.primary_role = primary_role
@@ -68,7 +68,7 @@ def new_colocation(
 
 
 def _order_apart(ws: WorkingSet, first: Resource, first_role: int, then: Resource, then_role: int) -> None:
-    """What must not share a node leaves it before the other comes."""
+    """Order anti-colocated resources so that `first` gives up its role on a node before `then` takes its role there."""
     lose = {Role.PROMOTED: ("demote",), Role.UNPROMOTED: ("stop", "promote")}.get(first_role, ("stop",))
     gain = {Role.PROMOTED: ("promote",), Role.UNPROMOTED: ("start", "demote")}.get(then_role, ("start",))
     for first_task in lose:

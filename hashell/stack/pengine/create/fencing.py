@@ -1,4 +1,4 @@
-"""Fencing and unfencing of nodes: who can be fenced, requests, and what waits for them.
+"""Creation of fencing and unfencing actions, and the check whether a node can be fenced.
 
 See docs/reference/scheduler-model.md 10.6, 10.7.
 """
@@ -21,9 +21,9 @@ if TYPE_CHECKING:
 
 
 def can_fence(ws: WorkingSet, node: Node | None, within: tuple[Node, ...] = ()) -> bool:
-    """Whether the node, or any with None, could be fenced (section 10.6).
+    """Return whether the node can be fenced, or with None, whether fencing is possible in general (section 10.6).
 
-    `within` holds the guests that are being asked about: a guest that is recorded as its own host cannot be fenced.
+    `within` holds the guest nodes already being checked: a guest recorded as its own host cannot be fenced.
     """
     if node is not None and node.is_guest():
         if node in within:
@@ -37,7 +37,7 @@ def can_fence(ws: WorkingSet, node: Node | None, within: tuple[Node, ...] = ()) 
 
 
 def fence_node(ws: WorkingSet, node: Node, reason: str, priority_delay: bool = False) -> None:
-    """Mark the node as one to be fenced; a guest is fenced by restarting what launches it."""
+    """Mark the node for fencing. A guest node is fenced by restarting its launcher."""
     connection = node.remote
     if node.is_guest():
         assert connection is not None and connection.launcher is not None
@@ -69,7 +69,7 @@ def fencing_op(
     reason: str | None = None,
     priority_delay: bool = False,
 ) -> Action:
-    """The fencing of the node, or with "on" its unfencing; it becomes required only if it is possible at all."""
+    """Find or create the node's fencing action ("on" unfences). It stays optional if the node cannot be fenced."""
     name = action or ws.fence_action
     key = f"stonith-{node.name}-{name}"
     op = ws.singletons.get(key.lower())
@@ -90,7 +90,7 @@ def fencing_op(
 
 
 def _add_device_digests(ws: WorkingSet, op: Action, node: Node) -> bool:
-    """Record the digests of all unfencing devices; whether one of them has changed since the node's unfencing."""
+    """Add all unfencing devices' digests to `op`. Return whether any changed since the node was unfenced."""
     changed = False
     digests_all = digests_secure = ""
     for device in reversed(unfencing_devices(ws)):
@@ -105,7 +105,7 @@ def _add_device_digests(ws: WorkingSet, op: Action, node: Node) -> bool:
 
 
 def _changed(ws: WorkingSet, device: Resource, agent: str, node: Node, data: DigestData) -> bool:
-    """Whether the device is another one since it unfenced the node; says so on sanitized inputs."""
+    """Return whether the device's definition changed since it unfenced the node. Add a note for sanitized input."""
     if data.result == DigestResult.MISMATCH:
         if ws.sanitized:
             wanted = f"{device.id}:{agent}:{data.digest_secure}"
@@ -118,7 +118,7 @@ def _changed(ws: WorkingSet, device: Resource, agent: str, node: Node, data: Dig
 
 
 def unfencing_devices(ws: WorkingSet) -> list[Resource]:
-    """Fence devices that unfence nodes, depth first in configuration order."""
+    """Return the fence devices that provide or require unfencing, depth first in configuration order."""
     found = []
     for top in ws.resources:
         for rsc in top.leaves():
@@ -128,7 +128,10 @@ def unfencing_devices(ws: WorkingSet) -> list[Resource]:
 
 
 def _priority_delay(ws: WorkingSet, node: Node) -> int:
-    """Seconds that fencing of a less important node waits, so that the other side of a split may win (section 10.7)."""
+    """Return the `priority-fencing-delay` for fencing this node, in seconds (section 10.7).
+
+    Only fencing of a highest-priority node is delayed, so that it wins the fencing race in a split cluster.
+    """
     if node.is_pacemaker_remote() or node.online:
         return 0
     members = [other for other in ws.nodes if not other.is_pacemaker_remote()]
@@ -144,7 +147,7 @@ def _priority_delay(ws: WorkingSet, node: Node) -> int:
 
 
 def trigger_unfencing(ws: WorkingSet, rsc: Resource | None, node: Node | None, reason: str) -> None:
-    """Require the node's unfencing, or that of every node the resource may run on when the node cannot be unfenced."""
+    """Require unfencing of `node`, or of all the resource's available nodes if `node` is None or unavailable."""
     if not ws.enable_unfencing or (rsc is not None and not rsc.fence_device):
         return
     if node is not None and node.online and not node.unclean and not node.shutdown:
@@ -157,7 +160,7 @@ def trigger_unfencing(ws: WorkingSet, rsc: Resource | None, node: Node | None, r
 
 
 def order_vs_unfencing(ws: WorkingSet, rsc: Resource, node: Node | None, action: Action, flags: int) -> None:
-    """Order the action after the unfencing of its node, which it requires unless that has been done."""
+    """Order the action after its node's unfencing, and require the unfencing if it has not happened yet."""
     if node is None or not ((rsc.fence_device and ws.enable_unfencing) or rsc.needs_unfencing):
         return
     unfence = fencing_op(ws, node, "on")

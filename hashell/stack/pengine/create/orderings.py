@@ -10,12 +10,12 @@ from hashell.stack.pengine.state import Action, Ordering, Relation, Resource
 if TYPE_CHECKING:
     from hashell.stack.pengine.workingset import WorkingSet
 
-#: A resource and a task of it without interval; there need not be an action for it yet.
+# A resource and a non-recurring task. The action does not have to exist yet.
 Operation = tuple[Resource, str]
 
 
 def relate(first: Action | None, then: Action | None, flags: int) -> bool:
-    """Order the two; False, and nothing done, when a relation that shares any flag exists already."""
+    """Order `first` before `then`, unless a relation with any of these flags exists. Return whether one was added."""
     if not flags or first is None or then is None:
         return False
     known = first.after_flags.get(then.id, 0)
@@ -28,9 +28,9 @@ def relate(first: Action | None, then: Action | None, flags: int) -> bool:
 
 
 def new_ordering(ws: WorkingSet, first: Action | Operation, then: Action | Operation, flags: int) -> None:
-    """First before then.
+    """Add an ordering constraint that runs `first` before `then`.
 
-    A live migration stands for a stop and a start, so what is ordered against these is ordered against it as well.
+    A live migration replaces a stop and a start, so their orderings are also added for the migration.
     """
     order = Ordering(flags)
     if isinstance(first, Action):
@@ -48,12 +48,12 @@ def new_ordering(ws: WorkingSet, first: Action | Operation, then: Action | Opera
 
 
 def order_tasks(ws: WorkingSet, rsc1: Resource, task1: str, rsc2: Resource, task2: str, flags: int) -> None:
-    """An ordering between two operations without interval."""
+    """Order one non-recurring resource operation before another."""
     new_ordering(ws, (rsc1, task1), (rsc2, task2), flags)
 
 
 def task_of(action: Action | None, key: str | None, rsc: Resource | None) -> str:
-    """The task of one side of an ordering, from its action or its key."""
+    """Return the task name for one side of an ordering, from its action or its operation key."""
     if action is not None:
         return action.task
     if key is None:

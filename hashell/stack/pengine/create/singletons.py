@@ -1,4 +1,4 @@
-"""Actions that belong to no resource, such as fencing: there is one of each name.
+"""Actions that belong to no resource, such as fencing. Only one exists per key.
 
 See docs/reference/scheduler-actions.md 10.1.
 """
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def add_action(ws: WorkingSet, rsc: Resource | None, key: str, task: str, node: Node | None) -> Action:
-    """A new action with the next id, for the constructors of all kinds of actions."""
+    """Create an action with the next free id and add it to the working set."""
     action = Action(ws.next_action_id, key, task, rsc, node)
     ws.next_action_id += 1
     ws.actions.append(action)
@@ -23,7 +23,7 @@ def add_action(ws: WorkingSet, rsc: Resource | None, key: str, task: str, node: 
 
 
 def singleton(ws: WorkingSet, key: str, task: str, node: Node | None, optional: bool) -> Action:
-    """The action of that key, made if it does not exist, and required unless `optional`."""
+    """Find or create the resource-less action with this key, and make it required unless `optional`."""
     action = ws.singletons.get(key.lower())
     if action is None:
         action = ws.singletons[key.lower()] = add_action(ws, None, key, task, node)
@@ -34,7 +34,7 @@ def singleton(ws: WorkingSet, key: str, task: str, node: Node | None, optional: 
 
 
 def pseudo_singleton(ws: WorkingSet, name: str) -> Action:
-    """The pseudo-action of that name."""
+    """Find or create the resource-less pseudo-action with this name."""
     action = singleton(ws, name, name, None, True)
     action.flags |= Act.PSEUDO | Act.RUNNABLE
     return action

@@ -1,1 +1,1 @@
-"""The transition graph, as XML and as a drawing (docs/reference/scheduler-actions.md 16, 18.4)."""
+"""Output of the transition graph as XML and Graphviz DOT (docs/reference/scheduler-actions.md 16, 18.4)."""

@@ -1,4 +1,4 @@
-"""The transition graph: which actions go in, in which order, and the synapses as XML.
+"""Construction of the transition graph: selecting its actions and emitting them as XML synapses.
 
 See docs/reference/scheduler-actions.md 16.
 """
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 def collect_steps(ws: WorkingSet) -> None:
-    """Choose the actions of the graph and what each waits for; every action is in it at most once."""
+    """Fill `ws.steps` with the graph's actions and their inputs. Each action appears at most once."""
     ws.graph_recheck_by = ws.recheck_by
     steps = ws.steps
     for rsc in ws.resources:
@@ -39,7 +39,7 @@ def collect_steps(ws: WorkingSet) -> None:
 
 
 def graph_element(ws: WorkingSet, transition_id: int) -> _Element:
-    """The graph of the collected steps."""
+    """Build the `<transition_graph>` element from `ws.steps`."""
     root = _root(ws, transition_id)
     for number, step in enumerate(ws.steps):
         root.append(_synapse(ws, number, step))
@@ -91,7 +91,7 @@ def _add_bundle(ws: WorkingSet, steps: list[Step], bundle: Resource) -> None:
 
 
 def _fix_address(ws: WorkingSet, replica: Replica) -> None:
-    """The connection's address is only known now that the container has a node."""
+    """Replace "#uname" in a bundle connection's address with the node that its container was assigned to."""
     remote = replica.remote
     if remote is None:
         return

@@ -1,4 +1,4 @@
-"""The transition graph in the language of Graphviz (docs/reference/scheduler-actions.md 18.4)."""
+"""The transition graph in Graphviz DOT format (docs/reference/scheduler-actions.md 18.4)."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def build_dot(ws: WorkingSet, all_actions: bool = False) -> str:
-    """The text of the dot file, after the graph was built. With `all_actions` optional ones are drawn as well."""
+    """Render the already built graph as DOT text. `all_actions` also includes optional and unmanaged actions."""
     lines = [' digraph "g" {']
     for action in reversed(ws.actions):
         line = _action_line(action, all_actions)
@@ -66,7 +66,7 @@ def _relation_line(action: Action, relation: Relation, all_actions: bool) -> str
 
 
 def action_name(action: Action) -> str:
-    """How the action is called in the drawing."""
+    """Return the action's label in the DOT graph."""
     prefix = "Cancel " if action.task == "cancel" else ""
     node = action.node.name if action.node is not None else None
     if node is None and not action.flags & Act.PSEUDO:

@@ -1,4 +1,4 @@
-"""One action as an element of the transition graph (docs/reference/scheduler-actions.md 16.4)."""
+"""XML serialization of transition graph actions (docs/reference/scheduler-actions.md 16.4)."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _CURRENT_HOST_TASKS = frozenset({"stop", "stopped", "demote", "demoted"})
 
 
 def action_element(ws: WorkingSet, action: Action, short: bool) -> _Element:
-    """The action, as it is named in a trigger (short) or with all that its execution needs."""
+    """Build an action's XML element with all execution details, or if `short`, only its identity for a trigger."""
     element = _named_element(action)
     if not short:
         _add_details(ws, action, element)
@@ -66,7 +66,7 @@ def _named_element(action: Action) -> _Element:
 
 
 def history_key(action: Action, history_id: str) -> str:
-    """The operation key under the id that the resource's history has."""
+    """Return the action's operation key, using the resource id recorded in the operation history."""
     if action.task == "notify":
         kind, operation = action.meta.get("notify_type", ""), action.meta.get("notify_operation", "")
         return f"{history_id}_{kind}_notify_{operation}_0"
@@ -98,7 +98,7 @@ def _add_details(ws: WorkingSet, action: Action, element: _Element) -> None:
     for name in sorted(attributes, key=str.encode):
         try:
             target.set(name, attributes[name])
-        except ValueError:  # users may give parameters names that XML has not for attributes
+        except ValueError:  # parameter names need not be valid XML attribute names
             etree.SubElement(target, "param", name=name, value=attributes[name])
     _add_downed(ws, action, element)
     if action.key == "maintenance_nodes":
@@ -110,7 +110,7 @@ def _meta_name(name: str) -> str:
 
 
 def _add_resource(element: _Element, action: Action, rsc: Resource, node: Node | None) -> None:
-    """The resource as the executor must know it."""
+    """Add the resource's id, agent and any shutdown lock to the action's element, for the executor."""
     if node is not None and rsc.lock_node is node and not (node.shutdown and action.task != "stop"):
         element.set("shutdown-lock", str(rsc.lock_time))
     child = etree.SubElement(element, str(rsc.xml.tag))
@@ -179,7 +179,7 @@ def _add_resource_meta(rsc: Resource, attributes: dict[str, str]) -> None:
 
 
 def _add_guest_meta(action: Action, rsc: Resource, attributes: dict[str, str]) -> None:
-    """On guests, agents that keep their state on the host need to know it."""
+    """Add the physical host to an action on a guest node, for agents that store node attributes on the host."""
     node = action.node
     if node is None or not node.is_guest() or node.remote is None or node.remote.launcher is None:
         return
@@ -200,7 +200,7 @@ def _add_guest_meta(action: Action, rsc: Resource, attributes: dict[str, str]) -
 
 
 def _add_downed(ws: WorkingSet, action: Action, element: _Element) -> None:
-    """Which nodes are expected to go down because of the action."""
+    """Add a `<downed>` element listing the nodes that the action is expected to take down."""
     node = action.node
     ids: list[str] = []
     if action.flags & Act.PSEUDO and action.task != "stonith":
@@ -229,7 +229,7 @@ def _add_downed(ws: WorkingSet, action: Action, element: _Element) -> None:
 
 
 def _add_maintenance(ws: WorkingSet, element: _Element) -> None:
-    """The remote nodes whose maintenance mode has to be recorded."""
+    """Add a `<maintenance>` element listing the remote nodes whose maintenance mode has changed."""
     maintenance = etree.SubElement(element, "maintenance")
     for node in ws.nodes:
         if node.is_pacemaker_remote() and node.maintenance != node.remote_maint:

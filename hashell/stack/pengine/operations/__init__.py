@@ -1,1 +1,1 @@
-"""What the configuration says about an operation: parameters, meta attributes, and their digests."""
+"""Evaluation of operation settings: parameters, meta attributes and their digests."""

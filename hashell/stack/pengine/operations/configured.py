@@ -29,7 +29,7 @@ def op_enabled(op: _Element) -> bool:
 
 
 def configured_ops(rsc: Resource) -> list[tuple[str | None, int, _Element]]:
-    """(name, interval in ms, element) of every configured operation, in order."""
+    """Return (name, interval in ms, element) for each of the resource's operations, in configuration order."""
     ops = rsc.op_cache.get("ops")
     if ops is None:
         ops = []
@@ -40,7 +40,7 @@ def configured_ops(rsc: Resource) -> list[tuple[str | None, int, _Element]]:
 
 
 def find_op(rsc: Resource, name: str, interval: int, include_disabled: bool = True) -> _Element | None:
-    """The first configured operation of that name and interval (ms); migrations fall back to `migrate`."""
+    """Return the first `<op>` with this name and interval (ms), or None. Migrations fall back to `migrate`."""
     for op_name, op_interval, op in configured_ops(rsc):
         if op_name == name and op_interval == interval and (include_disabled or op_enabled(op)):
             return op
@@ -50,7 +50,7 @@ def find_op(rsc: Resource, name: str, interval: int, include_disabled: bool = Tr
 
 
 def find_op_by_key(rsc: Resource, key: str, name: str, interval: int, include_disabled: bool = True) -> _Element | None:
-    """As find_op; notifications fall back to `notify`."""
+    """Find an `<op>` as `find_op` does, falling back to `notify` for notification keys."""
     op = find_op(rsc, name, interval, include_disabled)
     if op is None and "_notify_" in key and name != "notify":
         op = find_op(rsc, "notify", 0, include_disabled)
@@ -60,7 +60,7 @@ def find_op_by_key(rsc: Resource, key: str, name: str, interval: int, include_di
 def op_meta(
     ws: WorkingSet, rsc: Resource, node: Node | None, name: str, interval: int, op: _Element | None
 ) -> dict[str, str]:
-    """The complete meta attribute table of an operation."""
+    """Return an operation's effective meta attributes, including defaults."""
     cache_key = (name, interval, op)
     cached = rsc.op_cache.get(cache_key)
     if cached is not None and not rsc.fence_device:
@@ -131,7 +131,7 @@ def _validate_on_fail(ws: WorkingSet, rsc: Resource, name: str, op: _Element | N
 
 
 def _may_demote(op: _Element | None) -> bool:
-    """Whether a failure may be answered by a demotion: only what is configured so, not the defaults of all others."""
+    """Return whether `on-fail=demote` is valid: only for a configured promote or recurring Promoted monitor."""
     if op is None:
         return False
     recurring = op.get("name") == "monitor" and interval_ms(op.get("interval")) > 0
@@ -171,7 +171,7 @@ _ON_FAIL = {
 
 
 def parse_on_fail(ws: WorkingSet, rsc: Resource, name: str, interval: int, text: str | None) -> int:
-    """What a failure of the operation means, by its on-fail value or the default."""
+    """Return the OnFail response for an operation, from its `on-fail` value (`text`) or the default."""
     needs_reset = False
     if rsc.is_remote_connection and name != "start" and not (name == "monitor" and interval == 0):
         node = ws.find_node(rsc.id)
@@ -212,16 +212,16 @@ def action_needs(rsc: Resource, name: str) -> int:
 
 
 def action_config(ws: WorkingSet, rsc: Resource, action: Action) -> None:
-    """Fill what an action of a resource takes from its configuration: attributes and needs."""
+    """Set the action's `<op>` element, meta attributes and prerequisites from the configuration."""
     interval = action.interval_ms
     action.op_xml = find_op_by_key(rsc, action.key, action.task, interval)
     action.meta = op_meta(ws, rsc, action.node, action.task, interval, action.op_xml)
     action.needs = action_needs(rsc, action.task)
-    parse_on_fail(ws, rsc, action.task, interval, action.meta.get("on-fail"))  # says what is wrong with it
+    parse_on_fail(ws, rsc, action.task, interval, action.meta.get("on-fail"))  # only to report an invalid value
 
 
 def op_attributes(ws: WorkingSet, op: _Element, node: Node) -> dict[str, str]:
-    """The instance attributes of an operation as evaluated for the node."""
+    """Return an operation's instance attributes, evaluated for the node."""
     context = Context(ws.now, node_attrs=node.attrs)
     table: dict[str, str] = {}
     apply_blocks(blocks_of(ws, op, "instance_attributes"), context, table)

@@ -30,19 +30,19 @@ class DigestData:
         self.digest_restart: str | None = None
         self.digest_secure: str | None = None
         self.preset = DigestResult.UNKNOWN
-        self.secure_only = False  #: what differs are private parameters of a fence device
+        self.secure_only = False  # only private parameters of a fence device differ
 
 
 def needs_address(ws: WorkingSet, rsc: Resource) -> bool:
-    """Whether the resource is a bundle connection whose address is only known with its container's node.
+    """Return whether the resource is a bundle connection whose address depends on its container's node.
 
-    The parameters are evaluated for every resource: a rule in them may say when to look again.
+    The parameters are evaluated first for every resource, because a rule in them may set the next recheck time.
     """
     return parameters(ws, rsc, None).get("addr") == "#uname" and rsc.is_remote_connection
 
 
 def bundle_address(rsc: Resource) -> str | None:
-    """Name of the node where the container of a bundle connection is to be, else where it is."""
+    """Return the name of the node that a bundle connection's container is assigned to, or else is active on."""
     launcher = rsc.launcher
     if launcher is None:
         return None
@@ -54,7 +54,7 @@ def bundle_address(rsc: Resource) -> str | None:
 def operation_digests(
     ws: WorkingSet, rsc: Resource, task: str, interval: int, node: Node, recorded: _Element | None
 ) -> DigestData:
-    """The digests of an operation (interval in ms), cached per node; the first recorded one asked for decides."""
+    """Return an operation's digests (interval in ms). They are cached per node, so only the first `recorded` counts."""
     key = f"{rsc.id}_{task}_{interval}"
     data: DigestData | None = node.digest_cache.get(key)
     if data is None:
@@ -111,7 +111,7 @@ def _secure_digest(
 
 
 def fencing_digest(ws: WorkingSet, rsc: Resource, agent: str, node: Node) -> DigestData:
-    """The digests of a fence device for unfencing the node, compared with the node's attributes."""
+    """Compute a fence device's unfencing digests and compare them with those in the node's attributes."""
     data = operation_digests(ws, rsc, "stonith-on", 0, node, None)
     recorded = node.attrs.get("#digests-all")
     if recorded is None:

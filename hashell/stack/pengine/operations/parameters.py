@@ -1,4 +1,4 @@
-"""The parameters of a resource, as rules and attributes of a node make them (docs/reference/scheduler-model.md 8.2)."""
+"""Evaluation of resource parameters against rules and node attributes (docs/reference/scheduler-model.md 8.2)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def blocks_of(ws: WorkingSet, element: _Element, tag: str) -> list[Block]:
-    """`sorted_blocks`, read once a run and element."""
+    """Return the element's attribute sets named `tag`, in order of precedence, cached for the run."""
     cache: dict[tuple[_Element, str], list[Block]] = ws.caches.setdefault("blocks", {})
     key = (element, tag)
     blocks = cache.get(key)
@@ -25,12 +25,12 @@ def blocks_of(ws: WorkingSet, element: _Element, tag: str) -> list[Block]:
 
 
 def agent_of(element: _Element) -> tuple[str | None, str | None, str | None]:
-    """Class, provider and type, as rules see them."""
+    """Return the resource element's agent as (class, provider, type), for rule evaluation."""
     return element.get("class"), element.get("provider"), element.get("type")
 
 
 def parameters(ws: WorkingSet, rsc: Resource, node: Node | None) -> dict[str, str]:
-    """The instance attributes of the resource as evaluated for a node, or without one."""
+    """Return the resource's instance attributes, evaluating rules for `node` if one is given."""
     key = "" if node is None else node.name.lower()
     table = rsc.parameter_cache.get(key)
     if table is not None:

@@ -1,4 +1,4 @@
-"""Ordering constraints become relations between actions (docs/reference/scheduler-actions.md 11.6)."""
+"""Conversion of ordering constraints to relations between actions (docs/reference/scheduler-actions.md 11.6)."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def apply_orderings(ws: WorkingSet) -> None:
-    """Relate actions as the constraints say, then propagate what follows from that."""
+    """Create the action relations for all ordering constraints, then propagate action flags along them."""
     for order in list(ws.ordering_constraints):
         _apply_constraint(ws, order)
     for action in reversed(ws.actions):
@@ -31,7 +31,7 @@ def apply_orderings(ws: WorkingSet) -> None:
 
 
 def _by_task(rsc: Resource, key: str | None) -> list[Action]:
-    """Actions with that key, or with the same task and interval of this resource."""
+    """Return the resource's actions with this key, falling back to those with the same task and interval."""
     if key is None:
         return []
     found = find_actions(rsc, key)

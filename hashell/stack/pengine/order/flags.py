@@ -1,4 +1,4 @@
-"""What a collective's action is, judged by the actions of its parts (docs/reference/scheduler-actions.md 12.2)."""
+"""Flags of group, clone and bundle actions, derived from their members (docs/reference/scheduler-actions.md 12.2)."""
 
 from __future__ import annotations
 
@@ -11,18 +11,18 @@ from hashell.stack.pengine.queries import instances_of
 if TYPE_CHECKING:
     from hashell.stack.pengine.state import Action, Node, Resource
 
-#: Tasks whose completion has a task of its own, as collectives order against it.
+# The pseudo-task that marks each task's completion in a group, clone or bundle.
 COMPLETED = {"stop": "stopped", "start": "running", "notify": "notified", "promote": "promoted", "demote": "demoted"}
 
 #: The operation that a completion belongs to.
 BASE_TASK = {done: task for task, done in COMPLETED.items()}
 
-#: Tasks that a bundle has its containers do; everything else is done by the bundled clone.
+# Bundle tasks that apply to the containers. All others apply to the bundled clone.
 _CONTAINER_TASKS = frozenset({"start", "running", "stop", "stopped", "monitor", "do_shutdown", "stonith", "none"})
 
 
 def base_task(action: Action) -> str:
-    """The task that parts of the action's collective have for it, such as start for running."""
+    """Return the member task that corresponds to a group, clone or bundle action, such as "start" for "running"."""
     assert action.rsc is not None
     task = action.task
     if task in ("notify", "notified"):
@@ -37,7 +37,7 @@ def base_task(action: Action) -> str:
 
 
 def instances_for(action: Action) -> list[Resource]:
-    """The instances whose actions make up the action of a clone or bundle."""
+    """Return the instances whose actions make up a clone or bundle action."""
     rsc = action.rsc
     assert rsc is not None
     if rsc.variant == Variant.BUNDLE:
@@ -56,7 +56,10 @@ def _bundle_task(action: Action) -> str:
 
 
 def action_flags(action: Action, node: Node | None) -> int:
-    """The flags of the action; for collectives summed up over the parts, which also corrects the action itself."""
+    """Return the action's effective flags.
+
+    For a group, clone or bundle they are derived from the members' actions, and the action is updated to match.
+    """
     rsc = action.rsc
     if rsc is None or rsc.variant == Variant.PRIMITIVE:
         return action.flags
@@ -66,7 +69,7 @@ def action_flags(action: Action, node: Node | None) -> int:
 
 
 def flags_for_ordering(action: Action, node: Node | None) -> int:
-    """As action_flags; a clone counts as runnable when it is so on any node."""
+    """Return the action's flags for ordering, where a clone counts as runnable if it is runnable on any node."""
     if action.rsc is None:
         return action.flags
     flags = action_flags(action, None)
@@ -102,7 +105,7 @@ def _collective_flags(action: Action, node: Node | None) -> int:
         found = instance.actions_by_task.get(task)
         if not found:
             continue
-        # Written out: in a clone on hundreds of nodes each instance is asked for every other.
+        # Inlined for speed: this loop is quadratic in the number of clone instances.
         if instance.variant != Variant.PRIMITIVE:
             part_flags = action_flags(found[-1], node)
         elif node is None:

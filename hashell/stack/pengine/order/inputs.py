@@ -1,4 +1,4 @@
-"""Which actions, and which inputs of them, belong to the transition graph.
+"""Selection of the actions and action inputs that appear in the transition graph.
 
 See docs/reference/scheduler-actions.md 16.2, 16.3.
 """
@@ -16,7 +16,7 @@ _SEQUENCING = Rel.ORDERED | Rel.THEN_IMPLIES_FIRST_GRAPHED | Rel.FIRST_IMPLIES_T
 
 
 def deduplicate_inputs(action: Action) -> None:
-    """One relation an input, with the flags of all of them; afterwards in ascending order of action ids."""
+    """Merge the action's duplicate inputs, combining their flags, and sort them by action id."""
     if action.flags & Act.INPUTS_DEDUPLICATED:
         return
     action.flags |= Act.INPUTS_DEDUPLICATED
@@ -30,7 +30,7 @@ def deduplicate_inputs(action: Action) -> None:
 
 
 def belongs_in_graph(action: Action) -> bool:
-    """Whether the action is to be carried out, or shown as a step."""
+    """Return whether the action should be included in the transition graph."""
     if not action.flags & Act.RUNNABLE:
         return False
     if action.flags & Act.OPTIONAL and not action.flags & Act.ALWAYS_IN_GRAPH:
@@ -49,7 +49,7 @@ def belongs_in_graph(action: Action) -> bool:
 
 
 def input_listed(action: Action, relation: Relation) -> bool:
-    """Whether the input is to be waited for in the graph; a relation that turns out void is zeroed."""
+    """Return whether the graph should list this input of the action. Disable a relation that cannot apply."""
     first, flags = relation.action, relation.flags
     if relation.graphed:
         return True
@@ -105,7 +105,7 @@ def _listed_on_same_node_or_target(action: Action, relation: Relation) -> bool:
 
 
 def makes_loop(init: Action, action: Action, relation: Relation) -> bool:
-    """Whether listing the input leads back to `init`."""
+    """Return whether adding this input to the graph would create a cycle through `init`."""
     first = relation.action
     if first.flags & Act.DETECT_LOOP:
         return False

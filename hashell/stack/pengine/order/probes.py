@@ -1,4 +1,4 @@
-"""Probes go before anything that the state they find may change (docs/reference/scheduler-actions.md 11.7)."""
+"""Ordering of probes before the actions that their results may affect (docs/reference/scheduler-actions.md 11.7)."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _UNDO = {"start": "stop", "promote": "demote"}
 
 
 def order_probes(ws: WorkingSet) -> None:
-    """All orderings of probes that follow from other relations."""
+    """Add the probe orderings implied by the existing orderings."""
     leading = _leading_to_restarts(ws)
     for top in ws.resources:
         for rsc in top.leaves():
@@ -48,7 +48,7 @@ def _order_probes_of(ws: WorkingSet, rsc: Resource, leading: set[int]) -> None:
 
 
 def _add_start_orderings(probe: Action, relation: Relation) -> None:
-    """A probe that cannot run blocks the start of all instances of its clone, not only of its own."""
+    """Make an unrunnable probe block the start of every inactive instance of its clone."""
     then = relation.action
     if (
         then.rsc is None
@@ -69,9 +69,9 @@ def _add_start_orderings(probe: Action, relation: Relation) -> None:
 
 
 def _leading_to_restarts(ws: WorkingSet) -> set[int]:
-    """Ids of all actions from which relations may lead to a start or promote with something to undo.
+    """Return the ids of actions that lead to a probe, or to a start or promote with a matching stop or demote.
 
-    A first, linear look from the far end: without it each probe would go through everything that follows from it.
+    This linear backward pass saves each probe from traversing all of its successors.
     """
     leading: set[int] = set()
     pending: list[Action] = []
@@ -92,7 +92,7 @@ def _leading_to_restarts(ws: WorkingSet) -> set[int]:
 
 
 def _undone_by_restarts(ws: WorkingSet, rsc: Resource, after: Action, leading: set[int]) -> list[Action]:
-    """Stops and demotes of other resources that a restart may require which the probed resource's state leads to."""
+    """Return other resources' stops and demotes that belong to restarts which the probe of `rsc` may cause."""
     found: list[Action] = []
     seen = {after.id}
     pending = [_follow_restarts(ws, rsc, after, found)]
@@ -107,7 +107,7 @@ def _undone_by_restarts(ws: WorkingSet, rsc: Resource, after: Action, leading: s
 
 
 def _follow_restarts(ws: WorkingSet, rsc: Resource, after: Action, found: list[Action]) -> Iterator[Action]:
-    """Note what undoes the action, then go through the actions that follow from it."""
+    """Add the stops or demotes that match the action `after` to `found`, then yield the actions that it implies."""
     interleave = False
     compatible: Resource | None = None
     if after.rsc is not None:
@@ -141,7 +141,7 @@ def _is_stop(action: Action | None, key: str | None) -> bool:
 
 
 def _order_before_then_of_stop(order: Ordering) -> None:
-    """What waits for a stop waits for the probe as well: the probe may find something to stop."""
+    """Make actions ordered after a stop also wait for that resource's probes, which may find it active."""
     rsc1 = order.rsc1
     if not order.flags or rsc1 is None or rsc1 is order.rsc2 or not _is_stop(order.action1, order.task1):
         return

@@ -1,9 +1,7 @@
-"""What is required or cannot run is passed on along relations until nothing changes.
+"""Propagation of required and runnable flags along action relations, until nothing changes.
 
-See docs/reference/scheduler-actions.md 4.11 and 12.
-
-What changes an action brings everything in line that is ordered after it, also the parts of collectives and what is
-colocated: these functions call each other in a circle, which is why they are one file.
+The functions share one module because they are mutually recursive: changing an action updates later actions, member
+actions and colocated resources. See docs/reference/scheduler-actions.md 4.11 and 12.
 """
 
 from __future__ import annotations
@@ -28,7 +26,7 @@ if TYPE_CHECKING:
 
 _COLLECTIVE = (Variant.CLONE, Variant.BUNDLE)
 
-#: The kinds of relations with an effect on a resource, in the order in which they take it.
+# Relation kinds that affect a resource's actions, in the order they are applied.
 _KINDS = (
     Rel.FIRST_IMPLIES_THEN,
     Rel.INTERMEDIATE_STOP,
@@ -45,7 +43,7 @@ _KINDS = (
 
 
 def update_action(ws: WorkingSet, then: Action) -> None:
-    """Bring the action in line with everything ordered before it, and whatever depends on that."""
+    """Update the action's flags from its predecessors, and propagate any change to its successors."""
     entry_flags = then.flags
     changed = 0
     if then.required_runnable_before > 0:
@@ -64,7 +62,7 @@ def update_action(ws: WorkingSet, then: Action) -> None:
 
 
 def block_colocation_dependents(ws: WorkingSet, action: Action) -> None:
-    """Block what must be with the resource of an unrunnable start or promote."""
+    """If the action is an unrunnable start or promote, block the resources that must be colocated with its resource."""
     if action.flags & Act.RUNNABLE or action.task not in ("start", "promote") or action.rsc is None:
         return
     rsc = action.rsc.top()
@@ -103,7 +101,7 @@ def _ordering_node(action: Action) -> Node | None:
 
 
 def _follow(ws: WorkingSet, relation: Relation, then: Action, changed: int) -> int:
-    """Apply one input of the action; returns the accumulated change bits."""
+    """Apply one input relation to `then`. Return `changed` with its FIRST and THEN bits updated."""
     first = relation.action
     first_node, then_node = _ordering_node(first), _ordering_node(then)
     if (
@@ -141,7 +139,7 @@ def _follow(ws: WorkingSet, relation: Relation, then: Action, changed: int) -> i
 
 
 def completion_for_ordering(action: Action) -> Action:
-    """What others wait for when they wait for the action: for a collective, its completion."""
+    """Return the action that successors must wait for: for a group, clone or bundle, its completion pseudo-action."""
     rsc = action.rsc
     assert rsc is not None
     if rsc.variant == Variant.PRIMITIVE or "notify" in action.key or action.interval_ms > 0:
@@ -158,7 +156,7 @@ def completion_for_ordering(action: Action) -> Action:
 
 
 def _apply(ws: WorkingSet, first: Action, then: Action, first_flags: int, then_flags: int, relation: Relation) -> int:
-    """Everything one relation means (section 12.3). Returns FIRST | THEN bits."""
+    """Apply all of a relation's flags (section 12.3). Return FIRST | THEN bits for the actions that changed."""
     node = then.node
     if relation.flags & Rel.FIRST_IMPLIES_SAME_NODE_THEN:
         relation.flags = relation.flags & ~Rel.FIRST_IMPLIES_SAME_NODE_THEN | Rel.FIRST_IMPLIES_THEN
@@ -219,7 +217,7 @@ def _then_implies_first(ws: WorkingSet, first: Action, then: Action, node: Node 
 def _apply_to_singleton(
     ws: WorkingSet, first: Action, then: Action, node: Node | None, first_flags: int, flags: int
 ) -> int:
-    """The same for a then action without resource."""
+    """Apply a relation whose `then` action has no resource. Return FIRST | THEN bits for the actions that changed."""
     changed = 0
     if flags & Rel.FIRST_IMPLIES_THEN and not first_flags & Act.OPTIONAL and then.flags & Act.OPTIONAL:
         then.flags &= ~Act.OPTIONAL
@@ -240,7 +238,7 @@ def _apply_to_singleton(
 def _update_variant(
     ws: WorkingSet, rsc: Resource, first: Action, then: Action, node: Node | None, first_flags: int, kind: int
 ) -> int:
-    """Apply a relation of that kind as the variant of `rsc` demands (section 12.4). Returns FIRST | THEN bits."""
+    """Apply one relation kind to `rsc` and its members (section 12.4). Return FIRST | THEN change bits."""
     if rsc.variant in _COLLECTIVE and _can_interleave(first, then):
         return _update_interleaved(ws, first, then, node, kind)
     changed = apply_effect(ws.ledger, first, then, first_flags, kind)
@@ -282,7 +280,7 @@ def _update_instances(
 
 
 def _update_interleaved(ws: WorkingSet, first: Action, then: Action, node: Node | None, kind: int) -> int:
-    """Each instance depends only on the one that belongs to it."""
+    """Apply a relation between interleaved clones or bundles to each matching pair of instances."""
     assert first.rsc is not None and then.rsc is not None
     changed = 0
     current = first.key.endswith(("_stopped_0", "_demoted_0"))
@@ -311,7 +309,7 @@ def _update_interleaved(ws: WorkingSet, first: Action, then: Action, node: Node 
 
 
 def _instance_action(instance: Resource, task: str, node: Node | None, is_first: bool) -> Action | None:
-    """The action of one instance; for the container of a bundle, that of the resource within unless it is its own."""
+    """Return an instance's action for `task`. For a bundle container, some tasks resolve to the inner resource."""
     if instance.replica_container and instance.parent is not None and instance.parent.variant == Variant.BUNDLE:
         if is_first:
             own = task in ("stop", "stopped")

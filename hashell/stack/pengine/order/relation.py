@@ -1,4 +1,4 @@
-"""What one relation changes in its two actions, whatever they belong to (docs/reference/scheduler-actions.md 12.4)."""
+"""The effect of a single relation on the flags of its two actions (docs/reference/scheduler-actions.md 12.4)."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ _LOST = {Act.RUNNABLE: "unrunnable", Act.OPTIONAL: "required", Act.MIGRATABLE: "
 
 
 def apply_effect(ledger: Ledger | None, first: Action, then: Action, first_flags: int, kind: int) -> int:
-    """Apply a relation of one kind; `first_flags` are those that first has on the node. Returns FIRST | THEN bits."""
+    """Apply one relation kind to two actions. Return FIRST | THEN bits for the actions that changed.
+
+    `first_flags` are the effective flags of `first` on the relevant node.
+    """
     then_before, first_before = then.flags, first.flags
     if kind == Rel.UNRUNNABLE_FIRST_BLOCKS:
         if then.flags & Act.RUNNABLE and not first_flags & Act.RUNNABLE:
@@ -41,7 +44,7 @@ def apply_effect(ledger: Ledger | None, first: Action, then: Action, first_flags
 
 
 def _clear(ledger: Ledger | None, action: Action, flag: int, cause: Action) -> None:
-    """Clear the flag, and name the cause as reason when it is another resource's."""
+    """Clear an action flag. If `cause` belongs to another resource, record it as the reason unless one is set."""
     if action.flags & flag:
         action.flags &= ~flag
         if ledger is not None:

@@ -1,4 +1,4 @@
-"""From a CIB to the model: configuration, status, constraints and what they imply for nodes.
+"""The scheduler stage that parses the CIB's configuration, status and constraints into the working set.
 
 See docs/reference/scheduler-model.md.
 """
@@ -43,13 +43,13 @@ __all__ = [
 
 
 def effective_now(cib: _Element, now: DateTime) -> DateTime:
-    """The date a stored input was made at (`execution-date`, epoch seconds), else `now`."""
+    """Return a saved input's `execution-date` (given in epoch seconds), or `now` if it has none."""
     value, _ = scan_integer(cib.get("execution-date"))
     return now if value is None else from_epoch(value, now.host_offset)
 
 
 def unpack_cluster(ws: WorkingSet) -> None:
-    """Configuration and status into the model (section 0, step 2)."""
+    """Parse the CIB's options, nodes, resources and status into the working set (section 0, step 2)."""
     ws.unpacked = True
     version = ws.cib.get("crm_feature_set")
     if version is not None and compare_versions(version, NEWEST) > 0:
@@ -79,6 +79,6 @@ def unpack_cluster(ws: WorkingSet) -> None:
 
 
 def unpack_constraints(ws: WorkingSet) -> None:
-    """Node health, then the constraints in document order."""
+    """Create the node health constraints, then parse the configured constraints in document order."""
     apply_health(ws)
     unpack_constraint_section(ws)

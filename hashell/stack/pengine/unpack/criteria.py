@@ -1,4 +1,4 @@
-"""Locks, locations, stickiness, failures and discovery become scores of nodes.
+"""Node scores from shutdown locks, location constraints, stickiness, fail counts and exclusive discovery.
 
 See docs/reference/scheduler-model.md 15.
 """
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 def apply_criteria(ws: WorkingSet) -> None:
-    """Apply everything that changes scores before assignment begins."""
+    """Compute each resource's initial node scores, before assignment begins."""
     if ws.shutdown_lock:
         for rsc in ws.resources:
             _lock(ws, rsc)
@@ -68,7 +68,7 @@ def _lock(ws: WorkingSet, rsc: Resource) -> None:
 
 
 def apply_location(ws: WorkingSet, rsc: Resource, location: Location) -> None:
-    """Apply one location to a resource and its parts."""
+    """Apply a location constraint to a resource and its descendants."""
     if ws.ledger is not None and (location.role_filter in (Role.UNKNOWN, rsc.next_role)):
         ws.ledger.location(rsc, location, ws.health_strategy)
     apply_to_one(rsc, location)
@@ -94,7 +94,7 @@ def apply_location(ws: WorkingSet, rsc: Resource, location: Location) -> None:
 
 
 def apply_to_one(rsc: Resource, location: Location) -> None:
-    """Add the scores of a location to the resource's own table only."""
+    """Apply a location constraint to the resource itself, but not to its descendants."""
     if location.role_filter > Role.UNKNOWN and location.role_filter != rsc.next_role:
         return
     for entry in location.nodes:
@@ -118,7 +118,7 @@ def _stickiness(ws: WorkingSet, leaf: Resource) -> None:
 
 
 def threshold_reached(ws: WorkingSet, rsc: Resource, node: Node) -> Resource | None:
-    """The resource to keep off the node because of too many failures there, or None."""
+    """Return the resource to ban if `rsc` has reached its `migration-threshold` on the node, otherwise None."""
     if rsc.ban_after_failures == 0 or rsc.ignore_failure:
         return None
     count, _ = failcount(ws, node, rsc, effective=True, launched=True)

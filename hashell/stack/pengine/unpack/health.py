@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def health_score(ws: WorkingSet, node: Node, base: int = 0) -> int:
-    """The sum of the node's health attributes."""
+    """Return `base` plus the sum of the node's `#health` attributes."""
     total = base
     for name, value in node.attrs.items():
         if name.startswith("#health"):
@@ -24,7 +24,7 @@ def health_score(ws: WorkingSet, node: Node, base: int = 0) -> int:
 
 
 def health_class(ws: WorkingSet, node: Node) -> int:
-    """-1 red, 0 yellow, 1 green."""
+    """Return the node's worst health status: -1 for red, 0 for yellow, 1 for green."""
     if ws.health_strategy == "none":
         return 1
     red, yellow, green = (ws.health_scores[colour] for colour in ("red", "yellow", "green"))
@@ -47,7 +47,7 @@ def health_class(ws: WorkingSet, node: Node) -> int:
 
 
 def apply_health(ws: WorkingSet) -> None:
-    """One location constraint a node and resource for every node whose health is not neutral."""
+    """Add a location constraint for each resource on each node whose health score is not zero."""
     if ws.health_strategy == "none":
         return
     base = 0

@@ -1,4 +1,4 @@
-"""Scores given directly to nodes of a resource, outside of constraints (docs/reference/scheduler-model.md 8.10)."""
+"""Node scores and bans that are applied without a constraint (docs/reference/scheduler-model.md 8.10)."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ def resource_location(
     cause: str = "",
     id: str = "",
 ) -> None:
-    """Add a score on one node, or with None on every node, to the resource and everything below it.
+    """Add `score` for the resource and its descendants on `node`, or on all nodes if None.
 
-    cause (a ledger kind) and id (of the CIB element) are for the ledger.
+    `cause` (a ledger kind) and `id` (a CIB element id) are recorded in the ledger.
     """
     if ws.ledger is not None and score:
         ws.ledger.add(cause, rsc, node, score, id)
@@ -41,7 +41,7 @@ def resource_location(
 
 
 def _allow_all(ws: WorkingSet, rsc: Resource, symmetric_default: bool) -> None:
-    """As `_one_node` for each node and no score: with as many instances as nodes that is most of the work."""
+    """Allow the resource on all nodes without changing scores. This is a fast path for large clones."""
     if symmetric_default and rsc.exclusive_probes:
         return
     for child in rsc.children:
@@ -65,12 +65,12 @@ def _one_node(rsc: Resource, node: Node, score: int, symmetric_default: bool) ->
 
 
 def ban(ws: WorkingSet, rsc: Resource, node: Node | None = None, cause: str = "") -> None:
-    """No part of the resource may run on the node (None = anywhere)."""
+    """Ban the resource and its descendants from `node`, or from all nodes if None."""
     resource_location(ws, rsc, node, -INF, cause=cause)
 
 
 def ban_everywhere(ws: WorkingSet, rsc: Resource) -> None:
-    """Replace the allowed table by all nodes at minus infinity."""
+    """Reset the resource's allowed nodes to all nodes, each with a score of -INFINITY."""
     rsc.allowed_nodes = {node.id: node.copy() for node in ws.nodes}
     for entry in rsc.allowed_nodes.values():
         entry.score = -INF

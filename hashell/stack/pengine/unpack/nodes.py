@@ -1,4 +1,4 @@
-"""Nodes and their attributes (docs/reference/scheduler-model.md 7)."""
+"""Parsing of configured nodes and their attributes (docs/reference/scheduler-model.md 7)."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 def create_node(
     ws: WorkingSet, id: str, name: str, type: str | None, node_score: int, element: _Element | None = None
 ) -> Node | None:
-    """A new node in its place of the sorted list; None when the type is unknown."""
+    """Create a node and add it to the working set in name order. Return None if its type is unknown."""
     lowered = (type or "member").lower()
     if lowered not in ("member", "remote"):
         config_error(ws, "node-type", element, id=id, value=type or "")
@@ -44,7 +44,7 @@ def create_node(
 
 
 def unpack_nodes(ws: WorkingSet, nodes: _Element | None) -> None:
-    """The `<node>` entries."""
+    """Parse the `<node>` entries into the working set."""
     for id, element in identified(ws, nodes, "node"):
         name = element.get("uname") or ""
         node = create_node(ws, id, name, element.get("type"), score(element.get("score")), element)
@@ -55,14 +55,14 @@ def unpack_nodes(ws: WorkingSet, nodes: _Element | None) -> None:
 
 
 def apply_startup_fencing(ws: WorkingSet, node: Node) -> None:
-    """Nodes of which nothing is known are unclean, unless the configuration says otherwise."""
+    """Mark the node unclean until its state is known, if `startup-fencing` is enabled."""
     if node.variant == NodeVariant.REMOTE and node.remote is None:
         return
     node.unclean = ws.startup_fencing
 
 
 def add_attributes(ws: WorkingSet, element: _Element | None, node: Node, overwrite: bool) -> None:
-    """Add the attributes and utilization below `element` (a node entry or transient attributes)."""
+    """Set the node's attributes and utilization from a `<node>` or `<transient_attributes>` element."""
     attrs = node.attrs
     ws.caches.setdefault("fail_attributes", {}).pop(node, None)
     attrs["#uname"] = node.name

@@ -1,4 +1,4 @@
-"""Cluster options into the model (docs/reference/scheduler-model.md 4)."""
+"""Parsing of cluster options (docs/reference/scheduler-model.md 4)."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def unpack_options(ws: WorkingSet, crm_config: _Element | None) -> None:
-    """Read `crm_config` and set everything that options decide."""
+    """Parse the cluster options in `crm_config` into the working set, applying defaults."""
     table: dict[str, str] = {}
     if crm_config is not None:
         context = Context(ws.now)
@@ -97,7 +97,7 @@ def _health(ws: WorkingSet) -> None:
 
 
 def _unfencing_configured(cib: _Element) -> bool:
-    """Whether any text of the configuration asks for unfencing, whoever uses it."""
+    """Return whether any resource or default sets `provides` or `requires` to "unfencing", regardless of rules."""
     configuration = cib.find("configuration")
     if configuration is None:
         return False

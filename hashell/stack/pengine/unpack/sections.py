@@ -1,4 +1,4 @@
-"""Sections of the CIB, and the elements in them that have an id."""
+"""Helpers for finding CIB sections and iterating over their elements."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def only(root: _Element, tag: str) -> _Element | None:
-    """The only element of that name in the document; None when there are none or several.
+    """Return the document's only element with this tag, or None if there are none or several.
 
     See docs/reference/scheduler-model.md 2.6.
     """
@@ -23,7 +23,7 @@ def only(root: _Element, tag: str) -> _Element | None:
 
 
 def identified(ws: WorkingSet, section: _Element | None, tag: str) -> Iterator[tuple[str, _Element]]:
-    """The elements of that name (`*` for any) with their ids; one without an id is reported and left out."""
+    """Yield (id, element) for each child with this tag (`*` for any). Report and skip children without an id."""
     if section is None:
         return
     for element in section.iterchildren(tag):

@@ -1,4 +1,4 @@
-"""Node states: who is online, who must be fenced, and the passes over the resource history.
+"""Parsing of the CIB status section: which nodes are online or need fencing, and their resource history.
 
 See docs/reference/scheduler-model.md 10.
 """
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 def unpack_status(ws: WorkingSet, status: _Element) -> None:
-    """The status section: tickets, nodes, history."""
+    """Parse the ticket states, node states and operation history in the status section."""
     for element in status.iterchildren("*"):
         if element.tag == "tickets":
             for state in element.iterchildren("ticket_state"):
@@ -85,8 +85,10 @@ def _unpack_node_state(ws: WorkingSet, state: _Element) -> None:
 
 
 def _is_double(node: Node, state: _Element) -> bool:
-    """A state with the name of a node and another id. The controller keeps only the one with the node's own id: where
-    there is that, a double would hide that the node is lost."""
+    """Return whether `state` has the node's name but a different id, while an entry with the right id exists.
+
+    The controller only updates the entry with the right id, so the duplicate could hide the loss of the node.
+    """
     own = node.id.lower()
     if (state.get("id") or "").lower() == own:
         return False
@@ -113,7 +115,7 @@ def _cluster_online(ws: WorkingSet, node: Node, state: _Element) -> None:
 
 
 def _membership(ws: WorkingSet, state: _Element) -> int:
-    """Epoch seconds since when the node is a member; 0 if it is none, -1 if unknown."""
+    """Return when the node became a member, in epoch seconds: 0 if it is not a member, -1 if unknown."""
     text = state.get("in_ccm")
     member = boolean(text)
     if member is not None:
@@ -123,7 +125,7 @@ def _membership(ws: WorkingSet, state: _Element) -> int:
 
 
 def _process(state: _Element) -> int:
-    """Epoch seconds since when the node's controller is there; 0 if it is not."""
+    """Return when the node's controller came online, in epoch seconds: 0 if offline, 1 if no time is recorded."""
     text = (state.get("crmd") or "offline").lower()
     if text in ("offline", "online"):
         return int(text == "online")
@@ -231,7 +233,7 @@ def _remote_online(node: Node) -> None:
 
 
 def _history_pass(ws: WorkingSet, status: _Element, fence: bool) -> bool:
-    """Unpack the history of the nodes whose turn it is; whether there was one."""
+    """Unpack the history of each node that is ready, or with `fence`, all remaining. Return whether there were any."""
     unpacked = False
     for state in status.iterchildren("node_state"):
         id, name = state.get("id"), state.get("uname")
@@ -250,7 +252,7 @@ def _history_pass(ws: WorkingSet, status: _Element, fence: bool) -> bool:
 
 
 def _ready(ws: WorkingSet, node: Node) -> bool:
-    """Whether enough is known to read the node's history without fencing in mind."""
+    """Return whether the node's history can be unpacked before the final pass. Remote nodes await their connection."""
     connection = node.remote
     if node.is_guest():
         assert connection is not None and connection.launcher is not None

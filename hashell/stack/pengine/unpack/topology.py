@@ -1,4 +1,4 @@
-"""The fencing topology is only checked here; the fencer is who uses it (docs/reference/scheduler-model.md 14.6)."""
+"""Validation of the fencing topology, which only the fencer uses (docs/reference/scheduler-model.md 14.6)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _MAX_INDEX = 9
 
 
 def check_fencing_levels(ws: WorkingSet) -> None:
-    """Every level has an index that can be one."""
+    """Report fencing levels whose index is missing or out of range."""
     for id, level in identified(ws, only(ws.cib, "fencing-topology"), "fencing-level"):
         index, _ = scan_integer(level.get("index"))
         if index is None or not 1 <= index <= _MAX_INDEX:

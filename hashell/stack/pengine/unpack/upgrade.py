@@ -1,6 +1,6 @@
-"""A CIB of an older schema brought to the newest series before it is unpacked (docs/reference/scheduler-model.md 3).
+"""Upgrade of a CIB to the newest schema series before unpacking (docs/reference/scheduler-model.md 3).
 
-Only what the engine can notice is rewritten; sections it does not read stay as they are.
+Only the parts that affect scheduling are rewritten.
 """
 
 from __future__ import annotations
@@ -29,15 +29,15 @@ _GONE_CLASSES = frozenset({"nagios", "upstart"})
 
 
 def schema_version(cib: _Element) -> tuple[int, int] | None:
-    """(major, minor) of validate-with; None when it is `none` or unknown."""
+    """Return the (major, minor) schema version from `validate-with`, or None if it is `none` or unknown."""
     match = _VERSION.fullmatch(cib.get("validate-with") or "")
     return (int(match[1]), int(match[2])) if match else None
 
 
 def upgrade(cib: _Element) -> list[str]:
-    """Rewrite the tree in place to the newest series, unless validation is switched off.
+    """Upgrade the CIB in place to the newest schema series, unless validation is disabled.
 
-    Returns what had to be dropped, one line each, as the reference says it.
+    Return messages about the dropped elements, in Pacemaker's wording.
     """
     version = schema_version(cib)
     if version is None or version >= (4, 0):
@@ -56,7 +56,7 @@ def upgrade(cib: _Element) -> list[str]:
 
 
 def _nvpairs(cib: _Element) -> None:
-    """A reference that renames what it refers to becomes a pair of its own."""
+    """Replace each nvpair that has both `id-ref` and `name` with a standalone nvpair."""
     for pair in list(cib.iter("nvpair")):
         ref, name = pair.get("id-ref"), pair.get("name")
         if ref is None or name is None:
@@ -107,7 +107,7 @@ def _drop(element: _Element) -> None:
 
 
 def _gone_classes(cib: _Element, notes: list[str]) -> None:
-    """Resources of classes that exist no more, with everything that refers to them."""
+    """Drop nagios, upstart and rkt resources, which are no longer supported, and all references to them."""
     resources = cib.find("configuration/resources")
     if resources is None:
         return
@@ -143,7 +143,7 @@ def _gone_classes(cib: _Element, notes: list[str]) -> None:
 
 
 def _has_members(element: _Element) -> bool:
-    """Whether a group or clone has something left; other elements count as having it."""
+    """Return whether a group or clone still has members. Return True for any other element."""
     return element.tag not in ("group", "clone", "master") or any(
         child.tag in ("primitive", "group") for child in element
     )
@@ -198,7 +198,7 @@ def _locations(cib: _Element, notes: list[str]) -> None:
 
 
 def _lifetime(location: _Element) -> None:
-    """Limits on the validity of a constraint become part of its rule."""
+    """Merge a location constraint's `<lifetime>` rules into its own rule."""
     lifetimes = list(location.iterchildren("lifetime"))
     if not lifetimes:
         return
@@ -230,7 +230,7 @@ def _lifetime(location: _Element) -> None:
 
 
 def _split_rules(location: _Element) -> None:
-    """One constraint a rule; the sets stay in the first, the others refer to them."""
+    """Split a location constraint into one per rule. The first keeps the resource sets and the rest refer to them."""
     rules = list(location.iterchildren("rule"))
     if len(rules) < 2:
         return

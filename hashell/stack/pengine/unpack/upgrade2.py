@@ -1,4 +1,4 @@
-"""A CIB of the 1.x or 2.x schemas brought to 3.0 (docs/reference/scheduler-model.md 3, second table)."""
+"""Upgrade of a CIB from schema 1.x or 2.x to 3.0 (docs/reference/scheduler-model.md 3, second table)."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ _OP_META = frozenset(
 
 
 def upgrade_from_2(cib: _Element) -> None:
-    """Rewrite the tree in place to the 3.0 schema."""
+    """Upgrade the CIB in place to the 3.0 schema."""
     _options(cib)
     for node in cib.iterfind("configuration/nodes/node"):
         if node.get("type") == "normal":
@@ -63,7 +63,7 @@ def upgrade_from_2(cib: _Element) -> None:
 
 
 def _defaults(cib: _Element, section: str, name: str, value: str) -> None:
-    """Add one default below `section` unless there is one of that name."""
+    """Add a default to `section` (`rsc_defaults` or `op_defaults`) unless it is already set."""
     configuration = cib.find("configuration")
     if configuration is None:
         return

@@ -1,4 +1,4 @@
-"""The constraints section into constraint objects, in document order (docs/reference/scheduler-model.md 14)."""
+"""Parsing of the CIB constraints section (docs/reference/scheduler-model.md 14)."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _KINDS = {
 
 
 def unpack_constraint_section(ws: WorkingSet) -> None:
-    """Every constraint by its kind; what is none is reported."""
+    """Parse all constraints in document order, and report elements of an unknown type."""
     for id, element in identified(ws, only(ws.cib, "constraints"), "*"):
         unpack = _KINDS.get(str(element.tag))
         if unpack is None:

@@ -1,4 +1,4 @@
-"""rsc_colocation: which resources belong together or apart.
+"""Parsing of colocation constraints (`rsc_colocation`).
 
 See docs/reference/scheduler-model.md 14.3, docs/reference/scheduler-actions.md 4.1, 4.2.
 """
@@ -34,7 +34,7 @@ _SIDES = (Side("rsc", "rsc-role", "role"), Side("with-rsc", "with-rsc-role", "ro
 
 @dataclass(frozen=True)
 class _Terms:
-    """What a constraint, or a set in it, says of each of its pairs."""
+    """The score, roles and node attribute shared by all resource pairs of a colocation constraint or set."""
 
     element: _Element  #: the constraint
     id: str
@@ -45,7 +45,7 @@ class _Terms:
 
 
 def unpack_colocation(ws: WorkingSet, element: _Element) -> None:
-    """One rsc_colocation element, simple or with sets."""
+    """Parse an `rsc_colocation` element, with or without resource sets."""
     names = element.get("rsc"), element.get("with-rsc")
     if element.find("resource_set") is None and all(tag_members(ws, name) is not None for name in names):
         config_error(ws, "constraint", element, id=element.get("id") or "", value="both sides are tags")
@@ -83,7 +83,7 @@ def _unpack_simple(ws: WorkingSet, element: _Element) -> None:
 
 
 def _add(ws: WorkingSet, terms: _Terms, dependent: Resource, primary: Resource, critical: Resource) -> None:
-    """Add a colocation of the CIB, which has influence by default when `critical` is; one with score 0 says nothing."""
+    """Add a configured colocation unless its score is 0. `influence` defaults to `critical.critical`."""
     if terms.score == 0:
         return
     dependent_role = constraint_role(ws, terms.element, terms.dependent_role)
@@ -131,7 +131,10 @@ def _within_set(ws: WorkingSet, element: _Element, resource_set: _Element, defau
 
 
 def _apart_from_earlier(ws: WorkingSet, terms: _Terms, rsc: Resource, names: list[str | None]) -> None:
-    """Apart from every member up to the one named like the resource; a clone named by its member goes on to the end."""
+    """Anti-colocate `rsc` with each earlier member of its set.
+
+    If the set names a clone by its inner resource, no name matches, so later members are included too.
+    """
     for name in names:
         if name == rsc.id:
             return
@@ -152,7 +155,7 @@ def _between_sets(ws: WorkingSet, element: _Element, first: _Element, second: _E
 
 
 def _refs(ws: WorkingSet, element: _Element, resource_set: _Element, sequential: bool, end: int) -> list[Resource]:
-    """All members of a set, or only the one at an end when the set is sequential."""
+    """Return a set's resources, or only the one at index `end` if the set is sequential."""
     names = [ref.get("id") for ref in resource_set.iterchildren("resource_ref")]
     if sequential:
         names = names[end:][:1]

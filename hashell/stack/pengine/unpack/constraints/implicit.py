@@ -1,4 +1,4 @@
-"""Constraints that follow from what a resource is, not from the configuration.
+"""Implicit constraints that follow from a resource's type, such as the start order of group members.
 
 See docs/reference/scheduler-actions.md 9.
 """
@@ -26,7 +26,7 @@ _AFTER = Rel.FIRST_IMPLIES_THEN | Rel.UNRUNNABLE_FIRST_BLOCKS
 
 
 def add_internal_constraints(ws: WorkingSet) -> None:
-    """Orderings, colocations and bans of every resource."""
+    """Add the implicit orderings, colocations and bans of every resource."""
     for rsc in ws.resources:
         _add(ws, rsc)
 
@@ -70,7 +70,7 @@ def _around_unfencing(ws: WorkingSet, rsc: Resource, unfence: Action) -> None:
 
 
 def _free_before_load(ws: WorkingSet, rsc: Resource) -> None:
-    """What leaves a node frees its capacity before anything else comes to it."""
+    """Order the stops on a node before starts and migrations to it, so that capacity is freed first."""
     flags = Rel.IF_ON_SAME_NODE_OR_TARGET
     for node in rsc.active_nodes:
         step = _load_stopped(ws, node)
@@ -90,7 +90,7 @@ def _load_stopped(ws: WorkingSet, node: Node) -> Action:
 
 
 def _with_launcher(ws: WorkingSet, rsc: Resource, launcher: Resource) -> None:
-    """A resource inside a guest or container, or the connection to it."""
+    """Add the implicit constraints between a launcher and a resource inside it, or its remote connection."""
     bind: Resource | None = None
     if rsc.is_remote_connection:
         if not rsc.remote_nesting_allowed:
@@ -209,7 +209,7 @@ def _promotable(ws: WorkingSet, clone: Resource, ordered: bool) -> None:
 
 
 def add_restart_orderings(ws: WorkingSet, rsc: Resource) -> None:
-    """The course of a restart of a promotable collective."""
+    """Order the phases of a promotable clone's or bundle's restart: demote, stop, start, promote."""
     for first, then in (
         ("stopped", "start"),
         ("stopped", "promote"),

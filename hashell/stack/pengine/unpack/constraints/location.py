@@ -1,4 +1,4 @@
-"""rsc_location: where a resource may or should run (docs/reference/scheduler-model.md 14.2)."""
+"""Parsing of location constraints (`rsc_location`; docs/reference/scheduler-model.md 14.2)."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ _PROBE_MODES = {"always": ProbeMode.ALWAYS, "never": ProbeMode.NEVER, "exclusive
 
 
 def unpack_location(ws: WorkingSet, element: _Element) -> None:
-    """One rsc_location element, possibly with sets, a pattern or a rule."""
+    """Parse an `rsc_location` element, including any resource sets, pattern or rule."""
     expanded = expand_set_tags(ws, element)
     if expanded is element and element.get("rsc") is not None:
         sides = expand_sides(ws, element, _SIDES)
@@ -101,7 +101,7 @@ def _unpack(
 
 
 def _role(ws: WorkingSet, element: _Element, text: str | None) -> int | None:
-    """The role that the location is only for; None when the text is no role."""
+    """Return the role that a location constraint is limited to: UNKNOWN for any, None if `text` is invalid."""
     role = constraint_role(ws, element, text)
     return Role.UNKNOWN if role == Role.UNPROMOTED else role
 

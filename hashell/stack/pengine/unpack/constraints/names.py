@@ -1,4 +1,4 @@
-"""What the names in constraints refer to: resources, templates, tags and sets of them.
+"""Resolution of the resources, templates, tags and sets that constraints refer to.
 
 See docs/reference/scheduler-model.md 14.1.
 """
@@ -32,7 +32,7 @@ class Side:
 
 
 def find_constraint_resource(ws: WorkingSet, id: str | None) -> Resource | None:
-    """The resource a constraint means: the whole clone for a member known only by its history id."""
+    """Find the resource that a constraint names. An id that only matches an instance's history id means its clone."""
     if not id:
         return None
     rsc = find_resource(ws, id)
@@ -42,7 +42,7 @@ def find_constraint_resource(ws: WorkingSet, id: str | None) -> Resource | None:
 
 
 def tag_members(ws: WorkingSet, id: str | None) -> list[str] | None:
-    """The members of a template or tag of that name; None when it is a resource or nothing."""
+    """Return the member ids of the tag or template with this id, or None if it is a resource or unknown."""
     if not id or find_constraint_resource(ws, id) is not None:
         return None
     if id in ws.templates:
@@ -57,7 +57,7 @@ def is_known(ws: WorkingSet, id: str | None) -> bool:
 
 
 def constraint_role(ws: WorkingSet, element: _Element, text: str | None) -> int | None:
-    """The role a colocation or ticket is about: unknown for any, None when the text is no role."""
+    """Parse a constraint's role. Return UNKNOWN for any role, or report an error and return None if it is invalid."""
     if text is None or text.lower() == "started":
         return Role.UNKNOWN
     role = parse_role(text)
@@ -68,13 +68,13 @@ def constraint_role(ws: WorkingSet, element: _Element, text: str | None) -> int 
 
 
 def resource_sets(ws: WorkingSet, element: _Element) -> list[_Element]:
-    """The sets of a constraint, references to sets elsewhere in the configuration resolved."""
+    """Return a constraint's resource sets, resolving `id-ref`."""
     sets = [dereference(ws, child, element.get("id") or "") for child in element.iterchildren("resource_set")]
     return [each for each in sets if each is not None]
 
 
 def find_sides(ws: WorkingSet, element: _Element, sides: tuple[Side, Side]) -> tuple[Resource, Resource] | None:
-    """The two resources of a simple constraint; None, with messages, when one does not exist."""
+    """Return the two resources of a simple constraint. Report an error and return None if either does not exist."""
     names = [element.get(side.attribute) for side in sides]
     one, two = (find_constraint_resource(ws, name) for name in names)
     for rsc, name in zip((one, two), names):
@@ -84,7 +84,7 @@ def find_sides(ws: WorkingSet, element: _Element, sides: tuple[Side, Side]) -> t
 
 
 def set_resources(ws: WorkingSet, resource_set: _Element) -> list[Resource] | None:
-    """The members of a set; None when one of them does not exist."""
+    """Return a set's resources. Report an error and return None if any does not exist."""
     members = []
     for ref in resource_set.iterchildren("resource_ref"):
         rsc = find_constraint_resource(ws, ref.get("id"))
@@ -100,13 +100,13 @@ def unknown_resource(ws: WorkingSet, element: _Element, id: str | None) -> None:
 
 
 def expand_tags(ws: WorkingSet, element: _Element, sides: tuple[Side, ...]) -> _Element | None:
-    """The constraint with all tags replaced by what they stand for; None when it names something unknown."""
+    """Return the constraint with tags and templates expanded, or None if one of its sides names an unknown id."""
     expanded = expand_set_tags(ws, element)
     return expand_sides(ws, element, sides) if expanded.find("resource_set") is None else expanded
 
 
 def expand_set_tags(ws: WorkingSet, element: _Element) -> _Element:
-    """The constraint with tags in its sets replaced by their members; itself when nothing changes or on errors."""
+    """Return a copy of the constraint with the tags in its sets expanded, or the original if unchanged or invalid."""
     if element.find("resource_set") is None:
         return element
     copy = deepcopy(element)
@@ -133,9 +133,9 @@ def expand_set_tags(ws: WorkingSet, element: _Element) -> _Element:
 
 
 def expand_sides(ws: WorkingSet, element: _Element, sides: tuple[Side, ...]) -> _Element | None:
-    """The constraint with named tags turned into sets; itself when no side is one, None when a name is unknown.
+    """Return a copy of a simple constraint with all sides converted to sets, if any side is a tag or template.
 
-    When one side becomes a set, so does the other.
+    Return the original if none is, and None if an id is unknown.
     """
     members: list[list[str] | None] = []
     for side in sides:

@@ -1,4 +1,4 @@
-"""rsc_order: what has to happen before what.
+"""Parsing of ordering constraints (`rsc_order`).
 
 See docs/reference/scheduler-model.md 14.4, docs/reference/scheduler-actions.md 11.2 to 11.4.
 """
@@ -42,7 +42,7 @@ INVERTED = "inverse"
 
 
 def unpack_ordering(ws: WorkingSet, element: _Element) -> None:
-    """One rsc_order element, simple or with sets."""
+    """Parse an `rsc_order` element, with or without resource sets."""
     expanded = expand_tags(ws, element, _SIDES)
     if expanded is None:
         return
@@ -125,7 +125,7 @@ def _unpack_simple(ws: WorkingSet, element: _Element, kind: str, symmetry: str) 
 
 
 def _minimum(element: _Element, first: Resource) -> int:
-    """How many instances of the first resource are enough; 0 for all."""
+    """Return how many instances of `first` must be runnable (`clone-min` or `require-all`), or 0 for all."""
     if first.variant != Variant.CLONE:
         return 0
     text = first.meta.get("clone-min")
@@ -138,7 +138,7 @@ def _minimum(element: _Element, first: Resource) -> int:
 def _order_gate(
     ws: WorkingSet, name: str, minimum: int, firsts: list[Operation], thens: list[Operation], flags: int
 ) -> None:
-    """The thens wait for a pseudo-action, which can run as soon as so many of the firsts can."""
+    """Order `thens` after a pseudo-action that is runnable once at least `minimum` of `firsts` are."""
     gate = pseudo_singleton(ws, name)
     gate.required_runnable_before = minimum
     for first in firsts:

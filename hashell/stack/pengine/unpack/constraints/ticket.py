@@ -1,4 +1,4 @@
-"""rsc_ticket: resources that need a ticket of the site.
+"""Parsing and enforcement of ticket constraints (`rsc_ticket`).
 
 See docs/reference/scheduler-model.md 14.5, docs/reference/scheduler-actions.md 20.
 """
@@ -31,7 +31,7 @@ _SIDES = (Side("rsc", "rsc-role", "role"),)
 
 
 def unpack_ticket(ws: WorkingSet, element: _Element) -> None:
-    """One rsc_ticket element; its effect on resources is immediate."""
+    """Parse an `rsc_ticket` element, and enforce it immediately if the ticket is not granted or is in standby."""
     id = element.get("ticket")
     if not id:
         config_error(ws, "constraint", element, id=element.get("id") or "", value="it names no ticket")

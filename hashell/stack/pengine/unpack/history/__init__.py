@@ -1,1 +1,1 @@
-"""The operation history: what recorded operations say about resources (docs/reference/scheduler-model.md 11, 12)."""
+"""Derivation of resource state from the operation history (docs/reference/scheduler-model.md 11, 12)."""

@@ -1,4 +1,4 @@
-"""What a resource's state on a node means: where it is active and what its failures require.
+"""Tracking of the nodes where a resource is active, and the `on-fail` response to its failures.
 
 See docs/reference/scheduler-model.md 11.5.
 """
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def process_state(ws: WorkingSet, rsc: Resource, node: Node, on_fail: int) -> None:
-    """Act on the state that the history of the resource on the node has led to."""
+    """Record the resource's state on the node after reading its history, and apply the `on_fail` response."""
     if rsc.orig_role != Role.UNKNOWN:
         _remember_probed(rsc, node)
     active = rsc.orig_role > Role.STOPPED
@@ -129,7 +129,7 @@ def _reset_remote(ws: WorkingSet, rsc: Resource, node: Node, active: bool) -> No
 
 
 def add_running(ws: WorkingSet, rsc: Resource, node: Node, *, failed: bool) -> None:
-    """Note that the resource is active on the node; collectives are active where a member is."""
+    """Mark the resource and its ancestors as active on the node, and apply the multiple-active policy."""
     if node in rsc.active_nodes:
         return
     rsc.active_nodes.append(node)
@@ -143,7 +143,7 @@ def add_running(ws: WorkingSet, rsc: Resource, node: Node, *, failed: bool) -> N
             rsc.maintenance = True
     if not rsc.managed:
         resource_location(ws, rsc, node, INF, cause=Kind.UNMANAGED_HERE)
-        if node.online or ws.renamed:  # before that release a lost node did not count here
+        if node.online or ws.renamed:  # older feature sets ignore offline nodes here
             ancestor = rsc.parent
             while ancestor is not None:
                 ancestor.active_nodes.append(node)

@@ -1,4 +1,4 @@
-"""Recorded operations against the present configuration: cancel, reload, restart.
+"""Detection of configuration changes since an operation ran, and the resulting cancel, reload or restart.
 
 See docs/reference/scheduler-actions.md 10.6.
 """
@@ -31,7 +31,7 @@ _RESTART_REASON = "resource definition change"
 
 
 def check_definitions(ws: WorkingSet) -> None:
-    """Compare everything that runs with its configuration, node by node."""
+    """Compare each node's operation history with the current configuration, and schedule actions for any changes."""
     states: dict[str, list[_Element]] = {}
     for state in ws.cib.iter("node_state"):
         states.setdefault(state.get("uname") or "", []).append(state)
@@ -103,7 +103,7 @@ def _agent_changed(ws: WorkingSet, rsc: Resource, node: Node, recorded: tuple[st
 
 
 def _schedule_cleanup(ws: WorkingSet, rsc: Resource, node: Node) -> None:
-    """Delete the resource's history on the node, between its stop and its start."""
+    """Schedule deletion of the resource's history on the node, between its stop and start."""
     if rsc.failed or node.unclean or not node.online:
         return
     rsc_op(ws, rsc, "delete", node, False)
@@ -121,7 +121,7 @@ def _schedule_cancel(ws: WorkingSet, rsc: Resource, entry: Entry, node: Node) ->
 
 
 def _compare_digests(ws: WorkingSet, rsc: Resource, entry: Entry, node: Node) -> DigestData:
-    """How the present parameters of a recorded operation compare with those it ran with."""
+    """Compare a history entry's parameter digests with those of the current configuration."""
     data = operation_digests(ws, rsc, entry.task, entry.interval, node, entry.xml)
     recorded = entry.xml.get("op-digest")
     restart = entry.xml.get("op-restart-digest")
@@ -138,7 +138,7 @@ def _compare_digests(ws: WorkingSet, rsc: Resource, entry: Entry, node: Node) ->
 
 
 def _definition_changed(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) -> bool:
-    """Whether the operation would be run with other parameters today; what has to follow is scheduled."""
+    """Return whether the operation's definition changed since it ran, and if so schedule the required actions."""
     if entry.interval > 0 and find_op(rsc, entry.task, entry.interval, include_disabled=False) is None:
         if ws.cancel_removed_actions:
             _schedule_cancel(ws, rsc, entry, node)
@@ -183,7 +183,7 @@ def _force_restart(ws: WorkingSet, rsc: Resource, entry: Entry, node: Node) -> N
 
 
 def _schedule_reload(ws: WorkingSet, rsc: Resource, node: Node) -> None:
-    """Have the agent take over new parameters without a restart."""
+    """Schedule `reload-agent` to apply new parameters without a restart."""
     if not rsc.managed or rsc.failed:
         return
     if rsc.start_pending:
@@ -200,18 +200,18 @@ def _schedule_reload(ws: WorkingSet, rsc: Resource, node: Node) -> None:
 
 
 def parameters_changed(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) -> bool:
-    """Whether the operation is known to have run with other parameters than it would today."""
+    """Return whether the recorded digests show that the operation's parameters have changed since it ran."""
     return _compare_digests(ws, rsc, entry, node).result not in (DigestResult.UNKNOWN, DigestResult.MATCH)
 
 
 def forget_if_redefined(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) -> None:
-    """Forget the failures of the resource on the node if that operation would be run with other parameters today."""
+    """Schedule clearing of the resource's fail count on the node if the operation's parameters have changed."""
     if parameters_changed(ws, rsc, node, entry):
         clear_failcount_op(ws, rsc, node)
 
 
 def clear_orphan_failcounts(ws: WorkingSet) -> None:
-    """Forget the failures of resources that are no longer configured, before they stop."""
+    """Schedule clearing of orphaned resources' fail counts before they stop."""
     for rsc in ws.resources:
         if not rsc.removed:
             continue

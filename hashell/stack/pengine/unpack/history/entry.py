@@ -1,4 +1,4 @@
-"""One recorded operation (`lrm_rsc_op`) and the order of two of them (docs/reference/scheduler-model.md 11.3, 12.1)."""
+"""Parsing and chronological sorting of `lrm_rsc_op` history entries (docs/reference/scheduler-model.md 11.3, 12.1)."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _CANNOT_RUN = (OcfCode.NOT_INSTALLED, OcfCode.INVALID_PARAM)
 
 
 class Entry:
-    """The parsed fields of one entry. `status` and `rc` change while the result is interpreted."""
+    """A parsed history entry. `status` and `rc` may be remapped; `xml_status` and `xml_rc` keep the recorded values."""
 
     __slots__ = (
         "xml",
@@ -54,7 +54,7 @@ class Entry:
         self.expected = key.target_rc if key is not None else -1
 
     def usable(self) -> bool:
-        """Whether status and result are in their ranges."""
+        """Return whether the recorded status and return code are valid and the operation was not cancelled."""
         known = ExecStatus.PENDING <= self.xml_status <= ExecStatus.NO_SECRETS
         return known and self.xml_status != ExecStatus.CANCELLED and 0 <= self.xml_rc <= 255
 
@@ -65,12 +65,12 @@ class Entry:
         return self.task == "monitor" and self.interval == 0
 
     def is_masked_probe(self) -> bool:
-        """A probe that only says that the agent cannot run there, as recorded."""
+        """Return whether this is a probe that counts as stopped: "not installed" or "invalid parameter"."""
         return (self.xml_rc in _CANNOT_RUN or self.xml_status == ExecStatus.NOT_INSTALLED) and self.is_probe()
 
 
 def compare_entries(a: Entry, b: Entry) -> int:
-    """Negative when `a` happened first, positive when `b` did, 0 when nobody knows. Not a total order."""
+    """Return -1 if `a` happened first, 1 if `b` did, and 0 if unknown. This is not a total order."""
     same_node = a.on_node == b.on_node
     if same_node and a.id == b.id:
         return 0
@@ -111,7 +111,7 @@ def _magic_key(entry: Entry) -> TransitionKey | None:
 
 
 def sorted_entries(lrm_resource: _Element) -> list[Entry]:
-    """The operations of one `lrm_resource` in the order in which they happened."""
+    """Return the history entries of an `lrm_resource`, oldest first."""
     entries = [Entry(xml) for xml in lrm_resource.iterchildren("lrm_rsc_op")]
     if len(entries) < 2:
         return entries
@@ -120,7 +120,7 @@ def sorted_entries(lrm_resource: _Element) -> list[Entry]:
 
 
 def active_range(entries: list[Entry]) -> tuple[int, int]:
-    """(start index, stop index) of the entries that may still be in effect; -1 for none (section 11.7)."""
+    """Return the indexes of the last start (or an entry implying one) and last stop, -1 if absent (section 11.7)."""
     start = stop = monitor = promote = -1
     for index, entry in enumerate(entries):
         if entry.task == "stop" and entry.xml.get("op-status") == "0":

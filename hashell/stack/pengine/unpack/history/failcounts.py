@@ -28,9 +28,9 @@ def failcount(
     launched: bool = False,
     entry: Entry | None = None,
 ) -> tuple[int, int]:
-    """(fail count, epoch seconds of the last failure or 0).
+    """Return the resource's fail count on the node and its last failure time (epoch seconds, or 0).
 
-    effective: expired counts are 0. launched: with those of the resources that this one launches.
+    With `effective`, an expired count is 0. With `launched`, failures of the resources it launches are included.
     """
     count, last = _recorded(ws, node, rsc)
     if count > 0 and rsc.failure_expiration_ms > 0 and _blocks(ws, node, rsc, entry):
@@ -65,7 +65,7 @@ def _recorded(ws: WorkingSet, node: Node, rsc: Resource) -> tuple[int, int]:
     instance = "" if rsc.unique else "(:[0-9]+)?"
     if not rsc.unique:
         name = base_name(name)
-    # The original takes the id for an expression, in which a dot is any character.
+    # Pacemaker uses the id as a regular expression, so a dot matches any character.
     found_as = re.escape(name).replace(r"\.", ".")
     pattern = re.compile(f"^(fail-count|last-failure)-{found_as}{instance}#.+_[0-9]+$")
     count = last = 0
@@ -82,7 +82,7 @@ def _recorded(ws: WorkingSet, node: Node, rsc: Resource) -> tuple[int, int]:
 
 
 def _blocks(ws: WorkingSet, node: Node, rsc: Resource, entry: Entry | None) -> bool:
-    """Whether a failure that is recorded for the resource is of an operation with on-fail=block."""
+    """Return whether the resource has a recorded failure of an operation with `on-fail=block`."""
     base = base_name(rsc.id)
     ops = [op for primitive in _primitives(ws, base) for op in primitive.iter("op") if op.get("on-fail") == "block"]
     if not ops:

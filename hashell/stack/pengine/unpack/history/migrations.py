@@ -1,4 +1,4 @@
-"""Live migrations in the history: where the resource ended up (docs/reference/scheduler-model.md 12.9)."""
+"""Derivation of a resource's location from its live migration history (docs/reference/scheduler-model.md 12.9)."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _MOVING = ("start", "stop", "migrate_to", "migrate_from")
 
 
 def _entries_on(ws: WorkingSet, rsc: Resource, node_name: str) -> list[Entry]:
-    """All entries recorded for the resource's own id on a node of exactly that name."""
+    """Return the history entries for the resource's id on the named node (case-sensitive)."""
     index: dict[tuple[str, str], list[Entry]] | None = ws.caches.get("history_by_node")
     if index is None:
         index = ws.caches["history_by_node"] = {}
@@ -31,7 +31,7 @@ def _entries_on(ws: WorkingSet, rsc: Resource, node_name: str) -> list[Entry]:
 def _find(
     ws: WorkingSet, rsc: Resource, node_name: str, task: str, source: str | None = None, target: str | None = None
 ) -> Entry | None:
-    """The only entry of that task, with that source or target of a migration."""
+    """Return the node's only history entry for this task and migration source or target, or None."""
     found = [
         entry
         for entry in _entries_on(ws, rsc, node_name)
@@ -77,7 +77,7 @@ def _unknown_on(ws: WorkingSet, rsc: Resource, node_name: str) -> bool:
 
 
 def _ends(node: Node, entry: Entry, own: str) -> tuple[str, str] | None:
-    """(source, target) names; None when one is missing or this side is not this node."""
+    """Return a migration's (source, target) node names, or None if one is missing or the `own` side is not `node`."""
     source, target = entry.xml.get("migrate_source"), entry.xml.get("migrate_target")
     if not source or not target:
         return None
@@ -86,7 +86,7 @@ def _ends(node: Node, entry: Entry, own: str) -> tuple[str, str] | None:
 
 
 def migrate_to_success(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) -> None:
-    """The resource left this node; what happened on the other side decides."""
+    """Handle a successful `migrate_to`, using the target's history to determine where the resource is active."""
     ends = _ends(node, entry, "source")
     if ends is None:
         return
@@ -132,7 +132,7 @@ def migrate_to_success(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) 
 
 
 def migrate_to_failure(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) -> None:
-    """The resource failed to leave this node; it may be active on either side."""
+    """Handle a failed `migrate_to`, after which the resource may be active on both source and target."""
     ends = _ends(node, entry, "source")
     if ends is None:
         return
@@ -148,7 +148,7 @@ def migrate_to_failure(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) 
 
 
 def migrate_from_failure(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) -> None:
-    """The resource failed to arrive on this node; it may still be active where it came from."""
+    """Handle a failed `migrate_from`, after which the resource may still be active on the source."""
     ends = _ends(node, entry, "target")
     if ends is None:
         return

@@ -1,4 +1,4 @@
-"""The operation history of one node: the resource of each record, and its state there.
+"""Parsing of one node's operation history, matching each entry to a resource, clone instance or orphan.
 
 See docs/reference/scheduler-model.md 11.
 """
@@ -34,9 +34,9 @@ if TYPE_CHECKING:
 
 
 def unpack_node_history(ws: WorkingSet, node: Node, state: _Element) -> None:
-    """All `lrm_resource` entries of a node state.
+    """Parse all `lrm_resource` entries of a node state.
 
-    In whatever part they are: where a second one has come to be, probes written into it would be repeated for ever.
+    Duplicate `lrm` sections are read too. Otherwise, probes recorded in a second one would be repeated forever.
     """
     resources = state.findall("lrm/lrm_resources/lrm_resource")
     found_removed_launched = False
@@ -149,12 +149,12 @@ def _bundled_child(clone: Resource, node: Node) -> Resource | None:
 
 
 def _member(instance: Resource, base: str) -> Resource | None:
-    """The member of an instance that a history id without number means."""
+    """Return the resource within a clone instance whose id, without the instance number, is `base`."""
     return next((r for r in instance.walk() if r.id == base or r.xml.get("id") == base), None)
 
 
 def _place(instance: Resource) -> Node | None:
-    """The first node where the instance runs or is about to. Each node's history asks it of all instances."""
+    """Return the first node where the instance is active or pending. Hot path: called for every node and instance."""
     if instance.children:
         return next(iter(location_nodes(instance, ACTIVE | PENDING)), None)
     return instance.active_nodes[0] if instance.active_nodes else instance.pending_node
@@ -197,7 +197,7 @@ def _anonymous_instance(ws: WorkingSet, node: Node, clone: Resource, base: str) 
 
 
 def _orphan(ws: WorkingSet, node: Node, id: str, element: _Element) -> Resource | None:
-    """A resource that runs, or ran, but is configured no more."""
+    """Create an orphan resource for a history entry whose resource is no longer configured."""
     xml = etree.Element("primitive")
     for name, value in element.items():
         xml.set(name, value)

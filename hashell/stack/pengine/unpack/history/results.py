@@ -1,4 +1,4 @@
-"""What one recorded operation says about the state of its resource (docs/reference/scheduler-model.md 12)."""
+"""Interpretation of operation results as resource roles and failures (docs/reference/scheduler-model.md 12)."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 class History:
-    """The running state while the entries of one resource on one node are read in order."""
+    """State accumulated while reading one resource's history entries on one node."""
 
     __slots__ = ("ws", "rsc", "node", "on_fail", "last_failure")
 
@@ -45,7 +45,7 @@ _NOT_EXPIRING = (OcfCode.OK, OcfCode.NOT_RUNNING, OcfCode.PROMOTED, OcfCode.DEGR
 
 
 def unpack_entry(history: History, entry: Entry) -> None:
-    """Take one entry into account."""
+    """Update the resource's role and failure state from one history entry."""
     ws, rsc, node = history.ws, history.rsc, history.node
     if not entry.id or not entry.task:
         config_error(ws, "history", entry.xml, id=entry.id, value=node.name)
@@ -122,7 +122,10 @@ def _failure_handling(history: History, entry: Entry) -> tuple[int, int]:
 
 
 def _expired(history: History, entry: Entry) -> bool:
-    """Whether the failure is old enough to be forgotten; clears its fail count when it is (section 12.2)."""
+    """Return whether the entry has outlived `failure-timeout` (section 12.2).
+
+    Also schedule clearing of the fail count if it has expired or the failed operation's parameters have changed.
+    """
     ws, rsc, node = history.ws, history.rsc, history.node
     if entry.status == ExecStatus.NOT_INSTALLED:
         return False
@@ -157,7 +160,7 @@ def _expired(history: History, entry: Entry) -> bool:
 
 
 def _keep_for_fencing(ws: WorkingSet, rsc: Resource, entry: Entry) -> bool:
-    """Failures of a remote connection stay until the node has been fenced."""
+    """Return whether a remote connection's monitor failure must not expire because its node is not fenced yet."""
     if rsc.remote_reconnect_ms <= 0 or not ws.fencing_enabled or entry.interval == 0 or entry.task != "monitor":
         return False
     remote = ws.find_node(rsc.id)
@@ -174,7 +177,7 @@ def _clear_failcount(ws: WorkingSet, rsc: Resource, node: Node) -> None:
 
 
 def _remap(history: History, entry: Entry, expired: bool) -> None:
-    """Interpret result and status (section 12.3)."""
+    """Remap the entry's return code and status according to the expected result (section 12.3)."""
     ws, rsc, node = history.ws, history.rsc, history.node
     healthy = effective_rc(entry.rc)
     if healthy != entry.rc:
@@ -236,12 +239,12 @@ def _remap_rc(history: History, entry: Entry, expired: bool) -> None:
 
 
 def set_active(rsc: Resource) -> None:
-    """Give the resource the role of being active without more being known."""
+    """Set the resource's current role to Started, or Unpromoted if it is promotable."""
     rsc.orig_role = Role.UNPROMOTED if rsc.top().promotable else Role.STARTED
 
 
 def _update_state(history: History, entry: Entry, rc: int) -> None:
-    """Set the role that the result of the operation leads to (section 12.5)."""
+    """Update the resource's current role from an operation's result (section 12.5)."""
     rsc = history.rsc
     clear = False
     if rc == OcfCode.NOT_INSTALLED or (not rsc.is_bundled() and entry.is_masked_probe()):
@@ -281,7 +284,7 @@ def _clear_failure(history: History) -> None:
 
 
 def _unpack_pending(history: History, entry: Entry) -> None:
-    """An operation that is still under way (section 12.6)."""
+    """Update the resource's state for an operation that is still pending (section 12.6)."""
     ws, rsc, node = history.ws, history.rsc, history.node
     last = history.last_failure
     if (
@@ -320,7 +323,7 @@ def _record_failed(ws: WorkingSet, rsc: Resource, node: Node, entry: Entry) -> N
 
 
 def _unpack_failure(history: History, entry: Entry, on_fail: int, fail_role: int) -> None:
-    """A failure that counts (section 12.8)."""
+    """Record a failure that is neither ignored nor expired, and update the resource's roles and bans (section 12.8)."""
     ws, rsc, node = history.ws, history.rsc, history.node
     history.last_failure = entry
     if ws.symmetric_cluster or entry.rc != OcfCode.NOT_INSTALLED:

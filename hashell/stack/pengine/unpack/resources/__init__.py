@@ -1,1 +1,1 @@
-"""Resources of every variant, made of their elements (docs/reference/scheduler-model.md 8)."""
+"""Parsing of primitives, groups, clones and bundles from the CIB (docs/reference/scheduler-model.md 8)."""

@@ -1,4 +1,4 @@
-"""Bundles: the implicit clone and, for every replica, container, address and connection.
+"""Expansion of a bundle into an implicit clone and each replica's container, IP address and remote connection.
 
 See docs/reference/scheduler-model.md 8.7.
 """
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from hashell.stack.pengine.workingset import WorkingSet
 
 _BUNDLE_NODE_SCORE = 500
-_REPLICAS = 100  #: each is a container, an address, a connection and a node
+_REPLICAS = 100  # replica limit; each replica adds a container, an IP address, a connection and a node
 
 
 class Port(NamedTuple):
@@ -38,14 +38,14 @@ class Mount(NamedTuple):
     source: str
     target: str
     options: str | None = None
-    subdir: bool = False  #: each container has a folder of its own below the source
+    subdir: bool = False  # each container gets its own subdirectory of the source
 
 
 class Launch:
-    """How the containers of one bundle are launched."""
+    """The container, network and storage settings of one bundle."""
 
     def __init__(self, prefix: str, agent: str) -> None:
-        self.prefix = prefix  #: of all ids: that of the bundle
+        self.prefix = prefix  # the bundle's id, which prefixes all generated ids
         self.agent = agent  #: docker or podman
         self.promoted_max = 0
         self.ip_range_start: str | None = None
@@ -63,7 +63,7 @@ class Launch:
 
 
 def unpack_bundle(ws: WorkingSet, rsc: Resource, unpack: Unpack) -> bool:
-    """Create everything that the bundle implies; False when the bundle is unusable."""
+    """Create a bundle's implicit resources and nodes. Return False if the bundle is invalid."""
     container = next((c for tag in ("docker", "podman") if (c := rsc.xml.find(tag)) is not None), None)
     if container is None:
         return False
@@ -124,7 +124,7 @@ def _network(ws: WorkingSet, rsc: Resource, launch: Launch, network: _Element | 
 
 
 def _storage(launch: Launch, storage: _Element | None) -> bool:
-    """Read the mounts; whether the log mount still has to be added."""
+    """Parse the storage mappings. Return whether the default /var/log mount is still needed."""
     needs_log = True
     if storage is None:
         return needs_log
@@ -184,7 +184,7 @@ def _implicit_mounts(launch: Launch, needs_log: bool) -> None:
 
 
 def _new_replica(launch: Launch, offset: int, child: Resource | None) -> Replica:
-    """A replica with the next address of the range, announced to the containers."""
+    """Create a replica with the next IP address in the range, and add it to the containers' host entries."""
     replica = Replica(offset, child)
     if launch.ip_range_start is not None:
         address = launch.ip_range_start if launch.ip_last is None else _next_ip(launch.ip_last)
@@ -300,7 +300,7 @@ def _run_options(launch: Launch, replica: Replica, host: str) -> str:
 
 
 def _connect(ws: WorkingSet, rsc: Resource, launch: Launch, replica: Replica, child: Resource, unpack: Unpack) -> bool:
-    """The connection to the container and the node that it makes."""
+    """Create a replica's remote connection and bundle node. Return False on failure."""
     id = f"{launch.prefix}-{replica.offset}"
     if find_resource(ws, id) is not None:
         id = f"pcmk-internal-{child.id}-remote-{replica.offset}"
@@ -312,7 +312,7 @@ def _connect(ws: WorkingSet, rsc: Resource, launch: Launch, replica: Replica, ch
         node = create_node(ws, id, id, "remote", -INF)
         assert node is not None
     else:
-        if not node.is_pacemaker_remote():  # its attributes may stand there
+        if not node.is_pacemaker_remote():  # a remote node entry is fine: it may hold the attributes
             config_warning(ws, "node-twice", rsc.xml, id=id)
         node.score = -INF
     node.probe_mode = ProbeMode.NEVER

@@ -1,4 +1,4 @@
-"""Instances of a clone (docs/reference/scheduler-model.md 8.6)."""
+"""Parsing of clones and creation of their instances (docs/reference/scheduler-model.md 8.6)."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def _count(rsc: Resource, names: tuple[str, ...], default: int) -> int:
 
 
 def bounded_instances(ws: WorkingSet, rsc: Resource, wanted: int, most: int = 1000) -> int:
-    """As many instances as are wanted, up to a number that can still be decided on in seconds, or one a node."""
+    """Cap an instance count at `most` or the node count, whichever is larger, so that scheduling takes only seconds."""
     most = max(most, len(ws.nodes))
     if wanted > most:
         config_error(ws, "instances", rsc.xml, id=rsc.id, name=str(most), value=str(wanted))
@@ -31,7 +31,7 @@ def bounded_instances(ws: WorkingSet, rsc: Resource, wanted: int, most: int = 10
 
 
 def unpack_clone(ws: WorkingSet, rsc: Resource, unpack: Unpack) -> bool:
-    """Read the counts and create all instances; False when there is nothing to clone."""
+    """Parse a clone's limits and create its instances. Return False if it has no valid resource to clone."""
     clone = rsc.clone = CloneData()
     if rsc.promotable:
         clone.promoted_max = _count(rsc, ("promoted-max", "master-max"), 1)
@@ -56,7 +56,7 @@ def unpack_clone(ws: WorkingSet, rsc: Resource, unpack: Unpack) -> bool:
 
 
 def create_instance(ws: WorkingSet, rsc: Resource, unpack: Unpack) -> Resource | None:
-    """One more instance of the clone, an orphan when there are enough already."""
+    """Add an instance to the clone and return it. Instances beyond `clone-max` are marked as orphans."""
     clone = rsc.clone
     assert clone.child_xml is not None
     xml = deepcopy(clone.child_xml)
@@ -76,7 +76,7 @@ def create_instance(ws: WorkingSet, rsc: Resource, unpack: Unpack) -> Resource |
 
 
 def force_anonymous(ws: WorkingSet, clone: Resource, rsc: Resource) -> None:
-    """Make a clone anonymous whose agent class knows no unique instances."""
+    """Make a clone anonymous because its agent class does not support `globally-unique`."""
     config_warning(ws, "option", clone.xml, id=clone.id, name="globally-unique", value="true")
     clone.clone.clone_node_max = 1
     clone.clone.clone_max = min(clone.clone.clone_max, len(ws.nodes))

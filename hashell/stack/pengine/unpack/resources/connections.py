@@ -1,4 +1,4 @@
-"""Connection resources of guest and bundle nodes, which exist without being configured.
+"""Implicit connection resources of guest and bundle nodes.
 
 See docs/reference/scheduler-model.md 7.3, 7.5.
 """
@@ -20,7 +20,7 @@ DEFAULT_PORT = "3121"
 
 
 def is_remote_primitive(element: _Element) -> bool:
-    """Whether the element is an ocf:pacemaker:remote primitive."""
+    """Return whether the element is an ocf:pacemaker:remote primitive."""
     return (
         element.tag == "primitive"
         and (element.get("class") or "").lower() == "ocf"
@@ -30,7 +30,7 @@ def is_remote_primitive(element: _Element) -> bool:
 
 
 def add_pairs(parent: _Element, tag: str, id: str, pairs: list[tuple[str, str | None]]) -> None:
-    """A name/value block with those pairs that have a value."""
+    """Append a set of nvpairs to `parent`, skipping pairs whose value is None."""
     block = etree.SubElement(parent, tag, id=id)
     for name, value in pairs:
         if value is not None:
@@ -55,7 +55,7 @@ def connection_xml(
     server: str | None = None,
     port: str | None = None,
 ) -> _Element:
-    """The primitive that stands for the connection to a guest node of that name."""
+    """Build the ocf:pacemaker:remote primitive that connects to the guest node `id`."""
     xml = etree.Element("primitive", id=id)
     xml.set("class", "ocf")
     xml.set("provider", "pacemaker")
@@ -72,7 +72,7 @@ def connection_xml(
 
 
 def create_implicit_nodes(ws: WorkingSet, resources: _Element) -> None:
-    """Nodes of remote connections and guests, with connections appended to the resources for the guests."""
+    """Create the remote and guest nodes, and append each guest's connection resource to `resources`."""
     for element in resources.iterchildren("*"):
         if is_remote_primitive(element):
             id = element.get("id")

@@ -1,4 +1,4 @@
-"""How many resource instances there are, disabled or blocked, for the head line of displays.
+"""Counts of total, disabled and blocked resource instances, for the status summary.
 
 See docs/reference/scheduler-model.md 0.
 """

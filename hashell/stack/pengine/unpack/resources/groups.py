@@ -1,4 +1,4 @@
-"""Members of a group (docs/reference/scheduler-model.md 8.5)."""
+"""Parsing of groups and their members (docs/reference/scheduler-model.md 8.5)."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def unpack_group(ws: WorkingSet, rsc: Resource, unpack: Unpack) -> bool:
-    """Unpack all usable members; False when there is none."""
+    """Parse a group's members. Return False if none is valid."""
     group = rsc.group = GroupData()
     group.ordered = boolean(rsc.meta.get("ordered")) is not False
     group.colocated = boolean(rsc.meta.get("collocated")) is not False

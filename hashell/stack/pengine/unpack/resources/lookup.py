@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def register(ws: WorkingSet, rsc: Resource) -> None:
-    """Make the resource and everything below it known by id. The first of an id wins."""
+    """Index the resource and its descendants by id. If ids collide, the first resource is kept."""
     index: dict[str, Resource] = ws.caches.setdefault("rsc_by_id", {})
     serial: dict[Resource, int] = ws.caches.setdefault("rsc_serial", {})
     for each in rsc.walk():
@@ -23,7 +23,7 @@ def register(ws: WorkingSet, rsc: Resource) -> None:
 
 
 def set_history_id(ws: WorkingSet, rsc: Resource, id: str | None) -> None:
-    """Note under which id the history of the resource is recorded; None forgets it."""
+    """Set the id under which the resource's history is recorded, or clear it with None."""
     index: dict[str, list[Resource]] = ws.caches.setdefault("rsc_by_history", {})
     if rsc.history_id is not None:
         index[rsc.history_id].remove(rsc)
@@ -33,7 +33,7 @@ def set_history_id(ws: WorkingSet, rsc: Resource, id: str | None) -> None:
 
 
 def dereference(ws: WorkingSet, element: _Element, owner: str) -> _Element | None:
-    """The element, or the one that its id-ref names; None, with a message about `owner`, when that is not just one."""
+    """Resolve the element's `id-ref`, if any. Without a unique match, report an error for `owner` and return None."""
     ref = element.get("id-ref")
     if ref is None:
         return element
@@ -45,7 +45,7 @@ def dereference(ws: WorkingSet, element: _Element, owner: str) -> _Element | Non
 
 
 def find_resource(ws: WorkingSet, id: str) -> Resource | None:
-    """The first resource in the tree with that id or that history id."""
+    """Return the first resource whose id or history id is `id`, or None."""
     own: Resource | None = ws.caches.setdefault("rsc_by_id", {}).get(id)
     recorded: list[Resource] = ws.caches.setdefault("rsc_by_history", {}).get(id, [])
     if not recorded:

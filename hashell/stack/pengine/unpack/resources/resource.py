@@ -1,4 +1,4 @@
-"""Resource elements into resources: flags, meta attributes and the members of every variant.
+"""Parsing common to all resource variants: meta attributes, flags, policies and children.
 
 See docs/reference/scheduler-model.md 8.
 """
@@ -36,7 +36,7 @@ _MULTIPLY_ACTIVE = (MultiplyActive.RESTART, MultiplyActive.STOP, MultiplyActive.
 
 
 def unpack_resource(ws: WorkingSet, element: _Element, parent: Resource | None) -> Resource | None:
-    """One resource with everything below it; None, with a message, when it is unusable."""
+    """Parse a resource and its descendants. Report an error and return None if it is invalid."""
     id = element.get("id")
     if not id:
         config_error(ws, "no-id", element, name=str(element.tag))
@@ -74,7 +74,7 @@ def unpack_resource(ws: WorkingSet, element: _Element, parent: Resource | None) 
 
 
 def _meta(ws: WorkingSet, rsc: Resource) -> None:
-    """Fill the meta table: own attributes and blocks, parents' blocks, rsc_defaults, the parent's table."""
+    """Fill `rsc.meta` from, in order of precedence: its own XML, its ancestors' XML, rsc_defaults, `parent.meta`."""
     meta = rsc.meta
     for name, value in rsc.xml.items():
         if value.lower() != "#default":
@@ -192,7 +192,7 @@ def _default_requires(ws: WorkingSet, rsc: Resource) -> str:
 
 
 def target_role(ws: WorkingSet, rsc: Resource) -> int:
-    """The role that target-role asks for, Role.UNKNOWN when it asks for nothing special (section 8.8)."""
+    """Return the role that `target-role` limits the resource to, or Role.UNKNOWN for no limit (section 8.8)."""
     text = rsc.meta.get("target-role")
     if text is None or text.lower() in ("started", "default"):
         return Role.UNKNOWN
@@ -229,7 +229,7 @@ def _unpack_variant(ws: WorkingSet, rsc: Resource) -> bool:
 
 
 def unpack_resources(ws: WorkingSet, resources: _Element | None) -> None:
-    """All resources, then the links between launchers, connections and nodes, then the order by priority."""
+    """Parse all resources, link them to their launchers and remote nodes, and sort them by priority."""
     if resources is None:
         return
     for template in resources.iterchildren("template"):
@@ -252,7 +252,7 @@ def unpack_resources(ws: WorkingSet, resources: _Element | None) -> None:
 
 
 def link_launchers(ws: WorkingSet, rsc: Resource) -> None:
-    """Connect every leaf that names a container with it."""
+    """Link each primitive that has a `container` meta attribute to that launcher resource."""
     for leaf in rsc.leaves():
         container = leaf.meta.get("container")
         if not container or container == leaf.id:
@@ -266,7 +266,7 @@ def link_launchers(ws: WorkingSet, rsc: Resource) -> None:
 
 
 def link_remote(ws: WorkingSet, rsc: Resource) -> None:
-    """Connect a top-level remote connection with its node."""
+    """Link a top-level remote connection resource to its node."""
     if not rsc.is_remote_connection:
         return
     node = ws.find_node(rsc.id)
@@ -280,7 +280,7 @@ def link_remote(ws: WorkingSet, rsc: Resource) -> None:
 
 
 def unpack_tags(ws: WorkingSet) -> None:
-    """Tags with what they refer to, existing or not."""
+    """Parse the tags and their member ids, without checking that the members exist."""
     for id, element in identified(ws, only(ws.cib, "tags"), "tag"):
         tag = ws.tags.setdefault(id, IdRef(id))
         for ref in element.iterchildren("obj_ref"):
@@ -290,6 +290,6 @@ def unpack_tags(ws: WorkingSet) -> None:
 
 
 def is_disabled(rsc: Resource) -> bool:
-    """Whether target-role keeps the resource from running in its normal role."""
+    """Return whether `target-role` is Stopped, or Unpromoted for a promotable resource."""
     role = parse_role(rsc.meta.get("target-role"))
     return role == Role.STOPPED or (role == Role.UNPROMOTED and rsc.top().promotable)

@@ -1,4 +1,4 @@
-"""Resources made from templates (docs/reference/scheduler-model.md 8.3)."""
+"""Expansion of resource templates (docs/reference/scheduler-model.md 8.3)."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def expand_template(ws: WorkingSet, element: _Element) -> _Element | None:
-    """The element with its template merged in, itself when it uses none, None when the template is unusable."""
+    """Return the resource element merged with its template, if any, or None if the template does not exist."""
     name, id = element.get("template"), element.get("id")
     if name is None:
         return element

@@ -1,23 +1,23 @@
-"""The policy engine: a CIB in, a transition graph out; pure, one run a call.
+"""The scheduler (policy engine): a pure function from a CIB to a transition graph.
 
-`run()` and `decide.py` are the list of the stages. Each is a folder, visits everything before the next starts, and
-imports only from what is before it in this table:
+`run()` and `decide.py` list the stages. Each stage is a package, finishes all resources before the next starts, and
+imports only from the rows above it in this table:
 
 | module | subject |
 | --- | --- |
-| `kinds`, `state`, `workingset` | enumerations, the objects of the model, and all that one run knows |
-| `ledger`, `messages` | for the reader: causes of decisions, and what is wrong with a configuration |
-| `nodes`, `queries` | nodes in comparison, and what resources are and where |
-| `operations/` | what the configuration says about an operation |
+| `kinds`, `state`, `workingset` | enumerations, model objects, and the data of one run |
+| `ledger`, `messages` | causes of decisions, and configuration errors and warnings |
+| `nodes`, `queries` | node comparison, and the roles and locations of resources |
+| `operations/` | operation settings, parameters and digests |
 | `create/` | the constructors of actions, orderings and colocations |
-| `unpack/` | options, nodes, resources, history and constraints into the model; scores of nodes |
-| `assign/` | where each resource is to run |
-| `actions/` | what has to be done: probes, operations, notifications, fencing, shutdown |
-| `order/` | ordering constraints applied to actions, and what follows from them |
-| `graph/` | the steps of the transition, as XML and as a drawing |
+| `unpack/` | parsing of options, nodes, resources, history and constraints; initial node scores |
+| `assign/` | resource placement |
+| `actions/` | action creation: probes, operations, notifications, fencing, shutdown |
+| `order/` | ordering constraints applied to actions, and propagation of action flags |
+| `graph/` | the transition graph, as XML and as Graphviz DOT |
 
 Unpacking already creates actions and orderings, because failed resources must be stopped whatever comes later.
-`changes` tells users what the graph does to each resource.
+`changes` summarizes the transition per resource.
 """
 
 from __future__ import annotations

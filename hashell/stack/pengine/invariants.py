@@ -25,7 +25,7 @@ def _check_actions(ws: WorkingSet) -> None:
     assert ids == list(range(1, ws.next_action_id)), "action ids are not consecutive"
     for action in ws.actions:
         if action.rsc is not None:
-            assert action in action.rsc.actions, f"{action} is unknown to its resource"
+            assert action in action.rsc.actions, f"{action} is missing from its resource's action list"
         for relation in action.after:
             known = action.after_flags.get(relation.action.id, 0)
             assert relation.flags & known == relation.flags, f"{action}: flags of a relation are not accounted for"
@@ -35,11 +35,11 @@ def _check_assignments(ws: WorkingSet) -> None:
     load: Counter[str] = Counter()
     for top in ws.resources:
         for rsc in top.walk():
-            assert not rsc.assigning and not rsc.restarting, f"{rsc.id} is in the middle of something"
+            assert not rsc.assigning and not rsc.restarting, f"{rsc.id} is still marked as assigning or restarting"
             if rsc.variant == Variant.PRIMITIVE and rsc.assigned_node is not None:
                 load[rsc.assigned_node.node.id] += 1
     for node in ws.nodes:
-        assert node.num_resources == load[node.id], f"{node.name} has lost count of its resources"
+        assert node.num_resources == load[node.id], f"{node.name} has the wrong count of assigned resources"
 
 
 def _check_graph(ws: WorkingSet, graph: _Element) -> None:

@@ -62,7 +62,7 @@ def constraint_role(ws: WorkingSet, element: _Element, text: str | None) -> int 
         return Role.UNKNOWN
     role = parse_role(text)
     if role == Role.UNKNOWN:
-        config_error(ws, "constraint", element, id=element.get("id") or "", value=f"'{text}' is no role")
+        config_error(ws, "constraint", element, id=element.get("id") or "", value=f"'{text}' is not a valid role")
         return None
     return role
 

@@ -1,6 +1,6 @@
-"""`make wheel`: builds the wheel and tries it in an empty environment, as somebody would who has only that file.
+"""`make wheel`: build the wheel and test it in a clean virtual environment.
 
-What hashell needs comes from the package index.
+Dependencies are installed from the package index.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ _NOT_OURS = (".*", "build", "dist", "tests", "docs", "*.egg-info", "__pycache__"
 
 
 def archives(folder: Path) -> tuple[Path, Path]:
-    """The source archive of this tree, and the wheel made from it alone."""
+    """Build the sdist, then the wheel from that sdist alone, and return both paths."""
     tree = folder / "tree"
     shutil.copytree(REPO, tree, ignore=shutil.ignore_patterns(*_NOT_OURS), symlinks=True)
     stamp_revision(REPO / "hashell", tree / "hashell")
@@ -41,7 +41,7 @@ def _build(kind: str, tree: Path, folder: Path) -> Path:
 
 
 def main() -> int:
-    """Put the wheel into dist/ and try it. Returns the exit code."""
+    """Build the wheel into dist/, run the demo from it, and return the exit code."""
     with tempfile.TemporaryDirectory() as name:
         folder, progress = Path(name), Progress("building the wheel")
         try:
@@ -60,7 +60,7 @@ def main() -> int:
             return 1
         environ = {name: value for name, value in os.environ.items() if not name.startswith(("PYTHON", "VIRTUAL_ENV"))}
         environ["HASHELL_EMBEDDED_DIR"] = str(folder / "embedded")
-        # Without a terminal it ends by itself.
+        # Without a terminal, the demo exits instead of opening a shell.
         return subprocess.run(
             [folder / "venv/bin/hashell", "demo"], cwd=folder, env=environ, stdin=subprocess.DEVNULL
         ).returncode

@@ -1,6 +1,6 @@
-"""One daemon of a node in the foreground, on a ring of one node and without root: `python -m tools.onedaemon cib`.
+"""Run one daemon in the foreground in a one-node cluster, without root: `python -m tools.onedaemon cib`.
 
-Its log goes to the terminal. It ends with ctrl-c, and the ring and all files with it.
+The daemon logs to the terminal. Ctrl-C stops it and the membership daemon, and removes their files.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _MODULES = {spec.name: spec.module for spec in DAEMONS if spec.name != MEMBERSHI
 
 
 def run(name: str, folder: Path) -> int:
-    """Run the daemon until it is stopped; its exit code. Raises HashellError when the ring does not start."""
+    """Run the daemon until stopped and return its exit code. Raise HashellError if membership does not start."""
     serve = importlib.import_module(_MODULES[name]).main
 
     async def main(settings: NodeSettings, stop: asyncio.Event) -> int:
@@ -43,7 +43,7 @@ def run(name: str, folder: Path) -> int:
 
 if __name__ == "__main__":
     if len(sys.argv) != 2 or sys.argv[1] not in _MODULES:
-        sys.exit(f"usage: python -m tools.onedaemon {'|'.join(_MODULES)}\nThe ring alone: hashelld --only-ring")
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # until the daemon has its own
+        sys.exit(f"usage: python -m tools.onedaemon {'|'.join(_MODULES)}\nFor membership only: hashelld --only-ring")
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # until the daemon installs its own handler
     with tempfile.TemporaryDirectory(prefix="onedaemon-") as place:
         sys.exit(run(sys.argv[1], Path(place)))

@@ -1,4 +1,4 @@
-"""Builds Debian's packages, RPMs and a folder that apt takes as a repository: `make packages`.
+"""`make packages`: builders for Debian packages, RPMs and an apt repository.
 
-What they hold stands in `packaging/`. Nothing is compiled, so one machine builds for all systems, and needs no root.
+`packaging/` defines the contents. Nothing is compiled, so one host can build for all distributions, without root.
 """

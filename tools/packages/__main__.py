@@ -1,4 +1,4 @@
-"""`make packages`: builds what `python -m tools.packages --help` tells, into `dist/`."""
+"""`make packages`: build Debian packages, RPMs and an apt repository into `dist/`."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ from tools.packages.libraries import BuildError
 from tools.packages.staging import stage
 
 REPO = Path(__file__).resolve().parents[2]
-WORK = REPO / "build/packages"  #: wheels stay there for the next time
-_PROGRAMS = {"dpkg-deb": "dpkg", "rpmbuild": "rpm", "gpg": "gnupg"}  #: and Debian's packages with them
+WORK = REPO / "build/packages"  #: also caches wheels between builds
+_PROGRAMS = {"dpkg-deb": "dpkg", "rpmbuild": "rpm", "gpg": "gnupg"}  #: build tool -> its Debian package
 
 
 def _options(argv: list[str] | None, known: list[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tools.packages", description=__doc__)
-    parser.add_argument("--for", dest="releases", action="append", choices=known, help="one system only; repeatable")
-    parser.add_argument("--key", default=os.environ.get("HASHELL_KEY", ""), help="of gpg, which signs apt's index")
-    parser.add_argument("--source", type=Path, default=REPO, help="another source tree")
-    parser.add_argument("--to", type=Path, default=REPO / "dist", help="the folder for the packages")
+    parser.add_argument("--for", dest="releases", action="append", choices=known, help="target system; repeatable")
+    parser.add_argument("--key", default=os.environ.get("HASHELL_KEY", ""), help="GPG key to sign the apt index with")
+    parser.add_argument("--source", type=Path, default=REPO, help="source tree to build from")
+    parser.add_argument("--to", type=Path, default=REPO / "dist", help="output directory")
     return parser.parse_args(argv)
 
 
@@ -56,13 +56,13 @@ def main(argv: list[str] | None = None) -> int:
     for release, packages in made.items():
         print(f"{release.title}: {', '.join(package.name for package in packages)}")
     if for_apt:
-        print(f"for apt: {options.to / 'apt'}{'' if options.key else ', not signed: HASHELL_KEY names a key of gpg'}")
+        print(f"for apt: {options.to / 'apt'}{'' if options.key else ', not signed: set HASHELL_KEY to a GPG key'}")
     return 0
 
 
 @contextmanager
 def _alone() -> Iterator[None]:
-    """Whoever builds at the same time uses the same folders, and waits."""
+    """Hold the build lock, because concurrent builds share the work directory."""
     WORK.mkdir(parents=True, exist_ok=True)
     with (WORK / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -70,17 +70,17 @@ def _alone() -> Iterator[None]:
 
 
 def _missing(releases: list[Release], key: str) -> list[str]:
-    """The programs that building needs and this machine lacks."""
+    """Return the required build tools that are not installed."""
     needed = {"dpkg-deb" if release.is_debian else "rpmbuild" for release in releases} | ({"gpg"} if key else set())
     return [program for program in _PROGRAMS if program in needed and not shutil.which(program)]
 
 
 def _build(source: Path, release: Release, target: Path, progress: Progress) -> list[Path]:
-    """The packages for one system. Raises BuildError."""
+    """Build all packages for one distribution and return their paths. Raise BuildError on failure."""
     work, version, packages = (WORK / release.name, contents.version(source), contents.packages(source))
     progress.doing(f"{release.title}: fetching libraries")
     found = libraries.fetch(source, release, work / "wheels")
-    progress.doing(f"{release.title}: laying out files")
+    progress.doing(f"{release.title}: staging files")
     stage(source, release, packages, found, work / "root")
     target.mkdir(parents=True, exist_ok=True)
     made = []

@@ -1,4 +1,4 @@
-"""What `packaging/` says: the packages, and the systems for which they are built."""
+"""Package and target distribution definitions, read from `packaging/`."""
 
 from __future__ import annotations
 
@@ -12,32 +12,32 @@ from typing import Any
 
 @dataclass(frozen=True)
 class Package:
-    """One package; the fields are those of packages.toml."""
+    """A package definition from packages.toml."""
 
     name: str
     summary: str
     description: str
-    programs: Mapping[str, str]  #: and the folder of each
-    files: Mapping[str, str]  #: from the source tree to the system
-    relations: Mapping[str, Sequence[str]]  #: to other packages, by the words of packages.toml
+    programs: Mapping[str, str]  #: program -> installation directory
+    files: Mapping[str, str]  #: source path -> installed path
+    relations: Mapping[str, Sequence[str]]  #: dependencies, conflicts and so on, by packages.toml key
     launchers: bool = False  #: whether it holds the launchers of `hashell.ra.systemtools`
 
     def related(self, kind: str, version: str) -> list[str]:
-        """Other packages that it has this relation to."""
+        """Return the packages listed under `kind` (such as "conflicts"), with VERSION substituted."""
         return [one.replace("VERSION", version) for one in self.relations.get(kind, ())]
 
 
 @dataclass(frozen=True, eq=False)
 class Release:
-    """One system; the fields are those of releases.toml."""
+    """A target distribution from releases.toml."""
 
     name: str
     title: str
     suite: str
     python: str
     glibc: str
-    provided: Mapping[str, tuple[str, str]]  #: version and package of each Python library that it has new enough
-    needed_by_provided: Sequence[str]  #: the libraries that only those need
+    provided: Mapping[str, tuple[str, str]]  #: usable system Python library -> (version, package name)
+    needed_by_provided: Sequence[str]  #: libraries that only the provided ones depend on
 
     @property
     def is_debian(self) -> bool:
@@ -45,7 +45,7 @@ class Release:
 
 
 def packages(source: Path) -> list[Package]:
-    """Those of a source tree."""
+    """Return the package definitions of a source tree."""
     return [_package(name, facts) for name, facts in _read(source / "packaging/packages.toml").items()]
 
 
@@ -56,7 +56,7 @@ def _package(name: str, facts: Mapping[str, Any]) -> Package:
 
 
 def releases(source: Path) -> dict[str, Release]:
-    """Those for which a source tree is built, by their short names."""
+    """Return a source tree's target distributions, by short name."""
     return {name: _release(name, facts) for name, facts in _read(source / "packaging/releases.toml").items()}
 
 
@@ -68,14 +68,14 @@ def _release(name: str, facts: Mapping[str, Any]) -> Release:
 
 
 def version(source: Path) -> str:
-    """The version of a source tree."""
+    """Return the hashell version of a source tree."""
     found = re.search(r'^VERSION = "(.+)"', (source / "hashell/model/release.py").read_text(), re.MULTILINE)
     assert found is not None
     return found[1]
 
 
 def project(source: Path) -> dict[str, Any]:
-    """The part of pyproject.toml that says what the program needs, and which programs it has."""
+    """Return the `[project]` table of pyproject.toml."""
     found: dict[str, Any] = _read(source / "pyproject.toml")["project"]
     return found
 

@@ -1,4 +1,4 @@
-"""Debian's packages, out of what `staging` has laid out, by dpkg-deb alone."""
+"""Building of Debian packages from staged files, using only dpkg-deb."""
 
 from __future__ import annotations
 
@@ -18,36 +18,36 @@ from tools.packages.staging import machine_code, write, write_packed
 
 _MACHINES = {"x86_64": "amd64", "aarch64": "arm64"}
 MAINTAINER = os.environ.get("HASHELL_MAINTAINER", "hashell <packages@hashell.invalid>")
-#: What lintian takes for a fault and is none.
-_OVERRIDES = """# The programs run in an environment of their own, for the system's Python.
+#: Lintian false positives.
+_OVERRIDES = """# The programs run in a private virtual environment based on the system Python.
 wrong-path-for-interpreter
-# Only where systemd runs; RPMs have the same scripts.
+# Called only when systemd is running; the scripts are shared with the RPMs.
 maintainer-script-calls-systemctl
-# The monitor in a browser shows a page of its own in the place of this one.
+# The web monitor serves its own page instead of this template.
 privacy-breach-generic *textual_serve/templates/app_index.html*
 """
-_BINARY_OVERRIDES = """# Libraries are as their authors have published them.
+_BINARY_OVERRIDES = """# Bundled libraries are unmodified upstream wheels.
 unstripped-binary-or-object
-# The system's own are too old: that is why these are here.
+# Bundled because the distribution's versions are too old.
 embedded-library
 """
 _CHANGE = """{name} ({version}) {suite}; urgency=medium
 
-  * What is new stands in changelog.gz.
+  * See changelog.gz for the changes.
 
  -- {maintainer}  {date}
 """
 
 
 def full_version(version: str, release: Release) -> str:
-    """The version as apt compares it: that for a newer Debian takes the place of that for the one before."""
+    """Return the Debian version string, which sorts higher for newer Debian releases so that apt upgrades it."""
     return f"{version}-1~deb{release.name.removeprefix('debian')}"
 
 
 def build(
     source: Path, release: Release, package: Package, version: str, root: Path, target: Path, libraries: Libraries
 ) -> Path:
-    """Make the package of what lies below `root`. Raises BuildError."""
+    """Build a .deb from the files under `root` and return its path. Raise BuildError on failure."""
     full = full_version(version, release)
     machine = _MACHINES[platform.machine()] if machine_code(root) else "all"
     needed = package.related("deb", full)
@@ -64,7 +64,7 @@ def build(
 
 
 def _fields(package: Package, full: str, machine: str, needed: Sequence[str], root: Path) -> dict[str, str]:
-    """What apt knows of a package; fields without a value are left out."""
+    """Return the package's control fields. Empty ones are omitted when the file is written."""
     return {
         "Package": package.name,
         "Version": full,
@@ -83,7 +83,7 @@ def _fields(package: Package, full: str, machine: str, needed: Sequence[str], ro
 
 
 def _document(release: Release, package: Package, full: str, machine: str, root: Path) -> None:
-    """Add the files that Debian wants in each package."""
+    """Add the Debian changelog and lintian overrides to the package."""
     change = _CHANGE.format(
         name=package.name, version=full, suite=release.suite, maintainer=MAINTAINER, date=formatdate(_date())
     )

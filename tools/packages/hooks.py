@@ -1,8 +1,8 @@
-"""What a package does on a machine besides bringing files: `packaging/hooks/PACKAGE/MOMENT`, for Debian and RPM alike.
+"""Debian maintainer scripts and RPM scriptlets, assembled from `packaging/hooks/PACKAGE/HOOK`.
 
-A hook is a part of a shell script. `installed` has the version before it in $former, "" the first time. `leaving` comes
-before the files go, be it that others take their place; `removing` and `removed` only when none do. `purged` deletes
-what Debian's packages leave behind at first.
+A hook is a shell fragment. In `installed`, $former is empty on first installation and set on upgrade. `leaving` runs
+before files are removed or, on Debian, replaced; `removing` and `removed` run only on removal. `purged` runs when a
+Debian package is purged.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from __future__ import annotations
 import textwrap
 from pathlib import Path
 
-#: The scripts of Debian's packages: when each part of them runs, and the hook that it runs.
+#: Debian maintainer script -> its (shell condition, hook) pairs.
 DEBIAN = {
     "postinst": (('if [ "$1" = configure ]; then\n    former=$2\n', "installed"),),
     "prerm": (("if true; then\n", "leaving"), ('if [ "$1" = remove ]; then\n', "removing")),
@@ -24,7 +24,7 @@ _RPM = {
 
 
 def scripts(source: Path, package: str, *, debian: bool) -> dict[str, str]:
-    """The scripts of a package by the names that its system has for them; those that do nothing are left out."""
+    """Return the package's non-empty maintainer scripts, keyed by their Debian or RPM name."""
     found = {}
     for name, parts in (DEBIAN if debian else _RPM).items():
         hooks = [(begin, source / "packaging/hooks" / package / moment) for begin, moment in parts]

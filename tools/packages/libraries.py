@@ -1,4 +1,4 @@
-"""The Python libraries that a system lacks or has too old: fetched for its Python, whatever Python builds here."""
+"""Download of the Python libraries to bundle, as wheels for the target distribution's Python version."""
 
 from __future__ import annotations
 
@@ -13,45 +13,45 @@ from pathlib import Path
 
 from tools.packages.contents import Release, project
 
-#: Parts of the program that pip installs on demand, and packages always have.
+#: Optional extras that the packages always include.
 _EXTRAS = ("exporter", "web")
-_OLDEST_GLIBC = 5  #: of which there are wheels, after the 2
+_OLDEST_GLIBC = 5  #: minor version of the oldest manylinux tag (glibc 2.5)
 
 
 class BuildError(RuntimeError):
-    """A program that builds has failed; the text is what it said."""
+    """A build tool failed. The message contains its output."""
 
 
 @dataclass(frozen=True)
 class Libraries:
-    """The libraries of a package: wheels that it holds, and packages of the system that it needs."""
+    """A package's Python dependencies: bundled wheels and required system packages."""
 
     wheels: Sequence[Path]
     needed: Sequence[str]
 
 
 def run(words: Sequence[str]) -> str:
-    """What a program prints. Raises BuildError."""
+    """Run a command and return its standard output. Raise BuildError if it fails."""
     done = subprocess.run(words, capture_output=True, text=True)
     if done.returncode:
-        raise BuildError(f"{words[0]} has failed:\n{(done.stdout + done.stderr).strip()}")
+        raise BuildError(f"{words[0]} failed:\n{(done.stdout + done.stderr).strip()}")
     return done.stdout
 
 
 def normal(name: str) -> str:
-    """The one way of writing the name of a library."""
+    """Normalize a Python distribution name as in PEP 503."""
     return re.sub(r"[-_.]+", "-", name).lower()
 
 
 def wanted(source: Path) -> dict[str, str]:
-    """What the program needs, by name, as pip takes it."""
+    """Return hashell's pip requirements, keyed by normalized name."""
     said = project(source)
     lines = [*said["dependencies"], *(line for extra in _EXTRAS for line in said["optional-dependencies"][extra])]
     return {normal(re.split(r"[^\w.-]", line)[0]): line for line in lines}
 
 
 def fetch(source: Path, release: Release, folder: Path) -> Libraries:
-    """Have the wheels in a folder, where they stay until something else is wanted. Raises BuildError."""
+    """Download the wheels into `folder`, unless cached for the same requirements. Raise BuildError on failure."""
     needs = wanted(source)
     pins = [f"{name}=={known}" for name, (known, _) in release.provided.items()]
     lock = source / "constraints.txt"
@@ -72,13 +72,13 @@ def fetch(source: Path, release: Release, folder: Path) -> Libraries:
 
 
 def install(libraries: Libraries, release: Release, folder: Path) -> None:
-    """Unpack the wheels into a folder. Raises BuildError."""
+    """Unpack the wheels into `folder`. Raise BuildError on failure."""
     if libraries.wheels:
         run([*_pip("install", release), "--no-deps", "--no-compile", "--target", str(folder),
              *map(str, libraries.wheels)])  # fmt: skip
     shutil.rmtree(folder / "bin", ignore_errors=True)
     for left in folder.glob("*.dist-info/RECORD"):
-        left.unlink()  # pip is not to take out what a package has brought
+        left.unlink()  # prevents pip from uninstalling packaged files
 
 
 def _pip(verb: str, release: Release) -> list[str]:

@@ -1,4 +1,4 @@
-"""A folder that apt takes as a repository, from any web server or from a disk."""
+"""Building of a static apt repository that can be served over HTTP or used from disk."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ _MACHINES = ("amd64", "arm64")
 
 
 def build(folder: Path, made: Mapping[Release, Sequence[Path]], key: str = "") -> None:
-    """Add the packages of each Debian, and make an index that is signed when a key of gpg is named. Raises BuildError.
+    """Add the packages to the repository and index them, signing with the GPG `key` if given.
 
-    Former releases stay, for those who want to go back to one.
+    Older versions are kept to allow downgrades. Raise BuildError on failure.
     """
     for release, packages in made.items():
         pool = folder / "pool" / release.suite
@@ -33,7 +33,7 @@ def build(folder: Path, made: Mapping[Release, Sequence[Path]], key: str = "") -
 
 
 def _entry(folder: Path, package: Path) -> tuple[str, str]:
-    """The kind of processor that a package is for, and what the index says of it."""
+    """Return a package's architecture and its entry for the Packages index."""
     data = package.read_bytes()
     said = run(["dpkg-deb", "--field", str(package)]).strip()
     facts = {

@@ -1,4 +1,4 @@
-"""RPMs of the same files, by rpmbuild. Their scripts and relations are those of Debian's packages in RPM's words."""
+"""Building of RPMs with rpmbuild, from the same definitions and hooks as the Debian packages."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ Release: 1
 Summary: {summary}
 License: GPL-2.0-or-later
 {relations}
-# All that it needs is said above; its files are as they are, also those that Python compiled.
+# Disable automatic dependencies and all post-processing, including byte compilation.
 AutoReqProv: no
 %global __os_install_post %{{nil}}
 %global debug_package %{{nil}}
@@ -37,7 +37,7 @@ cp -a {root}/. %{{buildroot}}/
 
 
 def build(source: Path, release: Release, package: Package, version: str, root: Path, target: Path) -> Path:
-    """Make the package of what lies below `root`. Raises BuildError."""
+    """Build an RPM from the files under `root` and return its path. Raise BuildError on failure."""
     machine = platform.machine() if machine_code(root) else "noarch"
     needed = [f"{one}-1" if one.endswith(version) else one for one in package.related("rpm", version)]
     if package.name == "hashell":
@@ -66,7 +66,7 @@ def build(source: Path, release: Release, package: Package, version: str, root: 
 
 
 def _files(root: Path) -> list[str]:
-    """Our own folders as a whole, single files in those of the system, and settings, which an upgrade leaves alone."""
+    """Return the %files entries: hashell's own directories and other single files, with /etc marked noreplace."""
     own = [*root.glob("usr/lib/hashell"), *root.glob("usr/share/doc/*")]
     single = [
         path

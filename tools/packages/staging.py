@@ -1,7 +1,7 @@
-"""The files of each package as they will lie on a system, below a folder for each: the same for Debian and RPM.
+"""Staging of each package's installed file tree, shared by the Debian and RPM builders.
 
-Our code and the libraries of the package are an environment of their own for the system's Python, in /usr/lib/hashell.
-Nothing that somebody installs with pip comes between them, and no other program sees them.
+hashell and its bundled libraries form a private virtual environment for the system Python, in /usr/lib/hashell.
+Libraries installed with pip cannot override them, and other programs do not see them.
 """
 
 from __future__ import annotations
@@ -36,14 +36,14 @@ version, as published by the Free Software Foundation.
 On Debian systems its text is in /usr/share/common-licenses/GPL-2.
 """
 _LIBRARIES = """
-The package holds these Python libraries as their authors have published them. Their licences are in the folders
+This package bundles the following unmodified Python libraries. Their licences are in the directories
 /{home}/lib/python{python}/site-packages/NAME-VERSION.dist-info:
 
 """
 
 
 def stage(source: Path, release: Release, packages: Sequence[Package], libraries: Libraries, target: Path) -> None:
-    """Lay out the files of all packages, each below TARGET/NAME. Raises BuildError."""
+    """Stage the files of each package under TARGET/NAME. Raise BuildError on failure."""
     shutil.rmtree(target, ignore_errors=True)
     scripts: dict[str, str] = project(source)["scripts"]
     for package in packages:
@@ -90,7 +90,7 @@ def _write_launchers(release: Release, root: Path) -> None:
 
 
 def _lay(origin: Path, target: Path, packages: Sequence[Package]) -> None:
-    """A folder, or a file in which our programs are where the packages have them."""
+    """Copy a directory, or copy a file while rewriting /usr/local/bin program paths to the packaged ones."""
     if origin.is_dir():
         shutil.copytree(origin, target, ignore=shutil.ignore_patterns("__pycache__"))
         return
@@ -101,14 +101,14 @@ def _lay(origin: Path, target: Path, packages: Sequence[Package]) -> None:
 
 
 def _pages(source: Path, package: Package, packages: Sequence[Package]) -> list[Path]:
-    """The man pages of a package: those of its programs, and in the first one all others."""
+    """Return the man pages of the package's programs. The first package also gets all remaining pages."""
     owners = {program: owner for owner in packages for program in owner.programs}
     pages = sorted((source / "hashell/man").glob("man?/*"))
     return [page for page in pages if owners.get(page.stem, packages[0]) is package]
 
 
 def _bundled(release: Release, root: Path) -> str:
-    """The libraries in a package, with their licences."""
+    """Return the copyright file's list of bundled libraries and their licences."""
     lines = []
     for path in sorted((root / HOME).glob("lib/*/site-packages/*.dist-info/METADATA")):
         said = HeaderParser().parsestr(path.read_text(encoding="utf-8", errors="replace"))
@@ -119,26 +119,26 @@ def _bundled(release: Release, root: Path) -> str:
 
 
 def write(path: Path, text: str, mode: int = 0o644) -> None:
-    """A file, with the folders above it."""
+    """Write a text file with the given mode, creating its parent directories."""
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(text, encoding="utf-8")
     path.chmod(mode)
 
 
 def write_packed(path: Path, text: str) -> None:
-    """The same for a text that Debian has compressed."""
+    """Write a reproducibly gzipped text file, creating its parent directories."""
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_bytes(gzip.compress(text.encode(), mtime=0))
     path.chmod(0o644)
 
 
 def _settle_modes(root: Path) -> None:
-    """Whatever the builder's umask is."""
+    """Set all permissions under `root` to 755 or 644, regardless of the umask."""
     for path in (root, *root.rglob("*")):
         if not path.is_symlink():
             path.chmod(0o755 if path.is_dir() or path.stat().st_mode & 0o100 else 0o644)
 
 
 def machine_code(root: Path) -> bool:
-    """Whether a package has files for one kind of processor only."""
+    """Return whether the staged package contains architecture-specific files."""
     return any(root.rglob("*.so"))

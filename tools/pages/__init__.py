@@ -1,4 +1,4 @@
-"""The files of the repository that are made of tables in the code. `make pages` writes them, tests compare them."""
+"""Generated documentation, man pages and completions. `make pages` writes them; tests check that they are current."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from tools.pages.man import man_pages
 
 REPO = Path(__file__).resolve().parents[2]
 
-#: File -> what makes its text.
+#: File -> function that generates its text.
 PAGES: Mapping[str, Callable[[], str]] = {
     "docs/reference/commands.md": lambda: manual.page(root_level()),
     "docs/migrate/crmsh.md": lambda: fromcrmsh.page(root_level()),
@@ -50,7 +50,7 @@ PAGES: Mapping[str, Callable[[], str]] = {
 
 
 def write() -> list[str]:
-    """Writes each file that is not what its table says, and returns their names."""
+    """Regenerate the files that are out of date and return their names."""
     written = []
     for name, make in PAGES.items():
         path, text = REPO / name, make()

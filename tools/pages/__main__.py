@@ -1,4 +1,4 @@
-"""`python -m tools.pages`: writes the pages that are out of date, and names them."""
+"""`python -m tools.pages`: regenerate outdated pages and print their names."""
 
 from tools.pages import write
 

@@ -1,4 +1,4 @@
-"""docs/reference/permissions.md, made from the table of who may do what."""
+"""The permissions reference, generated from the IPC access table."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def _row(line: Line) -> str:
 
 
 def page() -> str:
-    """The whole page."""
+    """Return the page with one permission table per service."""
     text = _INTRODUCTION
     for service, lines in TABLE.items():
         text += f"\n## {_SERVICES[service]}\n\n"

@@ -1,4 +1,4 @@
-"""What the exit codes mean that commands and daemons end with."""
+"""Descriptions of the exit codes of commands and daemons."""
 
 from __future__ import annotations
 

@@ -1,11 +1,11 @@
-"""docs/migrate/crmsh.md: what somebody who knows crmsh finds here, made of the words beside each command."""
+"""The crmsh migration guide, generated from each command's compatibility note."""
 
 from __future__ import annotations
 
 from hashell.shell.commandtypes import Level, shown_levels
 from tools.pages.markdown import GENERATED
 
-#: What `Command.crmsh` may begin with, and how the page says it.
+#: Valid prefixes of `Command.crmsh`, and their labels on the page.
 VERDICTS = {"same": "same", "better": "extended", "other": "different", "new": "new"}
 _REASONED = ("better", "other")
 _HEAD = f"""\
@@ -28,15 +28,15 @@ A script with a failing line exits with that line's code. crmsh exits with 0 if 
 
 
 def verdict(words: str) -> tuple[str, str]:
-    """Kind and reason of a command's word. Raises ValueError when one of them is missing."""
+    """Split a command's crmsh note into kind and reason. Raise ValueError if it is malformed."""
     kind, _, reason = words.partition(": ")
     if kind not in VERDICTS or (kind in _REASONED and not reason):
-        raise ValueError(f"`same`, `better: WHAT`, `other: REASON` or `new`, not {words!r}")
+        raise ValueError(f"expected `same`, `better: WHAT`, `other: REASON` or `new`, not {words!r}")
     return kind, reason
 
 
 def page(root: Level) -> str:
-    """The whole page. Raises ValueError, naming the command, where one has no word."""
+    """Return the page with one table per level. Raise ValueError if a command has no valid crmsh note."""
     out, counts = [], dict.fromkeys((*VERDICTS, "refused"), 0)
     for path, level in sorted(shown_levels(root)):
         rows = [(name, "refused", reason) for name, reason in level.refused]

@@ -1,4 +1,4 @@
-"""docs/reference/commands.md, made of the command table."""
+"""The command reference, generated from the command table."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ from hashell.shell.commandline import USAGE
 from hashell.shell.commandtypes import Command, Level, shown_levels
 from tools.pages.markdown import GENERATED
 
-#: What a command needs, in words.
+#: Descriptions of the values of `Command.needs`.
 NEEDS = {
     "cluster": "Needs a running cluster.",
     "terminal": "Needs a terminal.",
-    "machine": "Changes this machine: needs root, and a machine of its own.",
-    "disk": "Changes the machines of a cluster that share a disk.",
+    "machine": "Modifies this host: needs root and a dedicated host.",
+    "disk": "Modifies the cluster nodes that share a disk.",
 }
 _HEAD = f"""\
 # Commands
@@ -28,12 +28,12 @@ prefix or abbreviation, such as `cfg` or `rsc`.
 
 
 def sentence(text: str) -> str:
-    """A summary of the command table as a sentence."""
+    """Capitalize a command summary and add a full stop."""
     return text[:1].upper() + text[1:] + "."
 
 
 def page(root: Level) -> str:
-    """The whole manual."""
+    """Return the page with every level and visible command."""
     out = [_HEAD, "## hashell\n\n```\n", USAGE, "```\n\n"]
     for path, level in sorted(shown_levels(root)):
         out.append(f"## {' '.join(path) or 'The root level'}\n\n{sentence(level.summary)}\n\n")
@@ -64,7 +64,7 @@ def _command(path: tuple[str, ...], command: Command) -> str:
 
 
 def _prose(text: str) -> str:
-    """Paragraphs as they are, indented lines as code."""
+    """Convert help text to Markdown, turning indented lines into code blocks."""
     out: list[str] = []
     code = False
     for line in text.split("\n"):

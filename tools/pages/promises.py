@@ -10,6 +10,6 @@ _HEAD = "| Code | Meaning |\n| --- | --- |\n"
 
 
 def page(text: str) -> str:
-    """The page with that table made anew; all else is written by hand."""
+    """Return `text` with its exit code table regenerated."""
     rows = "".join(f"| {int(code)} | {meaning} |\n" for code, meaning in EXIT_CODES.items())
     return re.sub(re.escape(_HEAD) + r"(?:\|[^\n]*\n)*", lambda _: _HEAD + rows, text)

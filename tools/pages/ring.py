@@ -1,4 +1,4 @@
-"""The states of the ring protocol as docs/internals/membership.md draws them: a diagram and a table."""
+"""The Totem state diagram and transition table in docs/internals/membership.md."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ _DRAWN = re.compile(r"^```mermaid\n.*?\n```\n\n(?:\|[^\n]*\n)+", re.MULTILINE | 
 
 
 def page(text: str) -> str:
-    """The page with both made anew; all else is written by hand."""
+    """Return `text` with its state diagram and transition table regenerated."""
     made = f"```mermaid\n{diagram()}\n```\n\n{as_markdown()}\n"
     return _DRAWN.sub(lambda _: made, text)
 
 
 def diagram() -> str:
-    """The table as a Mermaid state diagram."""
+    """Render the Totem state transitions as a Mermaid diagram."""
     lines = ["stateDiagram-v2", "    [*] --> GATHER: start"]
     for row in TRANSITIONS:
         if row.state is row.next and row.reason < 0:
@@ -27,7 +27,7 @@ def diagram() -> str:
 
 
 def as_markdown() -> str:
-    """The table for the manual."""
+    """Render the Totem state transitions as a Markdown table."""
     lines = ["| State | Event | Next state | Corosync reason | Action |", "| --- | --- | --- | --- | --- |"]
     for row in TRANSITIONS:
         number = str(row.reason) if row.reason >= 0 else ""

@@ -1,4 +1,4 @@
-"""Pages that show files of the repository: each stands in a block below a comment that names it.
+"""Embedding of repository files in documentation. A comment names the file that fills the code block below it:
 
 <!-- examples/web-systemd.crm -->
 """
@@ -15,12 +15,12 @@ _BLOCK = re.compile(r"(<!-- ([\w./-]+) -->\n```\w+\n).*?(^```$)", re.DOTALL | re
 
 
 def pages() -> Mapping[str, Callable[[], str]]:
-    """Every page with such a block, and what makes its text."""
+    """Map each page that embeds a file to a function that regenerates the page."""
     found = sorted(REPO.glob("docs/**/*.md"))
     texts = {str(path.relative_to(REPO)): path.read_text(encoding="utf-8") for path in found}
     return {name: partial(page, text) for name, text in texts.items() if _BLOCK.search(text)}
 
 
 def page(text: str) -> str:
-    """The page with all these files as they are now."""
+    """Return `text` with the current contents of its embedded files."""
     return _BLOCK.sub(lambda found: found[1] + (REPO / found[2]).read_text(encoding="utf-8") + found[3], text)

@@ -1,5 +1,5 @@
-"""The site: the pages of the repository as HTML, with a search, without a request to any other host.
+"""The documentation site: static, searchable HTML that loads nothing from other hosts.
 
-`make site` builds it into build/site. Its table of contents is docs/README.md. Sphinx makes the pages, with MyST for
-Markdown and Furo for the look; `staging` gives it the pages under the names that they have on the site.
+`make site` builds it into build/site with Sphinx, MyST and the Furo theme. docs/README.md is the table of contents,
+and `staging` prepares the Markdown sources.
 """

@@ -1,4 +1,4 @@
-"""`python -m tools.site [FOLDER]`: builds the site, and looks whether all of it is there."""
+"""`python -m tools.site [DIRECTORY]`: build the documentation site and check its links."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _MISSING = "the site needs Sphinx, MyST and Furo: `make site` installs them, or 
 
 
 def build(target: Path, wheel: Path | None = None) -> list[str]:
-    """Make the site in a folder, which is emptied first; what is wrong with it."""
+    """Build the site in `target`, which is emptied first, and return any problems found."""
     shutil.rmtree(target, ignore_errors=True)
     with tempfile.TemporaryDirectory() as folder:
         pages = Path(folder)

@@ -1,4 +1,4 @@
-"""What is wrong with a built site: links that lead nowhere, and anything that would be fetched from another host."""
+"""Checks of the built site for broken links and for resources loaded from other hosts."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from urllib.parse import SplitResult, unquote, urlsplit
 from lxml import html
 from lxml.html import HtmlElement
 
-#: What a browser fetches by itself when it shows a page. `link` is a style sheet, an icon, or something to fetch early.
+#: URLs that a browser loads automatically. `link` covers style sheets, icons and preloads.
 _FETCHED = "//*[not(self::a)]/@src | //link/@href | //@srcset | //@poster | //object/@data"
 _IN_STYLE = re.compile(r"url\(\s*[\"']?((?:https?:)?//[^\"')]+)|@import\s+[\"']?((?:https?:)?//[^\"';]+)")
 
 
 def problems(site: Path) -> list[str]:
-    """One line for each, with the file in which it is."""
+    """Return a "file: problem" line for each broken link or external resource in the site."""
     found = []
     for file in sorted(site.rglob("*")):
         if file.suffix == ".html":
@@ -45,7 +45,7 @@ def _of_style(text: str) -> Iterator[str]:
 
 
 def _broken(file: Path, link: SplitResult) -> str:
-    """Why a link leads nowhere; "" for a good one, and for those to other hosts, which nobody asks here."""
+    """Return why a link is broken, or "" if it is valid. External links are not checked."""
     if link.scheme or link.netloc:
         return ""
     target = (file.parent / unquote(link.path)).resolve() if link.path else file

@@ -1,4 +1,4 @@
-"""How Sphinx makes the site. It reads what `tools.site.staging` has put together."""
+"""Sphinx configuration for the sources prepared by `tools.site.staging`."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ html_css_files = ["site.css"]
 html_show_sphinx = html_show_copyright = html_copy_source = html_show_sourcelink = False
 html_use_index = False
 
-# Prompts and what is printed below them are not copied.
+# The copy button omits prompts and command output.
 copybutton_prompt_text = r"(?:node\d|all|both|witness|web\d)# "
 copybutton_prompt_is_regexp = True
 copybutton_here_doc_delimiter = "END"
@@ -43,6 +43,6 @@ def _template(app: Sphinx, name: str, template: str, context: dict[str, Any], tr
 
 
 def setup(app: Sphinx) -> None:
-    """Called by Sphinx."""
+    """Register the crm lexer and the home page template with Sphinx."""
     app.add_lexer("crm", CrmLexer)
     app.connect("html-page-context", _template)

@@ -15,14 +15,14 @@ _ENTRY = re.compile(r"^- \[(?P<title>[^]]+)\]\((?P<target>[^)#]+)\)", re.MULTILI
 
 @dataclass(frozen=True)
 class Section:
-    """A heading, and the pages below it: their titles, and their files from the root of the repository."""
+    """A heading in the table of contents, with each page's title and repository-relative path."""
 
     title: str
     pages: tuple[tuple[str, PurePosixPath], ...]
 
 
 def resolved(page: PurePosixPath, target: str) -> PurePosixPath:
-    """What a link on a page leads to, from the root of the repository."""
+    """Resolve a link on `page` to a repository-relative path."""
     parts: list[str] = []
     for part in (page.parent / target).parts:
         if part == ".." and parts:
@@ -33,7 +33,7 @@ def resolved(page: PurePosixPath, target: str) -> PurePosixPath:
 
 
 def sections() -> list[Section]:
-    """Those that list pages, in order."""
+    """Return the sections of docs/README.md that list pages, in order."""
     found = []
     for part in re.split(r"^## ", (REPO / CONTENTS).read_text(encoding="utf-8"), flags=re.MULTILINE)[1:]:
         title, _, text = part.partition("\n")

@@ -1,4 +1,4 @@
-"""Colours for the configuration language in blocks of the site."""
+"""Syntax highlighting for crm code blocks on the documentation site."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _PARTS = (
 
 
 class CrmLexer(RegexLexer):
-    """Statements, the words that divide them, and values."""
+    """A Pygments lexer for the crm configuration language."""
 
     name = "crm"
     aliases: ClassVar[list[str]] = ["crm"]

@@ -1,6 +1,6 @@
-"""The pages as Sphinx reads them: under the names of the site, with links that lead there.
+"""Preparation of the Markdown sources for Sphinx: renaming pages and rewriting their links.
 
-What a page links to and is no page of the site, such as an example or a program, is copied and can be downloaded.
+Linked files that are not pages, such as examples and scripts, are copied as downloads.
 """
 
 from __future__ import annotations
@@ -16,9 +16,9 @@ HOME = PurePosixPath("README.md")
 _PICTURES = (".svg", ".png")
 _LINK = re.compile(r"(?P<before>!?\[(?P<text>(?:[^][]|\[[^]]*\])*)\])\((?P<target>[^)\s#]+)(?P<anchor>#[^)\s]*)?\)")
 _BLOCK = re.compile(r"(^```.*?^```$)", re.MULTILINE | re.DOTALL)
-#: A drawing that code hosts make of text. What it shows stands in a table below it.
+#: Mermaid diagrams are removed. The table below each one has the same information.
 _DRAWING = re.compile(r"^```mermaid\n.*?^```\n", re.MULTILINE | re.DOTALL)
-#: The fonts that an exported screen would fetch from elsewhere; every system has others.
+#: Web fonts in exported screenshots are removed, so that browsers use local fonts.
 _FONT = re.compile(r"@font-face\s*\{[^}]*\}")
 _TRY = """<div class="try">
 <p>Try it without installing:</p>
@@ -29,7 +29,7 @@ _TRY = """<div class="try">
 
 
 def name_of(page: PurePosixPath) -> str:
-    """The name of a page on the site, without an ending."""
+    """Return a page's path on the site, without an extension."""
     if page == CONTENTS:
         return "contents"
     within = page.relative_to("docs") if page.is_relative_to("docs") else page
@@ -37,7 +37,7 @@ def name_of(page: PurePosixPath) -> str:
 
 
 def stage(folder: Path, wheel: str) -> None:
-    """Fill a new folder with all pages. `wheel`: the file that the first page offers, "" for none."""
+    """Write all pages to `folder`. `wheel` is the download offered on the home page, or "" for none."""
     listed = [file for section in sections() for _, file in section.pages]
     protocols = specifications()
     pages = [HOME, CONTENTS, *listed, *protocols]
@@ -60,7 +60,7 @@ def stage(folder: Path, wheel: str) -> None:
 
 
 def _titled(text: str, titles: dict[str, str]) -> str:
-    """Links that are called like their file have the title of the page."""
+    """Replace link texts that are file names with the page's title."""
     return re.sub(
         r"(?<=\[)[\w./-]+\.md(?=\]\()", lambda found: titles.get(PurePosixPath(found[0]).name, found[0]), text
     )
@@ -78,7 +78,7 @@ def _linked(text: str, page: PurePosixPath, names: dict[PurePosixPath, str], fol
         elif (REPO / file).is_file():
             place = _copied(file, folder)
         else:
-            return found["text"]  # a folder: there is nothing to show
+            return found["text"]  # directories have no page, so drop the link
         return f"{found['before']}({os.path.relpath(place, here)}{found['anchor'] or ''})"
 
     return _LINK.sub(target, text)
@@ -96,7 +96,7 @@ def _copied(file: PurePosixPath, folder: Path) -> str:
 
 
 def _home(text: str, wheel: str) -> str:
-    """The README, with the one line that needs no checkout above its picture."""
+    """Return the README with the `uvx` quick-start command inserted above its first image."""
     head, mark, rest = text.partition("\n![")
     return f"{head}\n{_TRY.format(wheel=wheel) if wheel else ''}{mark}{rest}"
 

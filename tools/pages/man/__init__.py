@@ -1,4 +1,4 @@
-"""The man pages: of the programs, and one for each level of the shell, made of the command table."""
+"""Generators for the man pages of each program and shell level."""
 
 from __future__ import annotations
 
@@ -7,6 +7,6 @@ from tools.pages.man import daemons, levels, programs
 
 
 def man_pages(root: Level) -> dict[str, str]:
-    """File below `man/` -> text."""
+    """Return the roff source of every man page, keyed by its path under `man/`."""
     pages = [*programs.pages(root), *levels.pages(root), *daemons.pages()]
     return {f"man{page.section}/{page.name}.{page.section}": page.text() for page in pages}

@@ -1,4 +1,4 @@
-"""The man pages of what runs without a person: hashelld(8), hashell-remoted(8), fence_lease(8)."""
+"""The section 8 man pages: hashelld(8), hashell-remoted(8) and fence_lease(8)."""
 
 from __future__ import annotations
 
@@ -14,58 +14,58 @@ from tools.pages.man.programs import codes_of, options_of
 from tools.pages.man.roff import Page, body, bold, columns, entry, prose
 
 _NODE = """\
-hashelld makes this machine a node of a cluster. It starts the ring, which speaks Corosync's protocol, and the
-daemons that hold the configuration, decide, start and stop services, and fence lost nodes. Each is a process of its
-own, and is started again when it dies. Nodes of Corosync and Pacemaker may be in the same cluster.
+hashelld runs a cluster node on this host. It starts the Corosync-compatible membership daemon and the daemons that
+store the configuration, schedule and run resources, and fence lost nodes. Each is a separate process and is restarted
+if it dies. The cluster can also contain nodes that run Corosync and Pacemaker.
 
-It needs `/etc/corosync/corosync.conf`, which `hashell cluster init` and `hashell cluster join` write, together with
-all else that a node needs. systemd starts it then:
+It needs `/etc/corosync/corosync.conf`, which `hashell cluster init` and `hashell cluster join` write when they set up
+the node. It then runs as a systemd service:
 
     systemctl status hashelld
 """
 _SIGNALS = """\
-    SIGTERM  stop the node in order: its services move to other nodes first, however long that takes
-    SIGQUIT  stop it at once
+    SIGTERM  stop the node gracefully: its resources move to other nodes first, however long that takes
+    SIGQUIT  stop the node immediately
 """
 NODE_ENVIRONMENT = """\
-The unit takes these from `/etc/default/pacemaker`, `/etc/sysconfig/pacemaker` and `/etc/default/hashell`:
+The systemd unit reads these from `/etc/default/pacemaker`, `/etc/sysconfig/pacemaker` and `/etc/default/hashell`:
 
-    HASHELL_WATCHDOG  the watchdog that hashelld keeps where sbd is not installed (/dev/watchdog), or `no`
-    PCMK_panic_action  how a node that must not go on resets itself: reboot, crash or off
+    HASHELL_WATCHDOG  the watchdog device that hashelld feeds if sbd is not installed (/dev/watchdog), or `no`
+    PCMK_panic_action  how the node fences itself: reboot, crash or off
 """
 NODE_FILES = """\
-    /etc/corosync/corosync.conf  the ring: its nodes, links and timeouts
-    /etc/corosync/authkey  the key of the ring
-    /var/lib/pacemaker/cib  the configuration, with earlier ones
-    /var/lib/pacemaker/pengine  what the cluster knew when it decided; `hashell simulate -x` reads it
+    /etc/corosync/corosync.conf  membership configuration: nodes, links and timeouts
+    /etc/corosync/authkey  the shared key for cluster traffic
+    /var/lib/pacemaker/cib  the CIB and its previous versions
+    /var/lib/pacemaker/pengine  saved scheduler inputs, for `hashell simulate -x`
     /var/log/hashell/hashell.log  the log
     /usr/lib/ocf/resource.d  resource agents
 """
 _REMOTE = """\
-hashell-remoted makes this machine a remote node: a cluster runs services here, and the machine is not a member of
-its ring. So it has no vote, and there may be hundreds. Pacemaker's clusters use it as well. `hashell cluster
-add-remote HOST`, typed on a node, sets all this up.
+hashell-remoted makes this host a remote node, which runs cluster resources without joining the membership. Remote
+nodes have no quorum vote, and a cluster can have hundreds. It also works with Pacemaker clusters. To set one up, run
+`hashell cluster add-remote HOST` on a cluster node.
 """
 REMOTE_ENVIRONMENT = """\
-The unit takes these from `/etc/default/pacemaker`, `/etc/sysconfig/pacemaker` and `/etc/default/hashell`:
+The systemd unit reads these from `/etc/default/pacemaker`, `/etc/sysconfig/pacemaker` and `/etc/default/hashell`:
 
     PCMK_remote_port  the port to listen on (3121)
     PCMK_remote_address  the address to listen on (all)
-    PCMK_authkey_location  the key that the cluster has, too
-    PCMK_logfile  where to log to, in place of the file below
-    PCMK_debug  more in the log
+    PCMK_authkey_location  the path of the key shared with the cluster
+    PCMK_logfile  the log file to use instead of the default
+    PCMK_debug  enable debug logging
 """
 REMOTE_FILES = """\
-    /etc/pacemaker/authkey  the key that the cluster has, too
+    /etc/pacemaker/authkey  the key shared with the cluster
     /var/log/hashell/hashell.log  the log
 """
 _CODES = {
-    ExitCode.OK: "It runs in the background, or has ended in order.",
-    ExitCode.INSUFFICIENT_PRIV: "It needs root.",
-    ExitCode.NOT_CONFIGURED: "This machine is in no cluster yet.",
-    ExitCode.UNAVAILABLE: "A port, or a service that is needed, is taken or not there.",
-    ExitCode.CONFIG: "The ring's configuration is wrong. systemd does not start it again.",
-    ExitCode.FATAL: "It must not go on, and its log says why. systemd does not start it again.",
+    ExitCode.OK: "The daemon started in the background, or shut down cleanly.",
+    ExitCode.INSUFFICIENT_PRIV: "The daemon must run as root.",
+    ExitCode.NOT_CONFIGURED: "No cluster is configured on this host.",
+    ExitCode.UNAVAILABLE: "A required port or service is in use or unavailable.",
+    ExitCode.CONFIG: "Invalid membership configuration. systemd does not restart the daemon.",
+    ExitCode.FATAL: "Fatal error; see the log. systemd does not restart the daemon.",
 }
 
 
@@ -96,9 +96,9 @@ def pages() -> Iterator[Page]:
 
 
 def _fence_lease() -> Page:
-    """Made of what the agent says of itself."""
+    """Build fence_lease(8) from the agent's metadata."""
     told = etree.fromstring(METADATA.split("\n", 1)[1])
-    page = Page("fence_lease", 8, "fence agent for nodes that a lease silences", ["hashelld(8)"])
+    page = Page("fence_lease", 8, "fence agent based on fencing leases", ["hashelld(8)"])
     page.part("Synopsis", f"{bold('fence_lease')} [\\fIOPTIONS\\fP]\n")
     page.part("Description", body(told.findtext("longdesc")))
     options = (

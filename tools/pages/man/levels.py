@@ -10,15 +10,14 @@ from tools.pages.man.roff import Page, body, bold, entry, escaped, prose, shown
 from tools.pages.manual import NEEDS, sentence
 
 _HOW = """\
-With a command this does it at once and ends. Without one, the shell opens at this level, where the same commands
-are typed without the words before them; `help COMMAND` explains each, `up` leaves the level. Names may be
-shortened.
+With a command, hashell runs it and exits. Without one, it opens the interactive shell at this level, where commands
+need no level prefix. `help COMMAND` describes a command, and `up` leaves the level. Names may be abbreviated.
 """
 _CONFIGURE = """\
-On the command line a change is made at once. In the shell and in scripts, changes wait for `commit`; `diff` shows
-them, and `commit --plan` says what the cluster would do.
+On the command line, changes apply immediately. In the shell and in scripts, they are staged until `commit`; `diff`
+shows them, and `commit --plan` previews the resulting actions.
 """
-_CODES = "0 is done, 64 a mistyped command, others are failures, which the message explains. hashell(1) lists them."
+_CODES = "0 means success and 64 a usage error. Other codes indicate a failure and are listed in hashell(1)."
 
 
 def name_of(path: tuple[str, ...]) -> str:
@@ -46,7 +45,7 @@ def pages(root: Level) -> Iterator[Page]:
 
 
 def commands(level: Level) -> str:
-    """All commands of a level that have no page of their own, with an example of each."""
+    """Render a level's commands and their examples as roff, except those with their own man page."""
     shown_ones = (command for command in level.commands if not command.hidden and command.name not in PROGRAMS)
     return "".join(_command(command) for command in sorted(shown_ones, key=lambda command: command.name))
 

@@ -1,4 +1,4 @@
-"""hashell(1), and the pages of its programs that have options of their own."""
+"""The man pages of hashell(1) and its monitor, simulate, exporter and demo subcommands."""
 
 from __future__ import annotations
 
@@ -20,66 +20,66 @@ from tools.pages.man.levels import commands, name_of
 from tools.pages.man.roff import Page, body, bold, columns, entry, escaped, literal, shown
 
 _ABOUT = """\
-hashell looks at a cluster and changes it: one of its own, or one of Corosync and Pacemaker. Without a command it is
-an interactive shell, which explains what can be typed next. With a command it does that and ends. The name of a
-level opens the shell there.
+hashell inspects and manages a hashell cluster or a Corosync and Pacemaker cluster. Without a command, it opens an
+interactive shell with context help. With a command, it runs the command and exits. With a level name, it opens the
+shell at that level.
 
-The cluster is that of this machine. Where none runs, it is the embedded one that `hashell cluster start --embedded
-3` starts without root.
+It connects to the cluster on this host. If none is running, it uses the embedded cluster, which `hashell cluster start
+--embedded 3` starts without root.
 """
 _EXAMPLES = """\
-Three nodes on this machine, to try things:
+Start a three-node test cluster on this host:
 
     hashell cluster start --embedded 3
     hashell configure load update examples/web-cluster.crm
     hashell status
 
-What would a change do?
+Preview a configuration change:
 
     hashell configure
     location web-elsewhere web inf: node2
     commit --plan
 
-Why does it run there, and what if that node were lost?
+Explain a resource's placement, and simulate a node failure:
 
     hashell why web
     hashell simulate -L -S --node-fail node1
 """
 ENVIRONMENT = """\
-    CIB_file  work on that CIB file, or file of statements (.crm), in place of a cluster
-    CIB_shadow  work on the shadow CIB of that name
-    CIB_shadow_dir  where shadow CIBs are
-    HASHELL_TALK_TO  talk to this node
-    HASHELL_EMBEDDED_DIR  where the embedded cluster is
-    HASHELL_SCRIPTS  more folders with scripts, separated by semicolons
-    EDITOR, PAGER  what edits and shows long texts
-    NO_COLOR  no colours
+    CIB_file  use this CIB file or crm configuration file (.crm) instead of a live cluster
+    CIB_shadow  use the shadow CIB with this name
+    CIB_shadow_dir  the directory of shadow CIBs
+    HASHELL_TALK_TO  the node to connect to
+    HASHELL_EMBEDDED_DIR  the directory of the embedded cluster
+    HASHELL_SCRIPTS  additional script directories, separated by semicolons
+    EDITOR, PAGER  the editor and pager to use
+    NO_COLOR  disable coloured output
 """
 FILES = """\
-    ~/.config/hashell  your preferences, which the level options sets
+    ~/.config/hashell  user preferences, set at the `options` level
     ~/.local/state/hashell/embedded  the embedded cluster, with the logs of its nodes
-    ~/.local/state/hashell/changes  what `configure rollback` can take back
+    ~/.local/state/hashell/changes  the change history for `configure rollback`
     ~/.cache/hashell/crash  reports of internal errors
 """
 _CRM = """\
-hashell understands what is typed for crm, the shell of other clusters, also with that word in front. Who has it in
-the fingers may say so to his login shell:
+hashell accepts crmsh commands, with or without the leading word crm. To keep typing crm, define an alias in your
+login shell:
 
     alias crm=hashell
 
-Nothing depends on that, and it does not get in the way of a crm that is installed.
+The alias is optional, and hashell does not conflict with an installed crmsh.
 """
 _KEYS = """\
-    Enter  why something is as it is, and what helps
-    w  what would happen if it failed, or were lost
+    Enter  explain the selected item's state and suggest fixes
+    w  simulate a failure of the selected item
     [, ], l  earlier, later, now
     m, b, u  move, ban, clear
     S, T, c  start, stop, clean up
     s, M, f  standby, maintenance, fence
-    z  take back the last change
-    0  the configuration: forms, rules and text, as a draft
-    H  what happened when
-    :  find anything, or type a command
+    z  undo the last change
+    0  edit a draft of the configuration: forms, rules and text
+    H  show the event history
+    :  search, or type a command
     ?, q  all keys, quit
 """
 _DEMO = """\
@@ -89,14 +89,14 @@ The demo needs no root, and leaves nothing behind. It takes half a minute. Then 
 Its nodes run on 127.0.0.11 to 127.0.0.13, and the website is at 127.0.0.100, port 8080, or the next ones that are free.
 """
 
-#: An option in a help text, and what is said of it: beside it, or below where it is long.
+#: Matches an option in help output and its description, on the same or the next line.
 _OPTION = re.compile(r"^  (-.*?)(?:  +|\n +)(\S.*)$", re.MULTILINE)
 
 
 def pages(root: Level) -> Iterator[Page]:
     yield _hashell(root)
-    yield _program(monitor.build_parser(), "a live view of a cluster, which can also change it", {"Keys": body(_KEYS)})
-    yield _program(simulate.build_parser(), "what a cluster would do", {"Examples": _simulations()})
+    yield _program(monitor.build_parser(), "monitor and manage a cluster interactively", {"Keys": body(_KEYS)})
+    yield _program(simulate.build_parser(), "simulate a cluster's response to events", {"Examples": _simulations()})
     yield _program(exporter.build_parser(), "metrics of a cluster for Prometheus", {})
     page = Page("hashell-demo", 1, "three nodes, a web cluster, and a failover", ["hashell(1)", "hashell-monitor(1)"])
     usage, about, *options = demo.HELP.split("\n\n")
@@ -107,7 +107,7 @@ def pages(root: Level) -> Iterator[Page]:
 
 
 def codes_of(meanings: Mapping[int, str]) -> str:
-    """Exit codes, each with its meaning."""
+    """Render exit codes and their meanings as a roff list."""
     return "".join(entry(f"\\fB{int(code)}\\fP", meaning) for code, meaning in meanings.items())
 
 
@@ -126,7 +126,7 @@ def _hashell(root: Level) -> Page:
     page.part("Programs", "".join(programs))
     page.part("Commands", commands(root))
     page.part("Examples", body(_EXAMPLES))
-    page.part("Exit status", "These are Pacemaker's, so scripts made for it keep working.\n" + codes_of(EXIT_CODES))
+    page.part("Exit status", "The codes match Pacemaker's, so existing scripts keep working.\n" + codes_of(EXIT_CODES))
     page.part("Environment", body(ENVIRONMENT))
     page.part("Files", body(FILES))
     page.part("The name crm", body(_CRM))
@@ -134,19 +134,19 @@ def _hashell(root: Level) -> Page:
 
 
 def _listed(lines: str) -> str:
-    """Options as a help text lists them."""
+    """Convert the two-column option list of a help text to roff."""
     rows = [line[2:] for line in lines.split("\n")]
     return "".join(entry(bold(term.strip()), about) for term, about in columns(rows))
 
 
 def _simulations() -> str:
-    return body("What if node1 were lost, and is there any loss that the cluster does not survive?") + shown(
+    return body("Simulate the loss of node1, and check that the cluster survives any single loss:") + shown(
         ["hashell simulate -L -S --node-fail node1", "hashell simulate -x cib.xml --survive 1"]
     )
 
 
 def _program(parser: argparse.ArgumentParser, about: str, further: dict[str, str]) -> Page:
-    """The page of a program, made of its parser."""
+    """Build a program's man page from its argument parser."""
     page = Page(parser.prog.replace(" ", "-"), 1, about, ["hashell(1)"])
     page.part("Synopsis", f"{bold(parser.prog)} [\\fIOPTIONS\\fP]\n")
     page.part("Description", body("\n\n".join(filter(None, (parser.description, parser.epilog)))))
@@ -157,7 +157,7 @@ def _program(parser: argparse.ArgumentParser, about: str, further: dict[str, str
 
 
 def options_of(parser: argparse.ArgumentParser) -> str:
-    """All options below the titles of their groups, as its help lists them."""
+    """Render a parser's options as roff, grouped as in its help output."""
     out = []
     for part in _help_of(parser).split("\n\n"):
         title, _, rows = part.partition(":\n")
@@ -169,13 +169,13 @@ def options_of(parser: argparse.ArgumentParser) -> str:
 
 
 def _help_of(parser: argparse.ArgumentParser) -> str:
-    """The help without colours, each text in one line."""
+    """Return the parser's help text without colour or line wrapping."""
     with mock.patch.dict(os.environ, COLUMNS="9999", NO_COLOR="1"):
         return parser.format_help()
 
 
 def _term(names: str) -> str:
-    """`-x, --file FILE`, also where Python's release writes `-x FILE, --file FILE`."""
+    """Format an option as `-x, --file FILE`, even if this Python version prints `-x FILE, --file FILE`."""
     words = [name.partition(" ") for name in names.split(", ")]
     options, value = ", ".join(bold(name) for name, _, _ in words), words[-1][2]
     if not value:

@@ -1,7 +1,7 @@
-"""Plain help texts as the language of man pages.
+"""Conversion of plain help text to roff for man pages.
 
-Texts are what the command table has: paragraphs, words of programs in backticks, and indented lines. Indented lines in
-two columns are a list of options or names, others are shown as they are.
+The input uses the command table's format: paragraphs, literals in backticks, and indented lines. Indented lines in two
+columns become a definition list; other indented lines are shown verbatim.
 """
 
 from __future__ import annotations
@@ -14,11 +14,11 @@ from dataclasses import dataclass, field
 
 from hashell.model.release import RELEASED, VERSION
 
-_WIDTH = 66  #: of lines that are shown as they are, on a terminal of 80 columns
+_WIDTH = 66  #: maximum width of verbatim lines on an 80-column terminal
 _SOURCE = 78
 _INDENT = 4
 _COLUMNS = re.compile(r" *(\S.*?)  +([^#\s].*)")
-#: What roff would read or draw as something else. The backslash is first.
+#: Characters that roff interprets or renders differently. The backslash must come first.
 _ESCAPES = {"\\": r"\e", "-": r"\-", "^": r"\(ha", "~": r"\(ti", "`": r"\(ga"}
 
 
@@ -29,21 +29,21 @@ def escaped(text: str) -> str:
 
 
 def _harmless(line: str) -> str:
-    """A line that would be a request of roff is text."""
+    """Escape a line that roff would otherwise interpret as a request."""
     return "\\&" + line if line.startswith((".", "'")) else line
 
 
 def prose(text: str) -> str:
-    """One paragraph: its lines joined, words in backticks bold."""
+    """Render a paragraph as roff, with backticked text in bold."""
     parts = re.split(r"`([^`]+)`", " ".join(text.split()))
     marked = (rf"\fB{literal(part)}\fP" if number % 2 else escaped(part) for number, part in enumerate(parts))
     lines = textwrap.wrap("".join(marked), _SOURCE, break_long_words=False, break_on_hyphens=False)
-    # A sentence that ends with a line of the source would get two spaces after it.
+    # roff would add two spaces after a full stop at the end of a source line.
     return "\n".join(map(_harmless, lines)).replace(".\n", ".\\&\n") + "\n"
 
 
 def literal(text: str) -> str:
-    """What is typed, so that it can be copied from the page."""
+    """Escape command text so that it can be copied from the rendered page."""
     return escaped(text).replace("'", r"\(aq")
 
 
@@ -52,13 +52,13 @@ def bold(text: str) -> str:
 
 
 def shown(lines: Iterable[str], continued: str = "") -> str:
-    """Lines as they are. Those that are too wide go on in the next one, after the word `continued`."""
+    """Render lines verbatim as an example block. Long lines are wrapped, with `continued` marking each break."""
     wrapped = [part for line in lines for part in _wrapped(line, continued)]
     return ".PP\n.RS 4\n.EX\n" + literal("\n".join(wrapped)) + "\n.EE\n.RE\n"
 
 
 def _wrapped(line: str, continued: str) -> list[str]:
-    """Broken after a space outside quotes, or after a `|`."""
+    """Wrap a long line at spaces or `|` characters outside quotes."""
     pieces = re.findall(r"""(?:"[^"]*"|'[^']*'|[^\s|])*(?:\||\s+|$)""", line.rstrip())
     rows = [""]
     for piece in pieces:
@@ -70,12 +70,12 @@ def _wrapped(line: str, continued: str) -> list[str]:
 
 
 def entry(term: str, about: str) -> str:
-    """One entry of a list. `term` is roff already."""
+    """Render one definition list entry. `term` must already be roff."""
     return f".TP\n{term}\n{prose(about)}"
 
 
 def body(text: str) -> str:
-    """A whole help text."""
+    """Convert a complete help text to roff."""
     blocks: list[tuple[bool, list[str]]] = []
     for line in text.strip("\n").split("\n"):
         indented = line.startswith(" " * _INDENT)
@@ -98,7 +98,7 @@ def _block(indented: bool, lines: Sequence[str]) -> str:
 
 
 def columns(lines: Iterable[str]) -> list[tuple[str, str]]:
-    """The entries of lines in two columns; none when they are something else."""
+    """Parse two-column lines into (term, description) pairs. Return [] if they are not in that format."""
     rows = list(lines)
     second = Counter(found.start(2) for row in rows if (found := _COLUMNS.fullmatch(row)))
     if not second:
@@ -119,7 +119,7 @@ def columns(lines: Iterable[str]) -> list[tuple[str, str]]:
 
 @dataclass
 class Page:
-    """One man page; `also` are pages like hashell(1) and places."""
+    """A man page under construction. `also` lists its SEE ALSO entries, such as "hashell(1)"."""
 
     name: str
     section: int
@@ -128,12 +128,12 @@ class Page:
     _parts: list[str] = field(default_factory=list)
 
     def part(self, title: str, text: str) -> None:
-        """A section, whose text is roff already."""
+        """Append a section. `text` must already be roff."""
         self._parts.append(f".SH {escaped(title.upper())}\n{text.removeprefix('.PP' + chr(10))}")
 
     def text(self) -> str:
         head = f'.TH {escaped(self.name.upper())} {self.section} {RELEASED} "hashell {VERSION}" "High availability"\n'
-        head += ".nr HY 0\n.nh\n.ad l\n"  # words are names here, and not to be broken
+        head += ".nr HY 0\n.nh\n.ad l\n"  # disable hyphenation, which would split identifiers
         named = f".SH NAME\n{escaped(self.name)} \\- {escaped(self.about)}\n"
         return head + named + "".join(self._parts) + ".SH SEE ALSO\n" + _also(self.also)
 
